@@ -47,6 +47,8 @@ export interface IpamOptions {
 }
 
 export type IpamInput =
+  /** The wait of a prepared admin is over. */
+  | { readonly kind: "caught-up" }
   | Wake
   /** A delivery on the channel `ring` (broadcast or exchange). */
   | { readonly kind: "ring"; readonly source: PeerKey; readonly payload: Uint8Array }

@@ -38,6 +38,8 @@ export interface IpamDeps extends ReplicaDeps {
   readonly labelOf: (peer: PeerKey) => string;
   /** The time for an answer from any host; absent: negligible. */
   readonly roundTripMs?: () => Millis;
+  /** Whether this host is a prepared admin that must not assign addresses yet. The input `caught-up` follows the change. */
+  readonly isCatchingUp?: () => boolean;
 }
 
 /** The interval for reclaiming addresses that we hold but do not own. */
@@ -139,6 +141,10 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         if (this.#hasAdoptedRing) this.#storeCheck.beCautious();
         this.#hasAdoptedRing = false;
         break;
+      case "caught-up":
+        this.#storeCheck.isCatchingUp = false;
+        if (this.#storeCheck.mayGive) this.#allocator.caughtUp(this.#moment(now));
+        break;
       case "fenced":
         this.#storeCheck.fence();
         break;
@@ -195,6 +201,16 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     return this.#replica.ring !== undefined;
   }
 
+  /** Whether the ring has a usage record of the host. */
+  hasUsageOf(host: PeerKey): boolean {
+    return this.#replica.ring?.usageOf(host) !== undefined;
+  }
+
+  /** Whether the host has sent us all its records since the launch. */
+  hasAnswered(host: PeerKey): boolean {
+    return this.#storeCheck.hasAnswered(host);
+  }
+
   /** Whether a request waits that needs a ring. */
   needsRing(): boolean {
     return [...this.#allocator.pending.values()].some(({ kind }) => ["allocate", "claim", "prime"].includes(kind));
@@ -224,12 +240,14 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #state(): IpamState {
     if (this.#gracefulLeave.left) return "left";
     if (!this.#replica.ring) return this.needsRing() || this.#options.hasTargets ? "awaiting-ring" : "idle";
-    const { state } = this.#storeCheck;
+    const { state, isCatchingUp } = this.#storeCheck;
+    if (isCatchingUp) return "confirming";
     return state === "confirmed" ? "ready" : state;
   }
 
   #start(now: Millis): void {
     this.#started = true;
+    this.#storeCheck.isCatchingUp = this.#deps.isCatchingUp?.() ?? false;
     this.#assigned.open(this.#deps.durable, now);
     const { range, founds, hasTargets } = this.#options;
     const { ring } = this.#replica;

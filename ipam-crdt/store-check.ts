@@ -11,6 +11,8 @@
  * until every member has answered, `askedMax` at a time: it gives addresses only in small, randomly placed blocks (decision 0125),
  * and takes none from ejected hosts (decision 0146).
  *
+ * A prepared admin with an empty disk asks in the same way, but gives nothing until it has caught up (mesh/members/prepared-wait.ts).
+ *
  * A fenced router, of which a clone runs, gives no addresses until the fence lifts. Then it checks its store again.
  */
 
@@ -56,6 +58,8 @@ interface Question {
 export class StoreCheck {
   /** As in `Outbox`. */
   roundTripMs: Millis = 0;
+  /** This host is a prepared admin that has not caught up yet. */
+  isCatchingUp = false;
   #state: StoreState = "confirmed";
   #fenced = false;
   #wasFenced = false;
@@ -84,7 +88,16 @@ export class StoreCheck {
 
   /** Own records may be written and addresses given. */
   get mayGive(): boolean {
-    return !this.#fenced && (this.#state === "confirmed" || this.#state === "unconfirmed");
+    return !this.#fenced && !this.isCatchingUp && this.#isOver;
+  }
+
+  get #isOver(): boolean {
+    return this.#state === "confirmed" || this.#state === "unconfirmed";
+  }
+
+  /** Whether the peer has sent all its records in this round. */
+  hasAnswered(peer: PeerKey): boolean {
+    return this.#answered.has(peer);
   }
 
   /** A member that has not answered may own addresses that our store calls ours. */
@@ -139,7 +152,7 @@ export class StoreCheck {
     if (this.#fenced) return never;
     const open = [...this.#asked.values()].filter(({ answer }) => answer !== "ring");
     const again = Math.min(...open.map(({ againAt }) => againAt));
-    if (this.mayGive) return again;
+    if (this.#isOver) return again;
     const last = this.#firstAnswerAt === undefined ? never : this.#firstAnswerAt + this.#stragglersMs;
     return Math.min(this.#startedAt + this.#patienceMs, last, again);
   }
@@ -233,7 +246,7 @@ export class StoreCheck {
     const answered = this.#firstAnswerAt !== undefined;
     if (this.#state === "unconfirmed") {
       if (answered) this.#state = "confirmed";
-    } else if (!this.mayGive) {
+    } else if (!this.#isOver) {
       const waits = [...this.#asked.values()].some(({ answer }) => answer === "none");
       if (answered && (!waits || now >= (this.#firstAnswerAt as Millis) + this.#stragglersMs))
         this.#state = "confirmed";

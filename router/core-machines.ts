@@ -13,6 +13,7 @@ import { Survey } from "../gossip/survey/survey.ts";
 import { Ipam } from "../ipam-crdt/ipam.ts";
 import { Founding } from "../mesh/members/founding.ts";
 import { Members } from "../mesh/members/members.ts";
+import { PreparedWait } from "../mesh/members/prepared-wait.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import { Mesh } from "../mesh/mesh.ts";
 import type { RouterDeps, RouterOptions, RouterOutput } from "./core-types.ts";
@@ -25,6 +26,7 @@ export const channels = { members: "members", mesh: "topology", ipam: "ring", va
 export const unicastChannels = {
   members: "admission",
   founding: "founding",
+  preparedWait: "waiting",
   ipam: "ipam",
   datapath: "session",
   survey: "survey",
@@ -53,8 +55,10 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
     const peer = mesh.view.peers.get(host);
     return peer?.reachable === true && !peer.stale;
   };
+  const isCatchingUp = (): boolean => preparedWait.isWaiting;
+  const isWaitingAdmin = (host: PeerKey): boolean => preparedWait.isWaitingAdmin(host);
   const members = new Members(
-    { crypto, durable, decodeCache, clockAheadMs, isLive },
+    { crypto, durable, decodeCache, clockAheadMs, isLive, isWaitingAdmin },
     { identity, name: options.name, ...options.membership },
   );
   const mesh = new Mesh(
@@ -83,7 +87,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
       name: members.nameOf(peer),
     });
   const ipam = new Ipam(
-    { crypto, random, durable, decodeCache, authority: members, idOf, labelOf, roundTripMs },
+    { crypto, random, durable, decodeCache, authority: members, idOf, labelOf, roundTripMs, isCatchingUp },
     { ...options, identity, hasTargets: options.targets.length > 0 },
   );
   const datapath = new DatapathControl(
@@ -125,6 +129,19 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
     { crypto, random, channels: new Map(states) },
     { identity, unicastChannels: ["check", ...Object.values(unicastChannels)], limits: gossipDefaults },
   );
+  const preparedWait = new PreparedWait(
+    {
+      crypto,
+      durable,
+      isAdmin: (host) => members.isAdmin(host),
+      members: () => members.status(),
+      hasRun: (host) => ipam.hasUsageOf(host),
+      hasAnswered: (host) => isLive(host) && ipam.hasAnswered(host),
+      differingNeighbours: () =>
+        gossip.status().neighbours.flatMap(({ peer, differing }) => (differing.includes(channels.members) ? peer : [])),
+    },
+    identity.key,
+  );
   const founding = new Founding(
     {
       crypto,
@@ -141,7 +158,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
     },
     { ...options, self: identity.key, hasPassword: options.membership.password !== undefined },
   );
-  return { self: identity.key, idOf, members, founding, mesh, gossip, ipam, values, survey, datapath };
+  return { self: identity.key, idOf, members, founding, preparedWait, mesh, gossip, ipam, values, survey, datapath };
 }
 
 /** One function for each list of networks, because the shared values remember their verdicts by it. */

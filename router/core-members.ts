@@ -1,11 +1,13 @@
 /** The effects of membership on the router's other machines, and on requests to a host that is not a member or is fenced. */
 import { newIdentityRemedy } from "../base/remedies.ts";
 import type { GossipStatus } from "../gossip/gossip-types.ts";
+import { needsAdmin } from "../gossip/shared-values.ts";
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
 import type { MembersRequest, MembersStatus } from "../mesh/members/members-types.ts";
 import { channels, type InnerMessage, type Machines } from "./core-machines.ts";
 import type { RouterRequest } from "./core-types.ts";
 import { exclusionOf } from "./status/exclusion.ts";
+import { preparedWaitText } from "./status/ipam-text.ts";
 
 export function isAboutMembers(body: RouterRequest): body is MembersRequest {
   const ofAdmins = ["invite", "cancel-invitation", "eject", "admit", "admit-node", "rename", "confine", "recover"];
@@ -65,6 +67,14 @@ export function replyIfFenced({ mesh }: Machines, { kind }: RouterRequest): Ipam
   const message = `another host has this host's identity. On the copy, run ${newIdentityRemedy}`;
   // The twin owns the same addresses: this host cannot hand them over.
   return kind === "leave" ? { ok: true, done: true } : { ok: false, code: "ROUTER_FENCED", message };
+}
+
+/** Undefined: this host is no prepared admin that waits, or the request signs nothing as an admin. */
+export function replyIfCatchingUp({ preparedWait }: Machines, body: RouterRequest): IpamReply | undefined {
+  if (!preparedWait.isWaiting) return undefined;
+  const signs = body.kind === "share" ? needsAdmin(body.name) : isAboutMembers(body) && body.kind !== "accept-key";
+  const status = signs ? preparedWait.status() : undefined;
+  return status && { ok: false, code: "NOT_AN_ADMIN", message: preparedWaitText(status) };
 }
 
 /** Another recovery key stops counting when the last neighbour that had it has changed its key too, or has gone. */

@@ -48,7 +48,7 @@ const inputWires: Wires<Exclude<RouterInput, { readonly kind: "wake" | "request"
   "announce-probe": ["survey"],
   check: checksOf,
   "unix-time": (input, machines) => [
-    ...(["members", "mesh", "values", "ipam", "datapath"] as const).map((to) => ({ to, input })),
+    ...(["members", "mesh", "values", "ipam", "datapath", "preparedWait"] as const).map((to) => ({ to, input })),
     ...takeOvers(machines),
   ],
 };
@@ -73,6 +73,7 @@ const outputWires: { readonly [From in MachineName]: Wires<OutputOf<From>, Route
       { to: "ipam", input },
     ],
   },
+  preparedWait: { "caught-up": ["ipam"], "waiting-changed": ["members"] },
   mesh: {
     "neighbour-up": ["gossip", "shell"],
     "neighbour-down": ["gossip", "datapath", "shell"],
@@ -84,7 +85,7 @@ const outputWires: { readonly [From in MachineName]: Wires<OutputOf<From>, Route
     received: ["gossip"],
     segment: ["datapath"],
     "tcp-fallback": ["datapath"],
-    credentials: ["members"],
+    credentials: ["members", "preparedWait"],
     fenced: ["ipam", "values", "shell"],
     "fence-lifted": ["ipam", "values", "shell"],
   },

@@ -22,6 +22,7 @@ import {
   afterMembersChanged,
   isAboutMembers,
   membersStatusOf,
+  replyIfCatchingUp,
   replyIfExcluded,
   replyIfFenced,
   replyIfOwner,
@@ -33,7 +34,7 @@ import { messagesOfInput, messagesOfOutput } from "./core-wiring.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
 /** The machines that have timers, in the order in which they are woken. */
-const timedMachines = ["members", "mesh", "gossip", "ipam", "founding", "survey", "datapath"] as const;
+const timedMachines = ["members", "mesh", "gossip", "ipam", "founding", "preparedWait", "survey", "datapath"] as const;
 
 const done = { ok: true, done: true } as const;
 
@@ -67,7 +68,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   readonly #ownershipPacing = new Pacing(ownershipPacing);
   #innerMost = 0;
   /** Caches each machine's wakeAt(). Only a step of that machine changes it. */
-  readonly #wakeAts = { members: 0, founding: 0, mesh: 0, gossip: 0, ipam: 0, survey: 0, datapath: 0 };
+  readonly #wakeAts = { members: 0, founding: 0, preparedWait: 0, mesh: 0, gossip: 0, ipam: 0, survey: 0, datapath: 0 };
 
   constructor(machines: Machines) {
     this.#machines = machines;
@@ -94,12 +95,13 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   }
 
   status(): RouterStatus {
-    const { members, founding, mesh, gossip, ipam, datapath, values } = this.#machines;
+    const { members, founding, preparedWait, mesh, gossip, ipam, datapath, values } = this.#machines;
     const gossipStatus = gossip.status();
     return {
       topology: this.#view,
       members: membersStatusOf(members.status(), gossipStatus),
       founding: founding.status(),
+      preparedWait: preparedWait.status(),
       mesh: mesh.status(),
       gossip: gossipStatus,
       ipam: ipam.status(),
@@ -151,10 +153,15 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
 
   #request(request: number, body: RouterRequest): void {
     const machines = this.#machines;
-    const reply = replyIfExcluded(machines, body) ?? replyIfFenced(machines, body) ?? replyIfOwner(machines, body);
+    const reply =
+      replyIfExcluded(machines, body) ??
+      replyIfFenced(machines, body) ??
+      replyIfOwner(machines, body) ??
+      replyIfCatchingUp(machines, body);
     if (reply) this.#reply(request, reply);
     else if (body.kind === "connect" || body.kind === "forget" || body.kind === "stop" || body.kind === "found") {
-      this.#inner.push(body.kind === "found" ? { to: "founding", input: body } : { to: "mesh", input: body });
+      if (body.kind === "found") this.#inner.push({ to: "founding", input: body }, { to: "preparedWait", input: body });
+      else this.#inner.push({ to: "mesh", input: body });
       this.#reply(request, done);
     } else if (body.kind === "share") {
       if (needsAdmin(body.name)) this.#inner.push({ to: "members", input: { kind: "admin-needed" } });

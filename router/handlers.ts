@@ -146,7 +146,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       return { changed: changed || wasShared };
     },
     "POST /v1/found": async () => {
-      const { founding, ipam } = drive.status();
+      const { founding, preparedWait, ipam } = drive.status();
       if (!founding && !ipam.range)
         throw apiError(
           "NOT_A_MEMBER",
@@ -156,7 +156,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
         throw apiError("NOT_A_MEMBER", lostRingText(founding.missing));
       await drive.request({ kind: "found" });
       await drive.request({ kind: "prime" });
-      return { changed: founding !== undefined };
+      return { changed: founding !== undefined || preparedWait !== undefined };
     },
     "POST /v1/stop": () => ends.stop().then(() => done),
     "POST /v1/leave": ({ force }) => ends.leave(force).then(() => done),

@@ -53,7 +53,7 @@ import { FullDisk } from "./full-disk.ts";
 import { gateFeature } from "./gate.ts";
 import { apiHandlers } from "./handlers.ts";
 import { keepHeapSmall } from "./heap.ts";
-import { membershipOf } from "./membership.ts";
+import { membershipOf, storePreparedMesh } from "./membership.ts";
 import { bringUpNetwork } from "./network.ts";
 import { dialRefusal, proxyAddressesFeature } from "./own-traffic.ts";
 import { packetPathOf } from "./packet-path.ts";
@@ -98,10 +98,12 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     machine: readHardwareFacts(parts.environment),
     identity: config.identity,
     role: roleOf(config),
+    seed: config.preparedAdmin?.seed,
   });
   const store = SqliteStore.open(state.store);
   const identity = identityOf(realCrypto, state.identitySeed);
   const { key, id } = identity;
+  storePreparedMesh(config, store, key);
   const copies = valueFilesIn(`${paths.values}/${key}`);
   exchangeValues(store, copies);
   const targets = [...hostsIn(config.targets), ...(config.proxy ? [config.proxy.server.host] : [])];

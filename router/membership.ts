@@ -2,7 +2,8 @@
 import { apiError } from "../api/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
-import type { Identity } from "../crypto/identity.ts";
+import type { SqliteStore } from "../base/store.ts";
+import { type Identity, identityOf } from "../crypto/identity.ts";
 import { realCrypto, stretchPassword, systemRandom } from "../crypto/primitives.ts";
 import { genesisKey } from "../ipam-crdt/replica.ts";
 import { storedRecoveryKey, wasReplaced } from "../mesh/members/member-records.ts";
@@ -11,6 +12,7 @@ import { openKeyOf, passwordKeyOf } from "../mesh/members/password.ts";
 import { newRecoveryPhrase } from "../mesh/members/recovery-phrase.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterOptions } from "./core-types.ts";
+import { firstStoreOf } from "./prepared-mesh.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 
 /** @throws CONFIG_INVALID if the options give no way to found or join a mesh, or name another mesh than the stored one */
@@ -47,6 +49,21 @@ export function membershipOf(config: RouterConfig, store: DurableState): RouterO
   const { phrase, recoveryKey: found } = newRecoveryPhrase(realCrypto, systemRandom);
   storeRecoveryPhrase(stateDirectory, phrase);
   return { found, unixMs: Date.now() };
+}
+
+/**
+ * Fills the empty store of an admin with the records from `weave prepare`. Does nothing for other hosts, and at later launches.
+ * @throws CONFIG_INVALID if the file is damaged, or this host has another key
+ */
+export function storePreparedMesh({ preparedAdmin }: RouterConfig, store: SqliteStore, self: PeerKey): void {
+  if (!preparedAdmin) return;
+  if (identityOf(realCrypto, preparedAdmin.seed).key !== self)
+    throw invalid("this host has another key than the admin in the file. Remove its state with `weave reset` first");
+  if (storedRecoveryKey(store) !== undefined) return;
+  const writes = firstStoreOf(realCrypto, preparedAdmin);
+  if (!writes)
+    throw invalid("the admin's file is damaged. Run `weave reset`, and copy the file from `weave prepare` again");
+  store.write(writes);
 }
 
 function passwordKeyIn({ open, password }: RouterConfig): Identity | undefined {

@@ -2,6 +2,7 @@
  * The router's work for the command while no router runs: `node router/offline.ts WHAT`.
  *
  * - `check` reads launch orders from standard input, and checks their values.
+ * - `prepare` reads a request from standard input, and writes the files of a new mesh.
  * - `stop` ends a datapath process that outlived its router.
  * - `discard-identity [FLAGS]` also removes interfaces, rules and state.
  * - `uninstall` also removes Docker's networks, and turns forwarding off where the router turned it on.
@@ -17,6 +18,7 @@ import { problemOf } from "../api/error.ts";
 import { configFile } from "../api/launch-options.ts";
 import { parseOrders } from "../api/launch-orders.ts";
 import { runPaths } from "../api/paths.ts";
+import type { PrepareRequest } from "../api/prepare-request.ts";
 import { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
@@ -29,6 +31,7 @@ import { sourceStack } from "../host/source-stack.ts";
 import { readConfig } from "./config/config.ts";
 import { readIfAny } from "./config/settings.ts";
 import { takeDownNetwork } from "./network.ts";
+import { writePreparedFiles } from "./prepared-files.ts";
 import { clearLeftOver, clearRunDirectory } from "./run-directory.ts";
 import { removeState } from "./state-dir.ts";
 
@@ -41,6 +44,7 @@ function stateDirectory(): string {
 async function main(what: string | undefined): Promise<void> {
   if (what === "check")
     return void readConfig({ ...parseOrders(await text(process.stdin), "standard input"), environment: {} });
+  if (what === "prepare") return writePreparedFiles(JSON.parse(await text(process.stdin)) as PrepareRequest);
   const paths = runPaths(process.env);
   await stopProcess(paths.datapathSocket).catch((error: unknown) => {
     // A removal must not end halfway. The command reports the process afterwards.

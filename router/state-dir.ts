@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import { apiError } from "../api/error.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
-import { fromHex } from "../base/bytes.ts";
+import { fromHex, toHex } from "../base/bytes.ts";
 import { fieldsIn } from "../base/fields.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { newIdentityRemedy } from "../base/remedies.ts";
@@ -40,6 +40,8 @@ export interface OpenStateOptions {
   readonly identity: "keep" | "new" | undefined;
   /** Stored with a new identity. An existing identity keeps its role. */
   readonly role: Role;
+  /** The seed of a new identity, 32 bytes; undefined: a random one. */
+  readonly seed?: Uint8Array | undefined;
 }
 
 /**
@@ -120,7 +122,7 @@ function openIdentity(options: OpenStateOptions): Pick<StateDirectory, "identity
   if (found && fresh)
     for (const name of readdirSync(path).filter((file) => file.startsWith(storeFile) || file.startsWith(flowsFile)))
       rmSync(`${path}/${name}`, { force: true });
-  const seed = fresh ? randomBytes(32).toString("hex") : found.seed;
+  const seed = fresh ? toHex(options.seed ?? randomBytes(32)) : found.seed;
   const role = fresh ? options.role : found.role;
   // A fact that was unavailable before is remembered from now on.
   const record = {

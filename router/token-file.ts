@@ -13,7 +13,7 @@ import type { RouterConfig } from "./config/config.ts";
 import type { RouterRequest } from "./core-types.ts";
 
 interface TokenFileParts {
-  readonly config: Pick<RouterConfig, "join" | "joinSetting" | "targets">;
+  readonly config: Pick<RouterConfig, "join" | "preparedAdmin" | "joinSetting" | "targets">;
   readonly paths: Pick<RunPaths, "token">;
   readonly isMember: () => boolean;
   readonly request: (body: RouterRequest) => Promise<unknown>;
@@ -23,12 +23,13 @@ interface TokenFileParts {
 export function tokenFileFeature({ config, paths, isMember, request, report }: TokenFileParts): Feature {
   const name = "token file";
   // A token without a secret, as in Kubernetes, admits no host.
-  if (!config.join?.secret.length || config.joinSetting === undefined) return { name };
+  const hasSecret = config.preparedAdmin !== undefined || (config.join?.secret.length ?? 0) > 0;
+  if (!hasSecret || config.joinSetting === undefined) return { name };
   const { value, source } = config.joinSetting;
   const storeAndDelete = async () => {
     // Later launches have no token, and may know no other address of the mesh. The router stores all targets at each `connect`.
     // They replace the addresses of an earlier token that was refused. A member names none: they may be those of an ejected host.
-    const isNew = !isMember();
+    const isNew = !isMember() || config.preparedAdmin !== undefined;
     await request({ kind: "connect", targets: isNew ? config.targets : [], replace: isNew, isOfLaunch: true });
     const file = normalize(value);
     if (![normalize(paths.token), installedTokenFile].includes(file)) return;

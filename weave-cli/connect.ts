@@ -39,8 +39,14 @@ const removalText = (target: string) => `removed the target ${target}`;
 
 /** `weave found`. */
 export async function found({ json = false }: { readonly json?: boolean }): Promise<void> {
-  print({ json }, await new WeaveClient().call("POST /v1/found"), ({ changed }) =>
-    changed ? "founded the mesh; the missing hosts join it when they connect" : "the mesh is founded already",
+  const client = new WeaveClient();
+  // Only a prepared admin waits although it has a ring.
+  const hasRing = (await client.call("GET /v1/status")).ipam.range !== null;
+  const text = hasRing
+    ? "this admin has stopped waiting. If the mesh has run before, check its members and invitations with weave host ls"
+    : "founded the mesh; the missing hosts join it when they connect";
+  print({ json }, await client.call("POST /v1/found"), ({ changed }) =>
+    changed ? text : "the mesh is founded already",
   );
 }
 

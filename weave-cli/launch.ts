@@ -14,6 +14,7 @@ import type { MemberView } from "../api/members.ts";
 import { ownNetworksText, usableNetworks } from "../api/network-limit.ts";
 import { recoveryPhraseFile, runPaths } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
+import { preparedAdminPrefix } from "../api/prepare-request.ts";
 import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
 import { newIdentityRemedy } from "../base/remedies.ts";
@@ -45,6 +46,7 @@ const waysIn = ["join", "open", "password-file"];
 /** `words`: peers, and perhaps a token. */
 export async function launch(words: readonly string[], options: Readonly<Record<string, unknown>>): Promise<void> {
   assertRoot("launch");
+  assertNoAdminKeyIn([...words, options["join"]]);
   const paths = runPaths(process.env);
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
   const peers = words.filter((word) => !isToken(word));
@@ -145,6 +147,15 @@ async function repeat(flags: Flags, json: boolean): Promise<void> {
   const changed = isUnsupervised || ((await isRouterUnit("active")) && (await startAtBoot(true)));
   if (!changed && !json) note("weave: the router is running already with these options");
   await report(await awaitFounding(await new WeaveClient().call("GET /v1/status")), flags, json, changed);
+}
+
+/** @throws CONFIG_INVALID */
+function assertNoAdminKeyIn(words: readonly unknown[]): void {
+  if (words.some((word) => typeof word === "string" && word.startsWith(preparedAdminPrefix) && word.length > 255))
+    throw invalidSetting(
+      "join",
+      "other users of this host can read an admin's key on a command line. Name the absolute path of its file instead",
+    );
 }
 
 /** Every token begins with the tag and the length of the mesh's key. So a token that was cut short is not taken for a host. */
@@ -274,12 +285,14 @@ async function report(admitted: StatusView, flags: Flags, json: boolean, changed
   const { admission, admin, members } = await new WeaveClient().call("GET /v1/members");
   noteTakenName(storedValue("name") ?? hostname(), status.router.name, members);
   const own = members.find(({ id }) => id === status.router.id);
+  // A prepared admin may wait for other machines.
+  const isCatchingUp = admin && flags.has("join") && status.ipam.state === "confirming";
   const isWaiting = admission === "invitation" && own === undefined;
   if (isWaiting) note("weave: warning: this host has not joined its mesh yet. weave status shows why");
   print({ json }, { changed, ...status }, ({ router, ipam }) =>
     [
-      `${router.name} is ${isWaiting || ipam.missing.length > 0 ? "running" : "ready"}, ${router.encryption ? "encrypted" : "not encrypted"}`,
-      ...(ipam.missing.length > 0 ? [ipam.detail] : []),
+      `${router.name} is ${isWaiting || isCatchingUp || ipam.missing.length > 0 ? "running" : "ready"}, ${router.encryption ? "encrypted" : "not encrypted"}`,
+      ...(isCatchingUp || ipam.missing.length > 0 ? [ipam.detail] : []),
       isSystemd()
         ? "the router starts again at boot"
         : "the router does not start at boot, because this host has no systemd. Run weave launch from a boot script",

@@ -399,7 +399,7 @@ function ago(at: number): string {
 const units: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400 };
 
 /** @throws API_REQUEST_INVALID */
-function secondsOf(text: string, field: string): number {
+export function secondsOf(text: string, field: string): number {
   const [, count, unit = ""] = /^(\d{1,5})([mhd])$/.exec(text) ?? [];
   const seconds = Number(count) * (units[unit] ?? 0);
   if (seconds >= 60 && seconds <= 366 * 86_400) return seconds;

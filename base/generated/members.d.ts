@@ -342,4 +342,36 @@ export namespace members {
         }
         type $Shape = members.FoundingReport.$Properties;
     }
+
+    interface IPreparedAdmin extends members.PreparedAdmin.$Properties {
+    }
+
+    class PreparedAdmin {
+        constructor(properties?: members.PreparedAdmin.$Properties);
+        $unknowns?: Uint8Array[];
+        seed: Uint8Array;
+        recoveryKey: Uint8Array;
+        addresses: string[];
+        memberRecords: Uint8Array;
+        genesis: Uint8Array;
+        ringRecords: Uint8Array;
+        preparedAt: number;
+        static encode(message: members.PreparedAdmin.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.PreparedAdmin & members.PreparedAdmin.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace PreparedAdmin {
+        interface $Properties {
+            seed?: (Uint8Array|null);
+            recoveryKey?: (Uint8Array|null);
+            addresses?: (string[]|null);
+            memberRecords?: (Uint8Array|null);
+            genesis?: (Uint8Array|null);
+            ringRecords?: (Uint8Array|null);
+            preparedAt?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = members.PreparedAdmin.$Properties;
+    }
 }

@@ -1602,6 +1602,167 @@ export const members = $root.members = (() => {
         return FoundingReport;
     })();
 
+    members.PreparedAdmin = (function() {
+
+        const PreparedAdmin = function (properties) {
+            this.addresses = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        PreparedAdmin.prototype.seed = $util.newBuffer([]);
+        PreparedAdmin.prototype.recoveryKey = $util.newBuffer([]);
+        PreparedAdmin.prototype.addresses = $util.emptyArray;
+        PreparedAdmin.prototype.memberRecords = $util.newBuffer([]);
+        PreparedAdmin.prototype.genesis = $util.newBuffer([]);
+        PreparedAdmin.prototype.ringRecords = $util.newBuffer([]);
+        PreparedAdmin.prototype.preparedAt = 0;
+
+        PreparedAdmin.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.seed != null && $Object.hasOwnProperty.call(message, "seed") && message.seed.length)
+                writer.uint32(10).bytes(message.seed);
+            if (message.recoveryKey != null && $Object.hasOwnProperty.call(message, "recoveryKey") && message.recoveryKey.length)
+                writer.uint32(18).bytes(message.recoveryKey);
+            if (message.addresses != null && message.addresses.length)
+                for (let i = 0; i < message.addresses.length; ++i)
+                    writer.uint32(26).string(message.addresses[i]);
+            if (message.memberRecords != null && $Object.hasOwnProperty.call(message, "memberRecords") && message.memberRecords.length)
+                writer.uint32(34).bytes(message.memberRecords);
+            if (message.genesis != null && $Object.hasOwnProperty.call(message, "genesis") && message.genesis.length)
+                writer.uint32(42).bytes(message.genesis);
+            if (message.ringRecords != null && $Object.hasOwnProperty.call(message, "ringRecords") && message.ringRecords.length)
+                writer.uint32(50).bytes(message.ringRecords);
+            if (message.preparedAt != null && $Object.hasOwnProperty.call(message, "preparedAt") && message.preparedAt !== 0)
+                writer.uint32(56).uint32(message.preparedAt);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        PreparedAdmin.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.members.PreparedAdmin();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.seed = value;
+                        else
+                            delete message.seed;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.recoveryKey = value;
+                        else
+                            delete message.recoveryKey;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.addresses && message.addresses.length))
+                            message.addresses = [];
+                        message.addresses.push(reader.stringVerify());
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.memberRecords = value;
+                        else
+                            delete message.memberRecords;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.genesis = value;
+                        else
+                            delete message.genesis;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.ringRecords = value;
+                        else
+                            delete message.ringRecords;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.preparedAt = value;
+                        else
+                            delete message.preparedAt;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        PreparedAdmin.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/members.PreparedAdmin";
+        };
+
+        return PreparedAdmin;
+    })();
+
     return members;
 })();
 

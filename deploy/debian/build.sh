@@ -54,7 +54,7 @@ mv "$place"/man/*.1 "$share/man/man1/"
 gzip -9n "$share"/man/man1/*.1
 about=$share/doc/weave
 mkdir "$about/deploy"
-mv "$place/deploy/monitoring" "$about/deploy/"
+mv "$place/deploy/monitoring" "$place/deploy/cloud-init" "$about/deploy/"
 mv "$place/README.md" "$place/CHANGELOG.md" "$place/docs" "$place/sbom.cdx.json" "$about/"
 cat "$place/LICENSE" "$place/third-party-licenses.txt" >"$about/copyright"
 rm -r "$place/LICENSE" "$place/third-party-licenses.txt" "$place/man" "$place/deploy"

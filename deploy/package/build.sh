@@ -23,7 +23,7 @@ for part in datapath.node host.node weave-attach weave-bpf weave-cni weave-datap
   install -m 755 "$native/$part" "$tree/build/"
 done
 cp build/*.bpf.o "$tree/build/"
-cp -r deploy/systemd deploy/monitoring "$tree/deploy/"
+cp -r deploy/systemd deploy/monitoring deploy/cloud-init "$tree/deploy/"
 cp -r build/map "$tree/build/"
 cp -r README.md CHANGELOG.md LICENSE docs "$tree/"
 install -m 755 weave "$tree/"

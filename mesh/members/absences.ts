@@ -11,8 +11,14 @@ export class Absences {
   #deadlines: ReadonlyMap<PeerKey, Millis> = new Map();
   #wakeAt: Millis = never;
 
-  /** After members or present peers changed. O(hosts) on an admin. */
-  update(now: Millis, membership: Membership, self: PeerKey, present: ReadonlySet<PeerKey>): void {
+  /** After members or present peers changed. `isWaiting`: the admin signs nothing yet (prepared-wait.ts). O(hosts) on an admin. */
+  update(
+    now: Millis,
+    membership: Membership,
+    self: PeerKey,
+    present: ReadonlySet<PeerKey>,
+    isWaiting?: (admin: PeerKey) => boolean,
+  ): void {
     const deadlines = new Map<PeerKey, Millis>();
     let hasPermanent = false;
     let reachesAny = false;
@@ -21,7 +27,8 @@ export class Absences {
     );
     const reachesMost = 2 * members.filter((peer) => peer === self || present.has(peer)).length > members.length;
     // In the absence of the admin that admitted a host, the smaller side of a partition must not eject the larger one.
-    const isResponsible = (admitter: PeerKey) => admitter === self || (reachesMost && !present.has(admitter));
+    const isAway = (admin: PeerKey) => !present.has(admin) || isWaiting?.(admin) === true;
+    const isResponsible = (admitter: PeerKey) => admitter === self || (reachesMost && isAway(admitter));
     for (const peer of members) {
       if (peer === self) continue;
       const admitter = membership.standingOf(peer).proof.at(-1)?.author as PeerKey;

@@ -46,6 +46,8 @@ export interface MembersDeps {
   readonly clockAheadMs?: (peer: PeerKey) => number | undefined;
   /** Whether the router of a present peer answers, which that of a stale peer does not. Absent: all do. */
   readonly isLive?: (peer: PeerKey) => boolean;
+  /** Whether a host, also this one, is a prepared admin that must not sign yet (prepared-wait.ts). */
+  readonly isWaitingAdmin?: (host: PeerKey) => boolean;
 }
 
 interface Dismissal {

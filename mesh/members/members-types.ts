@@ -93,6 +93,8 @@ export type MembersInput =
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** Reachable or stale peers, this host included. */
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
+  /** A prepared admin has begun or ended its wait (prepared-wait.ts). */
+  | { readonly kind: "waiting-changed" }
   /** A command needs an admin. A host with the password becomes one. */
   | { readonly kind: "admin-needed" }
   /** Milliseconds since 1970, by this host's clock. */

@@ -217,7 +217,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       return "not-a-member";
     // A member that reaches no admin misses new invitations.
     const isCutOff = !this.isAdmin(this.#self) && this.#mesh.membership.presentAdmins(this.#present).length === 0;
-    return code === "invitation-invalid" && isCutOff ? "admission-pending" : code;
+    const mayLackRecords = isCutOff || this.#deps.isWaitingAdmin?.(this.#self) === true;
+    return code === "invitation-invalid" && mayLackRecords ? "admission-pending" : code;
   }
 
   /** The text for the refusal `invitation-expired`. */
@@ -260,8 +261,10 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         break;
       }
       case "peers":
+      case "waiting-changed":
         this.#departure.repeatNow();
-        if (this.#mesh) this.#absences.update(now, this.#mesh.membership, this.#self, this.#present);
+        if (this.#mesh)
+          this.#absences.update(now, this.#mesh.membership, this.#self, this.#present, this.#deps.isWaitingAdmin);
         break;
       case "admin-needed":
         if (this.#mesh) this.#adminOf(this.#mesh).appointByPassword();
@@ -278,7 +281,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const haveMembersChanged = this.#outputs.some(({ kind }) => kind === "members-changed");
     if (haveMembersChanged || (this.#nameClaim?.wakeAt() ?? never) <= now) this.#reconcileName();
     if (this.#mesh && this.#absences.wakeAt() <= now) this.#adminOf(this.#mesh).ejectGone(this.#absences.takeDue(now));
-    if (this.#mesh && (haveMembersChanged || isFirstStep) && this.isAdmin(this.#self))
+    if (
+      this.#mesh &&
+      (haveMembersChanged || isFirstStep || input.kind === "waiting-changed") &&
+      this.isAdmin(this.#self)
+    )
       this.#adminOf(this.#mesh).acceptDeferred();
     if (this.#mesh) this.#advanceDeparture(this.#mesh);
     if (this.#mesh?.membership.presentAdmins(this.#present).length) this.#adminHeardAt = now;
@@ -422,10 +429,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return notice && signNotice(this.#deps.crypto, this.#options.identity, recoveryKey, notice);
   }
 
-  /** Sorted by key. They include this host if it is an admin. */
+  /** Sorted by key. They include this host if it is an admin, and no prepared admin that waits. */
   #reachableAdmins(): readonly PeerKey[] {
     const isReachable = (peer: PeerKey) => this.#present.has(peer) && (this.#deps.isLive?.(peer) ?? true);
-    return this.admins().filter((peer) => peer === this.#self || isReachable(peer));
+    const acting = this.admins().filter((peer) => !this.#deps.isWaitingAdmin?.(peer));
+    return acting.filter((peer) => peer === this.#self || isReachable(peer));
   }
 
   /** `networks` undefined: all, which ends the limit. */
@@ -555,6 +563,10 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   #adminOf(mesh: MemberRecords, write?: AdminContext["write"]): Admin {
     const { identity, name } = this.#options;
+    const publish: AdminContext["write"] = (signer, statements) => {
+      // A record could replace one that an earlier machine signed with this key. Hosts that want to join ask again.
+      if (!this.#deps.isWaitingAdmin?.(this.#self)) this.#publish(mesh.write(this.#unixMs, signer, statements));
+    };
     return new Admin({
       crypto: this.#deps.crypto,
       mesh,
@@ -565,7 +577,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       reachableAdmins: this.#reachableAdmins(),
       hasCaughtUp: this.#catchUp.isOver(this.#now),
       seconds: this.#seconds(),
-      write: write ?? ((signer, statements) => this.#publish(mesh.write(this.#unixMs, signer, statements))),
+      write: write ?? publish,
     });
   }
 
@@ -599,7 +611,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     for (const output of this.#events.after(membership, added, this.#seconds())) this.#outputs.push(output);
     const isMember = membership.isMember(this.#self);
     if (isMember) this.#finishJoining();
-    this.#absences.update(this.#now, membership, this.#self, this.#present);
+    this.#absences.update(this.#now, membership, this.#self, this.#present, this.#deps.isWaitingAdmin);
     const end = membership.hasLeft(this.#self) ? event("info", "left") : event("error", "ejected");
     if (isMember !== this.#wasMember) this.#outputs.push(isMember ? event("info", "admitted") : end);
     this.#wasMember = isMember;

@@ -24,6 +24,7 @@ import { carriesIpv6 } from "../../host/sysctl.ts";
 import { meshModes } from "../../ipam-crdt/genesis.ts";
 import { asHostName, isHostName } from "../../mesh/members/host-name.ts";
 import { parseToken, type Token } from "../../mesh/members/invitation.ts";
+import { type PreparedAdmin, parsePreparedAdmin } from "../prepared-mesh.ts";
 import { readProxy } from "./proxy.ts";
 import { checkMetrics, choice, flag, integer, readIfAny, readPassword, readToken, Settings } from "./settings.ts";
 
@@ -87,7 +88,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   const tlsPort = settings.given("tls-port");
   const [mode, identity, logFile] = [settings.given("mode"), settings.given("identity"), settings.get("log-file")];
   const open = flag(settings.get("open"));
-  const join = checkToken(settings.given("join"));
+  const { join, preparedAdmin } = checkToken(settings.given("join"));
   const { password, warnings } = readPassword(settings.given("password-file"), sources.environment["WEAVE_PASSWORD"]);
   const { proxy, warnings: proxyWarnings } = readProxy(settings, sources.environment);
   if (open && password !== undefined)
@@ -115,6 +116,8 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     open,
     /** The invitation with which this host joins, unless it is in a mesh already. */
     join,
+    /** The file of `join` is that of an admin, from `weave prepare`. */
+    preparedAdmin,
     /** A token, or the path of a file. Without `join` the file is missing or empty; only a host without a mesh needs it. */
     joinSetting: settings.given("join"),
     cipher: checkCipher(settings.get("cipher"), open),
@@ -231,13 +234,18 @@ export function checkTarget(target: string): void {
   );
 }
 
-function checkToken(setting: Setting | undefined): Token | undefined {
-  if (setting === undefined) return undefined;
+function checkToken(setting: Setting | undefined): { readonly join?: Token; readonly preparedAdmin?: PreparedAdmin } {
+  if (setting === undefined) return {};
   const text = readToken(setting);
   // The controller writes an empty token while its Secret is lost.
-  if (text === undefined || (text === "" && setting.value !== "")) return undefined;
-  const token = parseToken(text);
-  if (token) return token;
+  if (text === undefined || (text === "" && setting.value !== "")) return {};
+  const preparedAdmin = parsePreparedAdmin(text);
+  if (preparedAdmin) {
+    const { recoveryKey, addresses } = preparedAdmin;
+    return { join: { recoveryKey, addresses, secret: new Uint8Array(0) }, preparedAdmin };
+  }
+  const join = parseToken(text);
+  if (join) return { join };
   throw invalidSetting(setting.source, "not a valid token: copy all that `weave invite` printed");
 }
 

@@ -1,10 +1,18 @@
 /** The state of address management in words. */
+import { abridged } from "../../base/lists.ts";
+import { firstStartMs } from "../../mesh/members/prepared-wait.ts";
 import { joinRefusalOf } from "./join-refusal.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 /** Describes the state in a sentence, with a remedy if it needs one. */
-export function describeIpam({ ipam, founding, mesh }: Pick<RouterStatus, "ipam" | "founding" | "mesh">): string {
+export function describeIpam({
+  ipam,
+  founding,
+  preparedWait,
+  mesh,
+}: Pick<RouterStatus, "ipam" | "founding" | "preparedWait" | "mesh">): string {
   if (mesh.fenced) return "this host gives no addresses while another host has its identity";
+  if (preparedWait) return preparedWaitText(preparedWait);
   if (founding?.isLost) return lostRingText(founding.missing);
   const refusal = joinRefusalOf({ ipam, mesh });
   if (refusal !== undefined) return refusal;
@@ -26,6 +34,18 @@ export function describeIpam({ ipam, founding, mesh }: Pick<RouterStatus, "ipam"
       return `waiting for free addresses${unreachable ? "; some belong to hosts that are not reachable: remove dead hosts with weave host rm" : ""}`;
     }
   }
+}
+
+/** For a prepared admin that waits: the reason, and a remedy. */
+export function preparedWaitText({ awaits, missing }: NonNullable<RouterStatus["preparedWait"]>): string {
+  const state = "this admin has started with an empty disk, and does not assign addresses or act as an admin yet";
+  const remedy = "Only if no machine has run in this mesh, or all are lost for good, run `weave found` here";
+  if (awaits === "machine")
+    return `${state}. A new mesh begins when this router has run for ${firstStartMs / 1_000} s and a second machine has connected. ${remedy}`;
+  if (awaits === "user")
+    return `${state}. It has met no running host of the mesh, and its data is more than a day old or its clock is wrong. Start the other hosts, and check that they reach this host's TCP port. ${remedy}`;
+  if (missing.length === 0) return `${state}. It is comparing its records with those of the other hosts`;
+  return `${state}. It waits for the records of ${abridged(missing, 16)}. Start these hosts, or remove them with \`weave host rm\` on another admin. To continue without their records, run \`weave found\` here, and then check \`weave host ls\``;
 }
 
 /** For an admin without a ring. `missing`: the members that it waits for. */

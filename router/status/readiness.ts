@@ -66,13 +66,13 @@ function datapathCheck({ datapath }: RouterStatus, now: Millis): Check {
   return { name, ok: true, detail: `the packet thread of process ${pid} answers` };
 }
 
-function addressesCheck({ ipam, mesh, members, founding }: RouterStatus): Check {
+function addressesCheck({ ipam, mesh, members, founding, preparedWait }: RouterStatus): Check {
   const name = "addresses" as const;
   if (mesh.fenced) return { name, ok: false, detail: `fenced: ${mesh.fenced.reason}` };
   const excluded = exclusionOf({ members, mesh });
   if (excluded !== undefined) return { name, ok: false, detail: excluded };
   const ok = ipam.state === "ready" || ipam.state === "unconfirmed" || founding?.isAlone === true;
-  return { name, ok, detail: describeIpam({ ipam, founding, mesh }) };
+  return { name, ok, detail: describeIpam({ ipam, founding, preparedWait, mesh }) };
 }
 
 function peersCheck({ mesh, datapath }: RouterStatus): Check {

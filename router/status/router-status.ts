@@ -5,6 +5,7 @@ import type { RecordSetStatus } from "../../gossip/record-set.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { FoundingStatus } from "../../mesh/members/founding.ts";
 import type { MembersStatus } from "../../mesh/members/members-types.ts";
+import type { PreparedWaitStatus } from "../../mesh/members/prepared-wait.ts";
 import type { MeshStatus, TopologyView } from "../../mesh/mesh-types.ts";
 
 export interface RouterStatus {
@@ -12,6 +13,7 @@ export interface RouterStatus {
   readonly topology: TopologyView | undefined;
   readonly members: MembersStatus;
   readonly founding: FoundingStatus;
+  readonly preparedWait?: PreparedWaitStatus;
   readonly mesh: MeshStatus;
   readonly gossip: GossipStatus;
   readonly ipam: IpamStatus;

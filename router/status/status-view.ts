@@ -259,7 +259,7 @@ function targetView(target: string, { connections, ejectedTargets }: RouterStatu
 }
 
 function ipamView(
-  { ipam, founding, mesh, members }: RouterStatus,
+  { ipam, founding, preparedWait, mesh, members }: RouterStatus,
   named: (key: PeerKey) => Named,
   otherMeshes: readonly OtherMeshView[],
 ): IpamView {
@@ -275,7 +275,7 @@ function ipamView(
   }));
   return {
     state: ipam.state,
-    detail: describeIpam({ ipam, founding, mesh }),
+    detail: describeIpam({ ipam, founding, preparedWait, mesh }),
     missing: founding?.missing ?? [],
     range: ipam.range ? formatCidr(ipam.range) : null,
     mode: ipam.mode ?? null,

@@ -1,7 +1,7 @@
 /** Commands that start and stop the router, and change which hosts belong to the mesh. */
 
 import { type Command, Option } from "commander";
-import { defaultInvitation, usesMax } from "../../api/defaults.ts";
+import { defaultInvitation, defaultRange, usesMax } from "../../api/defaults.ts";
 import { command, lazily, repeated } from "./command.ts";
 import { addLaunchFlags } from "./launch-flags.ts";
 
@@ -26,7 +26,7 @@ export function addCommands(program: Command): void {
     usage: "join <token> [peers...]",
     summary: "Join a mesh with a token from weave invite",
     details:
-      "This starts the router as weave launch does, and waits until an admin has admitted this host. TOKEN may be the absolute path of a file that holds the token. PEERS are further addresses of members. HTTPS_PROXY and NO_PROXY are stored for the router. On a member of the token's mesh, nothing changes.",
+      "This starts the router as weave launch does, and waits until an admin has admitted this host. TOKEN may be the absolute path of a file that holds the token, or of a file from weave prepare. PEERS are further addresses of members. HTTPS_PROXY and NO_PROXY are stored for the router. On a member of the token's mesh, nothing changes.",
     examples: [
       ["join TOKEN", ""],
       ["join --name office /etc/weave/token", "other users of this host cannot see the token"],
@@ -75,6 +75,23 @@ export function addCommands(program: Command): void {
     .option("--connect <ADDRESS>", "connect to the new host at this address, because it cannot reach a member")
     .option("--cancel <ID>", "cancel an invitation instead")
     .action(lazily(async () => (await import("../members.ts")).invite));
+
+  command(program, {
+    usage: "prepare <directory> <admins...>",
+    summary: "Make the keys of a new mesh before its machines exist",
+    details:
+      "This needs no router and no root. It creates DIRECTORY with the recovery phrase, a file for each admin, and a token for workers. Each machine runs weave join with its file, in any order. ADMINS are the DNS names or reserved addresses at which the admins will be reachable, with or without :PORT; the names need not resolve yet. NAME=ADDRESS also chooses the host's name.",
+    examples: [
+      ["prepare mesh a.example.com b.example.com", "the admins a and b"],
+      ["prepare mesh east=203.0.113.1 west=203.0.113.2", ""],
+      ["prepare --uses 20 --ephemeral 30m mesh a.example.com", "for up to 20 short-lived workers at a time"],
+    ],
+  })
+    .option("--uses <COUNT>", "number of workers that the token admits", "20")
+    .option("--expires <TIME>", "validity of the token, such as 12h or 90d", "30d")
+    .option("--ephemeral <TIME>", "eject a worker that is gone for TIME; the token then admits another one")
+    .option("--ipalloc-range <CIDR>", "range of the containers' addresses", defaultRange)
+    .action(lazily(async () => (await import("../prepare.ts")).prepare));
 
   command(program, {
     usage: "recover",
@@ -150,7 +167,7 @@ export function addCommands(program: Command): void {
     usage: "found",
     summary: "Found a new mesh without waiting for missing hosts",
     details:
-      "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only, and only if no missing host is in a mesh already. Otherwise you get two meshes, which cannot merge. The missing hosts join when they connect. In a mesh with invitations, run it on an admin if no host has an address range any more.",
+      "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only, and only if no missing host is in a mesh already. Otherwise you get two meshes, which cannot merge. The missing hosts join when they connect. In a mesh with invitations, run it on an admin if no host has an address range any more. On an admin from weave prepare, it ends the wait for the other hosts and their records.",
     examples: [["found", ""]],
   }).action(lazily(async () => (await import("../connect.ts")).found));
 

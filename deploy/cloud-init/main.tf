@@ -1,0 +1,36 @@
+# Turns the files of `weave prepare` into user data (docs/guides/prepared-machines.md). Use this folder as a module.
+# It reads no recovery phrase. Terraform's state will contain the admins' keys and the workers' token.
+
+variable "directory" {
+  description = "The directory that weave prepare has written"
+  type        = string
+}
+
+variable "repository" {
+  description = "The URL of the repository that has weave's releases"
+  type        = string
+}
+
+locals {
+  template = "${path.module}/user-data.yaml"
+}
+
+output "admins" {
+  description = "The user data of each admin, by its name"
+  sensitive   = true
+  value = {
+    for name in fileset(var.directory, "*.admin") : trimsuffix(name, ".admin") => templatefile(local.template, {
+      secret     = trimspace(file("${var.directory}/${name}"))
+      repository = var.repository
+    })
+  }
+}
+
+output "worker" {
+  description = "The user data of all workers"
+  sensitive   = true
+  value = templatefile(local.template, {
+    secret     = trimspace(file("${var.directory}/workers.token"))
+    repository = var.repository
+  })
+}
