@@ -17,9 +17,9 @@ write_files:
           # Google Cloud and Azure serve DNS at the same address.
           tcp dport 53 return
           # Most clouds, Scaleway, Alibaba Cloud, and Azure's WireServer.
-          ip daddr { 169.254.169.254, 169.254.42.42, 100.100.100.200, 168.63.129.16 } meta l4proto tcp reject with tcp reset
+          ip daddr { 169.254.169.254, 169.254.42.42, 100.100.100.200, 168.63.129.16 } meta l4proto tcp reject with icmpx admin-prohibited
           # AWS, Google Cloud, Oracle Cloud, Akamai, Scaleway, and OpenStack.
-          ip6 daddr { fd00:ec2::254, fd20:ce::254, fd00:c1::a9fe:a9fe, fd00:a9fe:a9fe::1, fd00:42::42, fe80::a9fe:a9fe } meta l4proto tcp reject with tcp reset
+          ip6 daddr { fd00:ec2::254, fd20:ce::254, fd00:c1::a9fe:a9fe, fd00:a9fe:a9fe::1, fd00:42::42, fe80::a9fe:a9fe } meta l4proto tcp reject with icmpx admin-prohibited
         }
         # Containers on weave's networks and on those of Docker and podman, and other hosts that route through this one.
         chain forward {
