@@ -147,8 +147,13 @@ function isAccused({ accused, audit }: History, host: SimHost): boolean {
 }
 
 /** The members that a token for hosts admitted. A cluster's token may have admitted one of its joiners instead. */
-function admittedBy(history: History, judge: SimHost, { joiners }: Ticket): readonly SimHost[] {
-  const isCounted = (host: SimHost) => !isAccused(history, host) && !history.audit.admittedNodes.has(host.key);
+function admittedBy(history: History, judge: SimHost, { key, joiners }: Ticket): readonly SimHost[] {
+  // Terms that a stolen admin has forged admit a host without its token.
+  const cameByForgery = (host: SimHost) =>
+    history.tampered.has(host) &&
+    judge.members.status().hosts.find(({ peer }) => peer === host.key)?.invitation !== key;
+  const isCounted = (host: SimHost) =>
+    !isAccused(history, host) && !history.audit.admittedNodes.has(host.key) && !cameByForgery(host);
   return joiners.filter((host) => isCounted(host) && judge.members.isMember(host.key));
 }
 

@@ -87,6 +87,7 @@ export const areas: Readonly<Record<string, Area>> = {
     },
     tests: [
       "mesh/connections/peer-admission.access.test.ts",
+      "mesh/members/ephemeral.access.test.ts",
       "mesh/members/members.access.test.ts",
       "mesh/members/members.test.ts",
       "mesh/members/network-limit.access.test.ts",
