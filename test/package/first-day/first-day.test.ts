@@ -51,6 +51,9 @@ test("1. three hosts", async () => {
 
 test("2. Compose", async () => {
   await follow(guide("2."));
+  // The unit's sandbox must let the router hold the start of such a container.
+  const limited = "docker run --rm --network weave --label weave.egress=web busybox sh -c";
+  expect(await on("office", `${limited} 'wget -qO- web && ! nslookup www.example.com'`)).toContain("nginx");
   await expectItLasts();
 });
 
@@ -95,15 +98,40 @@ test("7. the printer", async () => {
   );
 });
 
+/** Replaces a computer with a new one that has only the exported file. */
+async function replace(host: string): Promise<void> {
+  await reader.follow(guide("Keep the settings"));
+  const file = await on("home", "cat mesh.yaml");
+  await world.add(host);
+  for (const { name } of world.computers) await on(name, `cat >mesh.yaml <<'END'\n${file}END`);
+}
+
+async function expectNoDifference(): Promise<void> {
+  for (const host of ["vps", "home", "office"])
+    await soon(async () =>
+      expect(JSON.parse(await on(host, "weave diff mesh.yaml --prune --json"))).toMatchObject({
+        changes: [],
+        waiting: [],
+      }),
+    );
+}
+
 test("8. a dead member", async () => {
-  await world.add("office");
-  await follow(["A member is dead", "2.", "3.", "7."].flatMap(guide));
+  await replace("office");
+  await follow(["A member is dead", "2."].flatMap(guide));
+  await expectNoDifference();
   await expectItLasts();
 });
 
 test("8. the lost server", async () => {
-  await world.add("vps");
-  await follow([...guide("The server is lost"), ...stepsOf("publish", "A proxy")]);
+  await on("vps", "weave publish add web 8080:80");
+  await on("home", "weave publish approve vps web 80/tcp");
+  const visit = { host: "office", command: "curl -sS 203.0.113.10:8080", promise: { succeeds: true, text: "nginx" } };
+  await soon(() => follow([visit]));
+  await replace("vps");
+  await follow(guide("The server is lost"));
+  await expectNoDifference();
+  await follow(stepsOf("publish", "A proxy"));
   await expectItLasts();
 });
 
