@@ -38,23 +38,27 @@ write_files:
       [Unit]
       Description=Keep containers from the cloud's metadata service
       Before=weave.service docker.service containerd.service podman-restart.service
-      # nftables.service deletes all rules when it starts or reloads.
-      After=nftables.service
-      PartOf=nftables.service
-      ReloadPropagatedFrom=nftables.service
 
       [Service]
       Type=oneshot
       RemainAfterExit=yes
       ExecStart=/usr/sbin/nft --file /etc/metadata-guard.nft
-      ExecReload=/usr/sbin/nft --file /etc/metadata-guard.nft
 
       [Install]
-      WantedBy=multi-user.target nftables.service
+      WantedBy=multi-user.target
+
+  # nftables.service deletes all rules when it starts, reloads or stops.
+  - path: /etc/systemd/system/nftables.service.d/metadata-guard.conf
+    content: |
+      [Service]
+      ExecStartPost=/usr/sbin/nft --file /etc/metadata-guard.nft
+      ExecReload=/usr/sbin/nft --file /etc/metadata-guard.nft
+      ExecStopPost=/usr/sbin/nft --file /etc/metadata-guard.nft
 
 runcmd:
   - set -e
   - command -v nft || { apt-get update; apt-get install --yes nftables; }
+  - systemctl daemon-reload
   - systemctl enable --now metadata-guard.service
   - command -v docker || { apt-get update; apt-get install --yes docker.io; }
   - command -v weave || curl -fsSL --retry 5 "${repository}/releases/latest/download/install.sh" | sh

@@ -141,7 +141,7 @@ test("only the host's root reads the metadata service, also after a reboot", { t
   );
   expect(await readers()).toEqual(onlyRoot);
   await on("a", "systemctl restart nftables; systemctl reload nftables");
-  await soon(() => on("a", "nft list tables")).toContain("metadata_guard");
+  expect(await on("a", "nft list tables")).toContain("metadata_guard");
 
   await machines.get("a")?.end();
   await boot("a");
