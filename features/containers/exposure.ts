@@ -123,7 +123,9 @@ export class Exposure {
     const { networks, ingress, store, request } = this.#deps;
     const bridges = this.#bridges;
     const addressRequests = texts.length === 0 ? undefined : addressRequestsOf(texts);
-    const meant = networks.get(name ?? defaultNetworkName);
+    // The mesh may have removed a network that this host still holds, after an admin has confined the host to others.
+    const used = networks.usedHere();
+    const meant = used.find((held) => held.name === name) ?? networks.get(name ?? defaultNetworkName);
     const hidden = bridges
       .exposed()
       .filter(({ network }) => name === undefined || network === meant.number)
@@ -140,7 +142,8 @@ export class Exposure {
       await bridges.reconcile();
       await this.#deps.hostAddress.releaseIfUnused();
     });
-    for (const { network } of hidden) await this.#releaseIfHidden(networks.find(network));
+    for (const { network } of hidden)
+      await this.#releaseIfHidden(used.find(({ number }) => number === network) ?? networks.find(network));
     return hidden.map(({ cidr }) => cidr);
   }
 

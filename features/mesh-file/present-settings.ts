@@ -15,7 +15,7 @@ import type { MeshRoutes } from "../subnet-routes/mesh-routes.ts";
 import { acceptedKeys } from "./accepted-keys.ts";
 
 export interface SettingsDeps extends FeatureContext {
-  readonly networks: Pick<Networks, "list" | "find" | "isOfRuntime">;
+  readonly networks: Pick<Networks, "list" | "find" | "usedHere" | "isOfRuntime">;
   readonly exposure: Pick<Exposure, "exposedNetworks">;
   readonly names: Pick<ContainerNames, "of" | "domain">;
   readonly routes: Pick<MeshRoutes, "announcements" | "accepted">;
@@ -30,7 +30,8 @@ export function ownSettings(deps: SettingsDeps): HostSettings {
   };
   return {
     exposed: deps.exposure.exposedNetworks().flatMap(({ number, from }) => {
-      const network = networks.find(number)?.name;
+      // An exposure outlasts its network on a host that was confined to other networks, and opens again with that confinement's end.
+      const network = (networks.usedHere().find((used) => used.number === number) ?? networks.find(number))?.name;
       const given = names.of(exposedOwner).filter(({ given }) => given?.network === number);
       return network === undefined ? [] : { network, from, names: given.map(({ name }) => name) };
     }),

@@ -205,6 +205,22 @@ test("after apply the mesh is as the file says, and its export changes nothing",
   await fc.assert(property, options);
 });
 
+test("--prune ends an exposure whose network the admin has already taken from the host and removed", async () => {
+  const apply = (host: string, text: string) =>
+    applyFile(lab.client(host), readMeshFile("file", text), { prune: true, accept: host === admin ? ["h2"] : [] });
+  const exposed = async () =>
+    (await lab.client("h2").call("GET /v1/settings")).own.exposed.map(({ network }) => network);
+  const before = "{ networks: { old: {} }, hosts: { h2: { confinement: none, expose: { old: {} } } } }";
+  await apply(admin, before);
+  await soon(() => apply("h2", before).then(exposed)).toEqual(["old"]);
+  const after = "hosts: { h2: { confinement: [weave] } }";
+  const hasNetwork = async () => (await lab.client(admin).call("GET /v1/networks")).some(({ name }) => name === "old");
+  await soon(() => apply(admin, after).then(hasNetwork)).toBe(false);
+  await soon(async () => (await lab.client("h2").call("GET /v1/networks")).length).toBe(1);
+  expect((await apply("h2", after)).steps).toContainEqual(expect.objectContaining({ setting: "exposure on old" }));
+  expect(await exposed()).toEqual([]);
+});
+
 class Killed extends Error {}
 
 /** The command dies after its first change, without seeing the answer. */
