@@ -1,6 +1,6 @@
 /** The hosts of the mesh as users see them: the table of `weave status`, and `weave ps --all`. */
 import * as v from "valibot";
-import { ListedHostView, MapContainerView } from "./mesh-map.ts";
+import { ListedHostView, MapContainerView, MapPortView } from "./mesh-map.ts";
 import { about, integer, type Json } from "./schema.ts";
 import { PathView } from "./status.ts";
 
@@ -21,6 +21,7 @@ export const HostView = v.object({
   address: about(v.nullable(v.string()), "On the default network. Null: it has none, or has not answered."),
   exposed: about(v.nullable(v.boolean()), "The address accepts connections. Null: the host has not answered."),
   ready: about(v.nullable(v.boolean()), "Null: the host has not answered."),
+  version: about(v.nullable(v.string()), "The router's. Null: the host has not answered."),
   containers: integer,
   dependents: about(
     v.object({ count: integer, pairs: about(v.array(v.array(v.string())), "The ids of the first 16.") }),
@@ -32,4 +33,14 @@ export type HostContainersView = Json<typeof HostContainersView>;
 export const HostContainersView = v.object({
   ...ListedHostView.entries,
   containers: about(v.array(MapContainerView), "Of a host that is down: those that it published last."),
+  published: about(
+    v.array(MapPortView),
+    "The host's ports that lead to containers of any host. Empty if it did not answer.",
+  ),
 });
+
+/** Checks the version that another host reports, which could be any text. */
+export function shownVersion(reported: string | undefined): string | null {
+  if (reported === undefined) return null;
+  return /^\d[\w.+~-]{0,31}$/.test(reported) ? reported : "invalid";
+}

@@ -152,6 +152,11 @@ const table = {
     default: `127.0.0.1:${defaultMetricsPort}`,
     help: "host:port of the Prometheus metrics; empty: no metrics",
   },
+  "metrics-scope": {
+    value: "SCOPE",
+    default: "host",
+    help: "whose versions, containers, published ports and warnings the metrics have: host, or mesh, for which each scrape asks all hosts",
+  },
   "state-dir": {
     value: "DIR",
     default: defaultStateDirectory,

@@ -39,6 +39,7 @@ export const ListedHostView = v.object({
     "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does.",
   ),
   ephemeral: v.boolean(),
+  confined: about(v.boolean(), "It may use only some networks."),
 });
 
 export type MapPathView = Json<typeof MapPathView>;
@@ -55,7 +56,7 @@ export const MapPathView = v.object({
 });
 
 export type MapPortView = Json<typeof MapPortView>;
-const MapPortView = v.object({
+export const MapPortView = v.object({
   address: about(v.nullable(v.string()), "The host's address at which the port is open. Null: all of them."),
   hostPorts: about(v.string(), "Such as `443/tcp` or `27015-27020/udp`."),
   ports: about(v.string(), "The container's."),
@@ -64,6 +65,7 @@ const MapPortView = v.object({
     v.nullable(v.string()),
     "The container's address in the mesh. Null: no container gets the connections.",
   ),
+  dead: about(v.boolean(), "`GET /v1/published` on that host names a problem. Docker's ports are not checked."),
 });
 
 export type MapHostView = Json<typeof MapHostView>;

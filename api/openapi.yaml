@@ -699,6 +699,7 @@ paths:
                       description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it
                         does."
                     ephemeral: {type: boolean}
+                    confined: {type: boolean, description: It may use only some networks.}
                     path:
                       enum: [self, direct, relayed, tcp, idle, unreachable, down]
                       type: string
@@ -724,6 +725,9 @@ paths:
                       anyOf: [{type: boolean}, {type: "null"}]
                       description: "The address accepts connections. Null: the host has not answered."
                     ready: {anyOf: [{type: boolean}, {type: "null"}], description: "Null: the host has not answered."}
+                    version:
+                      anyOf: [{type: string}, {type: "null"}]
+                      description: "The router's. Null: the host has not answered."
                     containers: {type: integer}
                     dependents:
                       type: object
@@ -741,6 +745,7 @@ paths:
                       name,
                       downSince,
                       ephemeral,
+                      confined,
                       path,
                       via,
                       encrypted,
@@ -752,6 +757,7 @@ paths:
                       address,
                       exposed,
                       ready,
+                      version,
                       containers,
                       dependents
                     ]
@@ -778,11 +784,16 @@ paths:
                       description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it
                         does."
                     ephemeral: {type: boolean}
+                    confined: {type: boolean, description: It may use only some networks.}
                     containers:
                       type: array
                       items: {$ref: "#/components/schemas/MapContainerView"}
                       description: "Of a host that is down: those that it published last."
-                  required: [id, name, downSince, ephemeral, containers]
+                    published:
+                      type: array
+                      items: {$ref: "#/components/schemas/MapPortView"}
+                      description: The host's ports that lead to containers of any host. Empty if it did not answer.
+                  required: [id, name, downSince, ephemeral, confined, containers, published]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -3488,7 +3499,8 @@ components:
           anyOf: [{type: integer}, {type: "null"}]
           description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does."
         ephemeral: {type: boolean}
-      required: [id, name, downSince, ephemeral]
+        confined: {type: boolean, description: It may use only some networks.}
+      required: [id, name, downSince, ephemeral, confined]
     MapContainerView:
       type: object
       properties:
@@ -3516,6 +3528,7 @@ components:
           anyOf: [{type: integer}, {type: "null"}]
           description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does."
         ephemeral: {type: boolean}
+        confined: {type: boolean, description: It may use only some networks.}
         state:
           enum: [self, reachable, stale, away]
           type: string
@@ -3540,19 +3553,7 @@ components:
         paths: {type: array, items: {$ref: "#/components/schemas/MapPathView"}}
         published:
           type: array
-          items:
-            type: object
-            properties:
-              address:
-                anyOf: [{type: string}, {type: "null"}]
-                description: "The host's address at which the port is open. Null: all of them."
-              hostPorts: {type: string, description: Such as `443/tcp` or `27015-27020/udp`.}
-              ports: {type: string, description: The container's.}
-              name: {type: string, description: The container's.}
-              target:
-                anyOf: [{type: string}, {type: "null"}]
-                description: "The container's address in the mesh. Null: no container gets the connections."
-            required: [address, hostPorts, ports, name, target]
+          items: {$ref: "#/components/schemas/MapPortView"}
           description: Up to 64 ports of Docker's `-p` and of `weave publish`, the lowest first.
         warnings: {type: array, items: {type: string}}
         address: {anyOf: [{type: string}, {type: "null"}], description: "Its own, on the default network."}
@@ -3564,6 +3565,7 @@ components:
           name,
           downSince,
           ephemeral,
+          confined,
           state,
           underlay,
           describedMs,
@@ -3604,6 +3606,22 @@ components:
           description: The reporting host's interface on the path.
         encrypted: {type: boolean}
       required: [to, path, via, why, rttMicros, loss, endpoint, interface, encrypted]
+    MapPortView:
+      type: object
+      properties:
+        address:
+          anyOf: [{type: string}, {type: "null"}]
+          description: "The host's address at which the port is open. Null: all of them."
+        hostPorts: {type: string, description: Such as `443/tcp` or `27015-27020/udp`.}
+        ports: {type: string, description: The container's.}
+        name: {type: string, description: The container's.}
+        target:
+          anyOf: [{type: string}, {type: "null"}]
+          description: "The container's address in the mesh. Null: no container gets the connections."
+        dead:
+          type: boolean
+          description: "`GET /v1/published` on that host names a problem. Docker's ports are not checked."
+      required: [address, hostPorts, ports, name, target, dead]
     MapView:
       type: object
       properties:
@@ -4566,6 +4584,30 @@ components:
           type: array
           items: {type: string}
           description: Problems that an operator should look at, a sentence each.
+        warningCounts:
+          type: array
+          items:
+            type: object
+            properties:
+              kind:
+                enum:
+                  [
+                    addresses,
+                    configuration,
+                    connections,
+                    containers,
+                    members,
+                    names,
+                    networks,
+                    policy,
+                    protection,
+                    resources,
+                    other
+                  ]
+                type: string
+              count: {type: integer}
+            required: [kind, count]
+          description: How many of the warnings each part of the router has. Kinds without warnings are left out.
       required:
         [
           version,
@@ -4591,7 +4633,8 @@ components:
           features,
           fenced,
           excluded,
-          warnings
+          warnings,
+          warningCounts
         ]
     RoutesView:
       type: object

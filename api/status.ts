@@ -7,6 +7,7 @@ import * as v from "valibot";
 import { MembersView } from "./members.ts";
 import { PolicyStateView } from "./policy.ts";
 import { about, integer, type Json } from "./schema.ts";
+import { warningKinds } from "./warning-kinds.ts";
 
 const counters = v.record(v.string(), v.number());
 
@@ -47,6 +48,10 @@ export const RouterView = v.object({
   ),
   excluded: about(v.nullable(v.string()), "Why the mesh does not accept this host, and what to do."),
   warnings: about(v.array(v.string()), "Problems that an operator should look at, a sentence each."),
+  warningCounts: about(
+    v.array(v.object({ kind: v.picklist(warningKinds), count: integer })),
+    "How many of the warnings each part of the router has. Kinds without warnings are left out.",
+  ),
 });
 
 export type PeerView = Json<typeof PeerView>;

@@ -1,6 +1,7 @@
 /** The interface between the router and its features. README.md shows how to add a feature. */
 
 import type { Handlers } from "../api/routes.ts";
+import type { WarningKind } from "../api/warning-kinds.ts";
 import type { Cidr } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { DurableState, DurableWrite, EventOutput } from "../base/machine.ts";
@@ -40,6 +41,8 @@ export interface Feature extends Partial<AttachHooks> {
   statusLine?(): string | undefined | Promise<string | undefined>;
   /** Problems for `weave status`, a sentence each. */
   warnings?(): readonly string[];
+  /** The kind under which the metrics count the feature's warnings. Absent: `other`. */
+  readonly warningKind?: WarningKind;
   /** Called for each scrape. */
   metrics?(): Promise<readonly Metric<void>[]>;
 

@@ -1,5 +1,6 @@
 /** The features of a router, in order. Each method calls the member of the same name of all features. */
 import type { Handlers } from "../api/routes.ts";
+import { type Warning, warningsOfKind } from "../api/warning-kinds.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Metric } from "../base/metric.ts";
 import type { AttachHooks, Feature } from "../features/feature.ts";
@@ -42,8 +43,8 @@ export class FeatureList implements AttachHooks {
     return Object.assign({}, ...this.all.map(({ handlers }) => handlers));
   }
 
-  warnings(): readonly string[] {
-    return this.all.flatMap((feature) => feature.warnings?.() ?? []);
+  warnings(): readonly Warning[] {
+    return this.all.flatMap((feature) => warningsOfKind(feature.warningKind ?? "other", feature.warnings?.() ?? []));
   }
 
   /** By the feature's name. A feature that fails shows its error, so that the rest of the status still arrives. */

@@ -12,6 +12,7 @@ const oneContainer: readonly DurableWrite[] = [{ key: "", value: new Uint8Array(
 
 export class FullDisk implements Feature {
   readonly name = "disk";
+  readonly warningKind = "resources";
   readonly tasks = [{ everyMs: 5_000, run: async () => this.#check() }];
   readonly #store: SqliteStore;
   readonly #values: SharedValuesView;

@@ -32,6 +32,7 @@ export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies
       kernel.watch(({ interfaces }) => (interfaces ? forgetDeletedDevices() : undefined));
       return kernel.keepGate({ restore: restorePolicies, judged });
     },
+    warningKind: "protection",
     warnings() {
       const ports = endpoints.all().flatMap(({ isUngated, hostInterface }) => (isUngated ? hostInterface : []));
       const devices = [...ungatedDevices(), ...ports];

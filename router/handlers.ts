@@ -6,6 +6,7 @@ import { apiError } from "../api/error.ts";
 import type { Handlers } from "../api/routes.ts";
 import type { StatusView } from "../api/status.ts";
 import { version } from "../api/version.ts";
+import { warningsOfKind } from "../api/warning-kinds.ts";
 import { type Endpoint, formatCidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { formatTarget } from "../base/dial-target.ts";
@@ -89,7 +90,11 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       logFile: config.logFile ?? null,
       configuredRange: formatCidr(config.range),
       policy: policy.state(),
-      warnings: [...missingProtections(), ...list.warnings(), ...(await refusals()).map(({ text }) => text)],
+      warnings: [
+        ...warningsOfKind("protection", missingProtections()),
+        ...list.warnings(),
+        ...(await refusals()).map(({ text }) => ({ kind: "containers" as const, text })),
+      ],
       sharedAddresses: parts.addresses.view(),
       uplinks: parts.uplinks.view(),
       features: await list.statusLines(),
@@ -225,7 +230,7 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
     overview: features.overview,
     facts: async () => ({
       fastPath: (await parts.path.kernelPath.counters()) ?? null,
-      warnings: (await status()).router.warnings,
+      ...(await status().then(({ router: { warnings, warningCounts } }) => ({ warnings, warningCounts }))),
       ...(await features.ownReport()),
       ...ownAddressOf(parts),
       ready: (await features.ready()).ready,

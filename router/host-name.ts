@@ -24,6 +24,7 @@ export function hostNameFeature(
         if (!isWishLate) store.write([{ key: wishKey, value: utf8Encode(wish) }]);
       }
     },
+    warningKind: "members",
     warnings() {
       if (!isNameGiven || !isWishLate || current() === wish) return [];
       const host = hostArgument({ id: identity.id, name: current() }, context.members().hosts);

@@ -53,6 +53,7 @@ import { FullDisk } from "./full-disk.ts";
 import { gateFeature } from "./gate.ts";
 import { apiHandlers } from "./handlers.ts";
 import { keepHeapSmall } from "./heap.ts";
+import { scrapedHosts } from "./map/scraped-hosts.ts";
 import { membershipOf, storePreparedMesh } from "./membership.ts";
 import { bringUpNetwork } from "./network.ts";
 import { dialRefusal, proxyAddressesFeature } from "./own-traffic.ts";
@@ -234,6 +235,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   list.all.push(
     {
       name: "configuration",
+      warningKind: "configuration",
       warnings: () => [
         ...config.warnings,
         ...recoveryPhraseWarnings(config.stateDirectory),
@@ -252,7 +254,12 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
         return transport.listen();
       },
     },
-    { name: "datapath process", begin: () => path.process.start(), warnings: () => path.process.warnings() },
+    {
+      name: "datapath process",
+      begin: () => path.process.start(),
+      warningKind: "connections",
+      warnings: () => path.process.warnings(),
+    },
     {
       name: "protocols",
       begin() {
@@ -338,14 +345,15 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     tasksEnd.signal,
   );
   keepHeapSmall();
-  await servers.open(handlers, async () => {
-    const hosts = features.overview.hosts();
-    const [self, report] = [hosts.find((host) => host.key === key), await features.ownReport()];
-    return {
-      hosts,
-      containers: self ? features.overview.containers(self, report) : [],
-      features: await list.metrics(),
-    };
+  const surveyParts = {
+    drive: driver,
+    now: () => context.clock.now(),
+    survey: () => survey.status(),
+    overview: features.overview,
+  };
+  await servers.open(handlers, async ({ router: { version, warningCounts } }) => {
+    const own = { version, warningCounts, published: features.published(), ...(await features.ownReport()) };
+    return { hosts: await scrapedHosts(surveyParts, config.metricsScope, own), features: await list.metrics() };
   });
   stalls.begin();
   log.logger.info(

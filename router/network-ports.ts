@@ -33,6 +33,7 @@ const processPatienceMs = 15_000;
 
 export class NetworkPorts {
   readonly name = "network ports";
+  readonly warningKind = "networks";
   readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#reconnect() }];
   readonly #parts: NetworkPortsParts;
   readonly #present = new Set<number>();

@@ -35,6 +35,7 @@ const retryEveryMs = 2_000;
 
 export class Servers {
   readonly name = "servers";
+  readonly warningKind = "configuration";
   readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#retryMetrics() }];
   readonly #parts: ServersParts;
   #serveMetrics = async () => {};
@@ -64,7 +65,7 @@ export class Servers {
   /** `further`: the measurements that the status lacks. @throws ROUTER_ALREADY_RUNNING */
   async open(
     given: Partial<Handlers>,
-    further: () => Promise<Pick<Reading, "features" | "hosts" | "containers">>,
+    further: (status: Reading["status"]) => Promise<Pick<Reading, "features" | "hosts">>,
   ): Promise<void> {
     const { config, paths, log, guard } = this.#parts;
     // Callers use the API, which opens after the map.
@@ -76,15 +77,18 @@ export class Servers {
       if (!view.ready) this.#notReady();
       return view;
     };
-    const reading = async () => ({
-      status: await status(),
-      ready: await ready(),
-      events: log.counters(),
-      ignoredErrors: ignoredErrors(),
-      residentBytes: process.memoryUsage.rss(),
-      cpuSeconds: cpuSeconds(),
-      ...(await further()),
-    });
+    const reading = async () => {
+      const current = await status();
+      return {
+        status: current,
+        ready: await ready(),
+        events: log.counters(),
+        ignoredErrors: ignoredErrors(),
+        residentBytes: process.memoryUsage.rss(),
+        cpuSeconds: cpuSeconds(),
+        ...(await further(current)),
+      };
+    };
     this.#serveMetrics = async () => {
       this.#metrics = await serveMetrics(config.metricsAt, { ready, reading, isNode: config.kubernetes !== undefined });
       await guard.apply(config.metricsAt !== undefined && this.#metrics.warning === undefined);

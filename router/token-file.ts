@@ -40,6 +40,7 @@ export function tokenFileFeature({ config, paths, isMember, request, report }: T
     name,
     begin: () =>
       storeAndDelete().catch(({ message: reason }: Error) => report(event("warn", "token-not-deleted", { reason }))),
+    warningKind: "members",
     warnings() {
       if (!isMember() || (isAbsolute(value) && !existsSync(value))) return [];
       const place = isAbsolute(value) ? value : source;

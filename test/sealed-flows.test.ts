@@ -28,6 +28,7 @@ const description: Description = {
   cutOff: [],
   paths: [],
   warnings: [],
+  warningCounts: [],
   published: [],
   behindNat: false,
   address: null,

@@ -52,21 +52,26 @@ function headText({ ready, router, ipam, datapath }: Summary): string {
 
 export function hostsText(hosts: readonly HostView[]): string {
   const label = hostLabels(hosts);
+  // These two columns appear only when they have news.
+  const hasPlaintext = hosts.some(({ encrypted }) => encrypted === false);
+  const hasVersions = new Set(hosts.flatMap(({ version }) => version ?? [])).size > 1;
   const rows = hosts.map((host) => {
-    const { path, address, exposed, encrypted, containers } = host;
+    const { path, address, exposed, encrypted, containers, version } = host;
     const missing = exposed === null && path !== "down" ? "?" : "-";
     return [
       label(host),
       address === null ? missing : `${address}${exposed ? " (exposed)" : ""}`,
       path === "down" ? downText(host) : pathText(host),
-      encrypted === null ? "-" : encrypted ? "yes" : "NO",
+      ...(hasPlaintext ? [encrypted === null ? "-" : encrypted ? "yes" : "NO"] : []),
       roundTrip(host.rttMicros),
       lossText(host.loss),
       underlayText(host),
       String(containers),
+      ...(hasVersions ? [version ?? missing] : []),
     ];
   });
-  return table([["HOST", "ADDRESS", "PATH", "ENCRYPTED", "ROUND TRIP", "LOSS", "SENT TO", "CONTAINERS"], ...rows]);
+  const headings = ["HOST", "ADDRESS", "PATH", ...(hasPlaintext ? ["ENCRYPTED"] : []), "ROUND TRIP", "LOSS", "SENT TO"];
+  return table([[...headings, "CONTAINERS", ...(hasVersions ? ["VERSION"] : [])], ...rows]);
 }
 
 /** @example "down for 3h 12m" */

@@ -3,6 +3,7 @@ import { WeaveClient } from "../api/client.ts";
 import type { ContainerView } from "../api/containers.ts";
 import { hostLabels } from "../api/host-label.ts";
 import type { HostContainersView } from "../api/hosts.ts";
+import type { MapPortView } from "../api/mesh-map.ts";
 import { downText } from "./hosts-text.ts";
 import { print, withProgress } from "./output.ts";
 import { bytes, table } from "./render.ts";
@@ -47,6 +48,10 @@ function containersText(containers: readonly ContainerView[]): string {
 
 function meshText(hosts: readonly HostContainersView[]): string {
   const label = hostLabels(hosts);
+  const ports = hosts.flatMap((host) => host.published.map((port) => ({ ...port, host: label(host) })));
+  const portsByTarget = Map.groupBy(ports, ({ target }) => target);
+  const portsOf = (addresses: readonly string[]) => addresses.flatMap((address) => portsByTarget.get(address) ?? []);
+  const hasPorts = hosts.some(({ containers }) => containers.some(({ addresses }) => portsOf(addresses).length > 0));
   const rows = hosts.flatMap((host) =>
     host.containers.map((one) => [
       nameOf(one),
@@ -55,9 +60,17 @@ function meshText(hosts: readonly HostContainersView[]): string {
       one.health,
       ...[one.bytesIn, one.bytesOut].map((count) => (count === null ? "-" : bytes(count))),
       one.addresses.join(",") || "-",
+      ...(hasPorts ? [portsOf(one.addresses).map(portText).join(", ") || "-"] : []),
     ]),
   );
-  return table([["CONTAINER", "HOST", "NETWORK", "HEALTH", "RECEIVED", "SENT", "ADDRESS"], ...rows]);
+  const headings = ["CONTAINER", "HOST", "NETWORK", "HEALTH", "RECEIVED", "SENT", "ADDRESS"];
+  return table([[...headings, ...(hasPorts ? ["PUBLISHED"] : [])], ...rows]);
+}
+
+/** @example "vps:2222->22/tcp" */
+function portText({ host, address, hostPorts, ports, dead }: MapPortView & { readonly host: string }): string {
+  const place = address === null ? host : `${host}[${address}]`;
+  return `${place}:${hostPorts.split("/")[0]}->${ports}${dead ? " (dead)" : ""}`;
 }
 
 function nameOf({ id, name }: Named): string {

@@ -43,14 +43,14 @@ export function duration(ms: number): string {
   return `${Math.floor(seconds / 86_400)}d ${Math.floor((seconds % 86_400) / 3_600)}h`;
 }
 
-/** @example bytes(1536) // "1.5K" */
+/** @example bytes(1536) // "1.5KiB" */
 export function bytes(count: number): string {
   let value = count;
-  for (const unit of ["", "K", "M", "G"]) {
-    if (value < 1_024) return unit === "" ? `${value}` : `${value.toFixed(1)}${unit}`;
+  for (const unit of ["B", "KiB", "MiB", "GiB"]) {
+    if (value < 1_024) return `${unit === "B" ? value : value.toFixed(1)}${unit}`;
     value /= 1_024;
   }
-  return `${value.toFixed(1)}T`;
+  return `${value.toFixed(1)}TiB`;
 }
 
 /** @example rate(12_500) // "100 kbit/s" */

@@ -173,6 +173,7 @@ export namespace weave_survey {
         ready: boolean;
         traffic: weave_survey.Traffic.$Properties[];
         published: weave_survey.Port.$Properties[];
+        warningCounts: weave_survey.WarningCount.$Properties[];
         static encode(message: weave_survey.Description.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Description & weave_survey.Description.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -191,9 +192,32 @@ export namespace weave_survey {
             ready?: (boolean|null);
             traffic?: (weave_survey.Traffic.$Properties[]|null);
             published?: (weave_survey.Port.$Properties[]|null);
+            warningCounts?: (weave_survey.WarningCount.$Properties[]|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Description.$Properties;
+    }
+
+    interface IWarningCount extends weave_survey.WarningCount.$Properties {
+    }
+
+    class WarningCount {
+        constructor(properties?: weave_survey.WarningCount.$Properties);
+        $unknowns?: Uint8Array[];
+        kind: string;
+        count: number;
+        static encode(message: weave_survey.WarningCount.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.WarningCount & weave_survey.WarningCount.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace WarningCount {
+        interface $Properties {
+            kind?: (string|null);
+            count?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.WarningCount.$Properties;
     }
 
     interface IPort extends weave_survey.Port.$Properties {
@@ -207,6 +231,7 @@ export namespace weave_survey {
         ports: string;
         name: string;
         target?: (string|null);
+        dead: boolean;
         static encode(message: weave_survey.Port.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Port & weave_survey.Port.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -219,6 +244,7 @@ export namespace weave_survey {
             ports?: (string|null);
             name?: (string|null);
             target?: (string|null);
+            dead?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Port.$Properties;

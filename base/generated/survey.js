@@ -719,6 +719,7 @@ export const weave_survey = $root.weave_survey = (() => {
             this.flows = [];
             this.traffic = [];
             this.published = [];
+            this.warningCounts = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -736,6 +737,7 @@ export const weave_survey = $root.weave_survey = (() => {
         Description.prototype.ready = false;
         Description.prototype.traffic = $util.emptyArray;
         Description.prototype.published = $util.emptyArray;
+        Description.prototype.warningCounts = $util.emptyArray;
 
         let $oneOfFields;
 
@@ -780,6 +782,9 @@ export const weave_survey = $root.weave_survey = (() => {
             if (message.published != null && message.published.length)
                 for (let i = 0; i < message.published.length; ++i)
                     $root.weave_survey.Port.encode(message.published[i], writer.uint32(114).fork(), _depth + 1).ldelim();
+            if (message.warningCounts != null && message.warningCounts.length)
+                for (let i = 0; i < message.warningCounts.length; ++i)
+                    $root.weave_survey.WarningCount.encode(message.warningCounts[i], writer.uint32(122).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -904,6 +909,14 @@ export const weave_survey = $root.weave_survey = (() => {
                         message.published.push($root.weave_survey.Port.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
+                case 15: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.warningCounts && message.warningCounts.length))
+                            message.warningCounts = [];
+                        message.warningCounts.push($root.weave_survey.WarningCount.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -930,6 +943,106 @@ export const weave_survey = $root.weave_survey = (() => {
         return Description;
     })();
 
+    weave_survey.WarningCount = (function() {
+
+        const WarningCount = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        WarningCount.prototype.kind = "";
+        WarningCount.prototype.count = 0;
+
+        WarningCount.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.kind != null && $Object.hasOwnProperty.call(message, "kind") && message.kind !== "")
+                writer.uint32(10).string(message.kind);
+            if (message.count != null && $Object.hasOwnProperty.call(message, "count") && message.count !== 0)
+                writer.uint32(16).uint32(message.count);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        WarningCount.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.weave_survey.WarningCount();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.kind = value;
+                        else
+                            delete message.kind;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.count = value;
+                        else
+                            delete message.count;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        WarningCount.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/weave_survey.WarningCount";
+        };
+
+        return WarningCount;
+    })();
+
     weave_survey.Port = (function() {
 
         const Port = function (properties) {
@@ -944,6 +1057,7 @@ export const weave_survey = $root.weave_survey = (() => {
         Port.prototype.ports = "";
         Port.prototype.name = "";
         Port.prototype.target = null;
+        Port.prototype.dead = false;
 
         let $oneOfFields;
 
@@ -976,6 +1090,8 @@ export const weave_survey = $root.weave_survey = (() => {
                 writer.uint32(34).string(message.name);
             if (message.target != null && $Object.hasOwnProperty.call(message, "target"))
                 writer.uint32(42).string(message.target);
+            if (message.dead != null && $Object.hasOwnProperty.call(message, "dead") && message.dead !== false)
+                writer.uint32(48).bool(message.dead);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1048,6 +1164,15 @@ export const weave_survey = $root.weave_survey = (() => {
                             break;
                         message.target = reader.stringVerify();
                         message._target = "target";
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.dead = value;
+                        else
+                            delete message.dead;
                         continue;
                     }
                 }

@@ -22,6 +22,7 @@ const pollEveryMs = 10_000;
 
 export class KernelPath {
   readonly name = "kernel path";
+  readonly warningKind = "connections";
   readonly tasks: readonly Task[] = [
     { everyMs: pollEveryMs, run: async () => (this.#routed ? undefined : this.vxlan.poll()) },
   ];

@@ -440,4 +440,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 69da645226cc11cda75d4861dc4ad2e07d530667c84df67ffbda18df7c3da0fe
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 8e0bce01cf91404fc74321cbff67cf90d9e43abf0895a5aaedfbd4889d247716

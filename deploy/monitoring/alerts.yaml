@@ -6,17 +6,27 @@ groups:
       - record: weave:host_up
         expr: weave_host_up{ephemeral="false"} unless on (instance) weave_ephemeral
       # A host that reaches no other is at fault itself, so its view counts only if all views agree.
-      - alert: WeaveHostDown
+      - record: weave:host_down
         expr: >
-          min by (name) (weave:host_up and on (instance) weave:host_up == 1) == 0
-          or max by (name) (weave:host_up) == 0
+          min by (name, confined) (weave:host_up and on (instance) weave:host_up == 1) == 0
+          or max by (name, confined) (weave:host_up) == 0
+      - alert: WeaveHostDown
+        expr: weave:host_down{confined="false"}
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "Other hosts do not reach {{ $labels.name }}."
           remedy: "weave status. If the host is gone for good: weave host rm {{ $labels.name }}"
+      # A confined host may be a friend's, who may switch it off.
+      - alert: WeaveHostDown
+        expr: weave:host_down{confined="true"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Other hosts do not reach the confined host {{ $labels.name }}."
+          remedy: "weave status. If the host is gone for good: weave host rm {{ $labels.name }}"
       - alert: WeaveHostAlone
-        expr: max by (instance) (weave:host_up) == 0
+        expr: max by (instance) (weave:host_up) == 0 and on (instance) weave:host_up{confined="false"}
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -24,11 +34,24 @@ groups:
           remedy: weave doctor on that host
       # The operator's job is called NAMESPACE/weave.
       - alert: WeaveScrapeFails
-        expr: up{job=~"(.*/)?weave"} == 0 unless on (instance) last_over_time(weave_ephemeral[30d])
+        expr: >
+          up{job=~"(.*/)?weave"} == 0
+          unless on (instance) last_over_time(weave_ephemeral[30d])
+          unless on (instance) last_over_time(weave_confined[30d]) == 1
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "Prometheus gets no metrics from the router at {{ $labels.instance }}."
+          remedy: weave status on that host
+      - alert: WeaveScrapeFails
+        expr: >
+          up{job=~"(.*/)?weave"} == 0
+          and on (instance) last_over_time(weave_confined[30d]) == 1
+          unless on (instance) last_over_time(weave_ephemeral[30d])
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus gets no metrics from the confined host at {{ $labels.instance }}."
           remedy: weave status on that host
       - alert: WeaveNotReady
         expr: weave_ready == 0 unless on (instance) weave_ephemeral
@@ -50,9 +73,28 @@ groups:
           remedy: weave status connections
       # Warnings about single events end after ten minutes.
       - alert: WeaveWarning
-        expr: weave_warnings > 0 unless on (instance) weave_ephemeral
+        expr: max by (host, kind) (weave_warnings) > 0 unless on (host) weave_host_info{ephemeral="true"}
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The router at {{ $labels.instance }} reports a problem, such as a full disk or a duplicate address."
+          summary: "The router of {{ $labels.host }} has a warning of the kind {{ $labels.kind }}."
           remedy: weave status on that host
+      # Several targets may report one container or port. The wait also covers a start, during which both do not work yet.
+      - alert: WeaveContainerUnhealthy
+        expr: >
+          max by (host, container) (weave_container_info{health=~"unhealthy|cut-off|address-lost"})
+          unless on (host) weave_host_info{ephemeral="true"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The container {{ $labels.container }} on {{ $labels.host }} fails its health check, or is cut off from the mesh."
+          remedy: weave ps --all, then the container's log
+      - alert: WeavePublishedPortDead
+        expr: >
+          max by (host, port, container) (weave_published_port_up) == 0
+          unless on (host) weave_host_info{ephemeral="true"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The port {{ $labels.port }} of {{ $labels.host }} does not lead to {{ $labels.container }}."
+          remedy: weave publish ls on that host

@@ -46,6 +46,7 @@ const overflowShownMs: Millis = 3_600_000;
 
 export class HostAllowlists implements Feature {
   readonly name = "allowlists";
+  readonly warningKind = "policy";
   readonly tasks: readonly Task[] = [{ everyMs: checkEveryMs, run: () => this.#check() }];
   readonly #deps: Deps;
   /** By the container's id. */

@@ -62,6 +62,7 @@ const idleRoutes = "its routes have no effect, because it is not on the network 
 
 export class Containers implements Feature {
   readonly name = "containers";
+  readonly warningKind = "containers";
   readonly tasks: readonly Task[] = [
     {
       everyMs: reconcileEveryMs,

@@ -27,6 +27,7 @@ const reconcileEveryMs = 5_000;
 
 export class FloatingAddresses {
   readonly name = "floating addresses";
+  readonly warningKind = "addresses";
   readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
   readonly #deps: FeatureContext;
   readonly #serialize = oneAtATime();

@@ -57,6 +57,7 @@ const claimMs: Millis = 5_000;
 
 export class HostAddress {
   readonly name = "host's address";
+  readonly warningKind = "addresses";
   readonly tasks: readonly Task[] = [{ everyMs: checkEveryMs, run: () => this.#check() }];
   /** Subnet routes set it. */
   isNeededByRoutes = false;

@@ -44,6 +44,7 @@ const reconcileEveryMs = 2_000;
 
 export class HostRecord {
   readonly name = "host's record";
+  readonly warningKind = "containers";
   readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
   readonly #deps: Deps;
   readonly #table: EndpointsView<EndpointRow>;

@@ -54,6 +54,7 @@ const protection = "the ingress guard of the mesh";
 
 export class Ingress {
   readonly name = "ingress";
+  readonly warningKind = "configuration";
   readonly isNode: boolean;
   readonly #deps: IngressDeps;
   /** `weave launch --expose-from`, for the default network. */

@@ -26,7 +26,7 @@ export interface RecordEntry extends Parsed<typeof Entry> {
 }
 
 /** The fields of a row's entry that features supply (`HostRecord.annotate`). */
-export type Annotations = Partial<Pick<RecordEntry, "asPod" | "returnRoutes">>;
+export type Annotations = Partial<Pick<RecordEntry, "asPod" | "returnRoutes" | "closedPorts">>;
 
 /** docs/reference/limits.md lists these limits for users. */
 const nameBytesMax = 253;
@@ -118,6 +118,8 @@ const entrySchema = (listOf: ListSchema) =>
     returnRoutes: v.optional(
       listOf(PrintableName, tooMany("return routes for published ports", "Publish ranges in place of single ports")),
     ),
+    /** Its published ports at which no program listens, such as `80/tcp`. They are only shown. */
+    closedPorts: v.optional(listOf(PrintableName, tooMany("closed ports that are published", "Publish fewer ports"))),
     /** This and the next two let other hosts explain a container's policies. No rule of theirs depends on them. */
     floating: v.optional(listOf(Address, tooMany("floating addresses", fewerAllowed))),
     ownNetworks: v.optional(
@@ -189,7 +191,7 @@ function sizeProblemOf(entry: RecordEntry): string | undefined {
  */
 export function fittingPartOf(entry: RecordEntry): RecordEntry | undefined {
   if (bytesOf(entry) <= bytesMax) return entry;
-  const withoutRoutes = { ...entry, returnRoutes: undefined };
+  const withoutRoutes = { ...entry, returnRoutes: undefined, closedPorts: undefined };
   return [withoutRoutes, { ...withoutRoutes, names: [] }].find((part) => bytesOf(part) <= bytesMax);
 }
 
@@ -235,6 +237,7 @@ export function entriesOf(
       isUnhealthy,
       isWithheld,
       returnRoutes: annotations.returnRoutes,
+      closedPorts: annotations.closedPorts,
       ...(labelled && policyFactsOf(row)),
     },
     ...names.flatMap((one) => entryOfGiven(id, one) ?? []).map((entry) => ({ ...entry, isUnhealthy })),

@@ -93,6 +93,7 @@ const ownAddressesFreshMs: Millis = 5_000;
 
 export class MeshNames {
   readonly name = "names";
+  readonly warningKind = "names";
   readonly tasks: readonly Task[] = [
     { everyMs: listenEveryMs, run: async () => this.#listen() },
     { everyMs: expireEveryMs, run: async () => this.server.resolvedNames.expire() },

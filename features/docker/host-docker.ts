@@ -30,6 +30,7 @@ const localNamesMsMax: Millis = 2_000;
 
 export class HostDocker implements Feature {
   readonly name = "docker";
+  readonly warningKind = "containers";
   readonly tasks: readonly Task[];
   readonly handlers: NonNullable<Feature["handlers"]> = {
     "POST /{call}": async ({ call, ...request }, signal) => {

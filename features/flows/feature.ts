@@ -62,6 +62,7 @@ interface Deps extends HoldersDeps, Pick<FeatureContext, "event" | "clock" | "pr
 
 export class HostFlows {
   readonly name = "flows";
+  readonly warningKind = "policy";
   readonly tasks: readonly Task[] = [
     { everyMs: readEveryMs, run: () => this.#readIfCounting() },
     { everyMs: paceMs, run: () => this.#reader.pace() },

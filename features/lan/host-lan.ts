@@ -30,6 +30,7 @@ const holderOf = (port: string) => `LAN port ${port}`;
 
 export class HostLan {
   readonly name = "LAN ports";
+  readonly warningKind = "networks";
   readonly #parts: HostLanParts;
   readonly #serialize = oneAtATime();
   readonly #shared: ReturnType<typeof lanPorts.on>;

@@ -44,6 +44,7 @@ const namedMax = 3;
 /** All methods also accept the default network. */
 export class Networks implements Feature {
   readonly name = "networks";
+  readonly warningKind = "networks";
   readonly tasks: readonly Task[] = [{ everyMs: sweepEveryMs, run: (changed) => this.#sweep(changed) }];
   readonly handlers: Partial<Handlers> = {
     "GET /v1/networks": () => this.list(),

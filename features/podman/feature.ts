@@ -72,6 +72,7 @@ export function podmanFeature(
       });
     },
     close: () => follower.close(),
+    warningKind: "containers",
     warnings: () => [
       ...follower.warnings(),
       ...adapter.warnings(),

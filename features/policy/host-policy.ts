@@ -56,6 +56,7 @@ const retainEveryMs: Millis = 60_000;
 
 export class HostPolicy {
   readonly name = "policy";
+  readonly warningKind = "policy";
   readonly tasks: readonly Task[] = [
     { everyMs: retryEveryMs, run: () => this.#inBoth((rules) => rules.retry()) },
     { everyMs: retainEveryMs, run: () => this.#followExpiry() },

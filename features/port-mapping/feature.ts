@@ -17,6 +17,7 @@ const waitMsMax = 7_000;
 
 export class PortMapping implements Feature {
   readonly name: string = portMappingTexts.name;
+  readonly warningKind = "connections";
   /** Far more often than the lease needs, to notice a gateway's reboot or new address. */
   readonly tasks = [{ everyMs: 30_000, run: () => this.#reconcile() }];
   readonly #context: FeatureContext;

@@ -4,6 +4,7 @@ import { event } from "../../base/machine.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Feature } from "../feature.ts";
 import { rivalsWarning } from "./binding.ts";
+import { ClosedPorts, pauseMs } from "./closed-ports.ts";
 import { publishTable } from "./forwarding-rules.ts";
 import { GatewayHealth } from "./gateway-health.ts";
 import { publicationViews, publishHandlers } from "./handlers.ts";
@@ -20,11 +21,15 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & {
   const publisher = new Publisher(deps);
   const health = new GatewayHealth(deps, () => void reconcile());
   const returnRoutes = new ReturnRoutes(deps, () => publisher.granted(), health);
+  const closedPorts = new ClosedPorts(deps);
+  const checkPorts = coalesced(() => closedPorts.check([...publisher.all, ...publisher.granted()]));
   let isRunning = false;
   let warnings: readonly string[] = [];
   const apply = coalesced(async () => {
     if (!isRunning) return;
     await publisher.reconcile();
+    // Before the return routes, for which `weave publish add` waits, so that it can report a closed port.
+    if (isRunning) await checkPorts();
     if (isRunning) await returnRoutes.refresh();
     warnings = [];
   });
@@ -49,7 +54,10 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & {
       await apply();
       await returnRoutes.tried();
     }),
-    tasks: [{ everyMs: 5_000, run: reconcile }],
+    tasks: [
+      { everyMs: 5_000, run: reconcile },
+      { everyMs: pauseMs.least, run: async () => (closedPorts.isDue ? checkPorts() : undefined) },
+    ],
     begin() {
       isRunning = true;
       deps.directory.watch(() => void reconcile());
@@ -64,6 +72,7 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & {
     update: (names) => void (publisher.approved.update(names).length > 0 && reconcile()),
     presentChanged: () => void reconcile(),
     statusLine: () => publisher.all.map((one) => `${portsText(one.hostPorts)} to ${one.name}`).join(", ") || undefined,
+    warningKind: "networks",
     warnings: () => [...warnings, ...portWarnings()],
   };
 }

@@ -164,6 +164,15 @@ export class Publisher {
     return new Map(this.all.map((one) => [one, this.#problemOf(one, listening)]));
   }
 
+  /** Completes the sentence "the port ...", if the container's host reports that no program listens (closed-ports.ts). */
+  whyClosed(publication: Publication): string | undefined {
+    const closed = this.#deps.directory.at(publication.target ?? "")?.closedPorts;
+    if (closed === undefined) return undefined;
+    const services = [publication, ...this.approvalsOf(this.#deps.self, publication)];
+    if (!services.some(({ ports }) => closed.includes(portsText(ports)))) return undefined;
+    return `waits for a program in ${publication.name} to listen on ${portsText(publication.ports)}, at another address than localhost`;
+  }
+
   /** Why the port refuses IPv6 clients. Undefined: it serves them, or it has no target. */
   whyIpv4Only(publication: Publication): string | undefined {
     const { name, target } = publication;

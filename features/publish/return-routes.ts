@@ -62,6 +62,7 @@ type Plan = ReadonlyMap<string, readonly ReturnRoute[]>;
 
 export class ReturnRoutes implements NamespaceOwner<Plan> {
   readonly name = "the return routes";
+  readonly warningKind = "networks";
   readonly retriesAfterFallback = true;
   /** Called when `inForce` has changed for a port. */
   onChange = (): void => {};

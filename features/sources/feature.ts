@@ -96,6 +96,7 @@ export function sourcesFeature(deps: SourcesDeps): Feature {
     ownersChanged() {
       if (ranges !== rangesOf(deps.ipam()).join()) void reconcile();
     },
+    warningKind: "protection",
     warnings: () => (failure === undefined ? [] : [`cannot update the check of source addresses: ${failure}`]),
   };
 }

@@ -71,6 +71,7 @@ export const isAddressRefused = (error: unknown): boolean =>
 
 export class MeshRoutes {
   readonly name = "Routes";
+  readonly warningKind = "networks";
   readonly tasks: readonly Task[] = [
     {
       everyMs: peersEveryMs,

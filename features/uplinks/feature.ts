@@ -53,6 +53,7 @@ const noChoice: UplinksMessage = { kind: "uplinks", ipv4Backup: 0, ipv6Backup: 0
 
 export class Uplinks implements Feature, Egress {
   readonly name = "Uplinks";
+  readonly warningKind = "connections";
   readonly tasks = [{ everyMs: repeatEveryMs, run: () => this.#repeat() }];
   readonly #context: FeatureContext;
   readonly #parts: UplinksParts;

@@ -77,7 +77,7 @@ export class Answers {
     const shown = {
       ...own,
       ...(!isAdmin(requester) && { flows: [] }),
-      ...(isConfined(requester) && { traffic: [], published: [], cutOff: [], warnings: [] }),
+      ...(isConfined(requester) && { traffic: [], published: [], cutOff: [], warnings: [], warningCounts: [] }),
     };
     // A new key for each answer, because the requester chose the nonce and may repeat it.
     const secret = random.bytes(boxKeyBytes);

@@ -3,6 +3,7 @@
  * Its containers are in the directory (`features/containers/directory.ts`).
  */
 import type { MapFlowView, MapHostView, MapPathView } from "../../api/mesh-map.ts";
+import type { WarningCount } from "../../api/warning-kinds.ts";
 import type { Ipv4 } from "../../base/address.ts";
 import { abridgedLines } from "../../base/lists.ts";
 
@@ -14,6 +15,8 @@ export interface Description {
   readonly paths: readonly MapPathView[];
   readonly published: MapHostView["published"];
   readonly warnings: readonly string[];
+  /** Also counts the warnings for which `warnings` has no room. */
+  readonly warningCounts: readonly WarningCount[];
   readonly behindNat: boolean;
   /** The host's own, on the default network. */
   readonly address: Ipv4 | null;

@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { FlowEndView, type MapPathView } from "../../api/mesh-map.ts";
+import { warningKinds } from "../../api/warning-kinds.ts";
 import { fromHex, toHex } from "../../base/bytes.ts";
 import { bounded, cutOffMax, type Description, textLengthMax } from "./description.ts";
 import { decodeDescription, decodeMessage, encodeDescription, encodeMessage } from "./wire.ts";
@@ -41,9 +42,11 @@ const aDescription = fc.record<Description>({
   cutOff: fc.array(fc.record({ address: fc.ipV4(), reason: aText }), { maxLength: 5 }),
   paths: fc.array(aPath, { maxLength: 5 }),
   warnings: fc.array(aText, { maxLength: 3 }),
+  warningCounts: fc.array(fc.record({ kind: fc.constantFrom(...warningKinds), count: fc.nat() }), { maxLength: 3 }),
   published: fc.array(
     fc.record({
       address: fc.option(fc.ipV6()),
+      dead: fc.boolean(),
       hostPorts: fc.constant("53/udp"),
       ports: fc.constant("5353/udp"),
       name: aText,
@@ -97,6 +100,7 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
     cutOff: [],
     paths: [],
     warnings: [],
+    warningCounts: [],
     published: [],
     behindNat: false,
     address: null,

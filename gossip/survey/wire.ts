@@ -10,6 +10,7 @@
  */
 import * as v from "valibot";
 import { FlowEndView } from "../../api/mesh-map.ts";
+import { warningKinds } from "../../api/warning-kinds.ts";
 import { decodeSafely } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
 import { isIp } from "../../base/ip.ts";
@@ -120,7 +121,10 @@ const port = v.object({
   ports: word,
   name: text,
   target: v.nullable(word),
+  dead: v.boolean(),
 });
+/** Leaves room for the kinds of later releases. */
+const warningKindsMax = 32;
 const descriptionSchema = v.object({
   version: text,
   cutOff: listOf(v.object({ address: text, reason: text }), cutOffMax),
@@ -128,6 +132,10 @@ const descriptionSchema = v.object({
   paths: listOf(path, pathsMax),
   published: listOf(port, publishedMax),
   warnings: listOf(text, warningsMax),
+  warningCounts: listOf(
+    v.object({ kind: v.fallback(v.picklist(warningKinds), "other"), count: v.number() }),
+    warningKindsMax,
+  ),
   behindNat: v.boolean(),
   address: v.nullable(v.number()),
   exposed: v.boolean(),

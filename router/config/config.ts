@@ -144,6 +144,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     connectionLimit: connectionLimitOf(settings.get("conn-limit")),
     /** Where metrics are served; undefined: nowhere. */
     metricsAt: checkMetrics(settings.get("metrics-addr")),
+    metricsScope: choice(settings.get("metrics-scope"), ["host", "mesh"]),
     stateDirectory: checkPath(settings.get("state-dir")),
     logLevel: choice(settings.get("log-level"), ["debug", "info", "warn", "error"]),
     /** Undefined: standard error. */

@@ -88,6 +88,7 @@ export function rangeOverlapFeature(config: RouterConfig, meshRange: () => Cidr 
     },
     // After a failure, the next change checks again.
     ownersChanged: () => void check().catch(() => ignoreError("option-check-is-retried")),
+    warningKind: "addresses",
     warnings: () =>
       found.routes === ""
         ? []

@@ -11,15 +11,18 @@ import { isConnected } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { hostsView, pathsIn } from "./hosts-view.ts";
 
-interface Parts {
+export interface SurveyParts {
   readonly drive: {
     status(): RouterStatus;
     feed(input: { kind: "look"; once: true } | { kind: "probe"; peer: PeerKey }): void;
   };
   now(): Millis;
   survey(): SurveyStatus;
-  describeSelf(): Promise<Description>;
   readonly overview: Overview;
+}
+
+interface Parts extends SurveyParts {
+  describeSelf(): Promise<Description>;
 }
 
 const pollMs: Millis = 100;
@@ -55,14 +58,13 @@ export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "G
       const since = parts.now();
       const self = drive.status().mesh.key;
       const all = overview.hosts();
-      const awaited = all
-        .filter((host) => host.key !== self && overview.containers(host).length > 0)
-        .map(({ key }) => key);
+      const awaited = all.flatMap(({ key }) => (key === self ? [] : key));
       await askHosts(parts, awaited, Math.min(roundMsMax, askingMsPerHost * all.length));
       const descriptionOf = await descriptionsSince(parts, since);
       return overview.hosts().map((host) => {
         const { key, ...named } = host;
-        return { ...named, containers: overview.containers(host, descriptionOf(key)) };
+        const said = descriptionOf(key);
+        return { ...named, containers: overview.containers(host, said), published: said?.published ?? [] };
       });
     },
   };
@@ -81,7 +83,11 @@ async function descriptionsSince(parts: Parts, since: Millis): Promise<(host: Pe
  * Asks all hosts, and waits for the `awaited` ones. Returns those that are silent, but still count as connected.
  * `roundMs`: further time for asking.
  */
-async function askHosts(parts: Parts, awaited: readonly PeerKey[], roundMs: Millis = 0): Promise<readonly PeerKey[]> {
+export async function askHosts(
+  parts: SurveyParts,
+  awaited: readonly PeerKey[],
+  roundMs: Millis = 0,
+): Promise<readonly PeerKey[]> {
   const since = parts.now();
   const silent = () => {
     const [status, { descriptions }] = [parts.drive.status(), parts.survey()];
@@ -133,7 +139,7 @@ function unprovenPaths(status: RouterStatus, since: Millis): RouterStatus["datap
   });
 }
 
-async function until(parts: Parts, patienceMs: Millis, isDone: () => boolean): Promise<void> {
+async function until(parts: SurveyParts, patienceMs: Millis, isDone: () => boolean): Promise<void> {
   const deadline = parts.now() + patienceMs + parts.drive.status().mesh.roundTripMs;
   while (!isDone() && parts.now() < deadline) await sleep(pollMs);
 }

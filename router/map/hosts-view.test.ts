@@ -13,7 +13,7 @@ const status = {
   datapath: { asOf: 0, peers: [{ key, path: { kind: "direct" }, rttMicros: 300, candidates, drops: {} }] },
 } as unknown as RouterStatus;
 
-const host = { key, id: "02:vps", name: "vps", downSince: 1, ephemeral: false };
+const host = { key, id: "02:vps", name: "vps", downSince: 1, ephemeral: false, confined: false };
 const overview = { hosts: () => [host], containers: () => [] };
 
 test("its path is direct only if it answers probes now", () => {

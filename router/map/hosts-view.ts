@@ -1,7 +1,7 @@
 /** The rows of `weave status`: what this host measures, and what the others report about themselves. Pure. */
 
 import { type HostPath, pathTo, unmeasured } from "../../api/host-path.ts";
-import type { HostView } from "../../api/hosts.ts";
+import { type HostView, shownVersion } from "../../api/hosts.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
@@ -53,6 +53,7 @@ export function hostsView(
       address: said?.address ? formatIpv4(said.address) : null,
       exposed: said?.exposed ?? null,
       ready: said?.ready ?? null,
+      version: shownVersion(said?.version),
       containers: overview.containers(host).length,
       dependents: dependentsOf(key),
     };

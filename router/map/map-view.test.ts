@@ -36,6 +36,7 @@ const facts = {
   mtu: 1_376,
   fastPath: null,
   warnings: ["look"],
+  warningCounts: [],
   address: null,
   exposed: false,
   ready: true,
@@ -67,6 +68,7 @@ test("the map has all hosts, what they said and how old that is, with containers
     cutOff: [],
     paths: [],
     warnings: [],
+    warningCounts: [],
     published: [],
     behindNat: true,
     address: null,
@@ -92,6 +94,7 @@ test("the map has all hosts, what they said and how old that is, with containers
     name: `h${key}`,
     downSince: null,
     ephemeral: false,
+    confined: false,
   }));
   const map = mapView(meshStatus(), {
     time: 10_000,

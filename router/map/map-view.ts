@@ -38,7 +38,7 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
   const reports: Report[] = [];
   const { mesh } = status;
   const hosts = overview.hosts().map((host): MapHostView => {
-    const { key, id, name, downSince, ephemeral } = host;
+    const { key, id, name, downSince, ephemeral, confined } = host;
     const peer = mesh.peers.get(key);
     const said = key === mesh.key ? own && { at: now, description: own } : descriptions.get(key);
     if (said) reports.push({ host: id, description: said.description });
@@ -50,6 +50,7 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
       state: key === mesh.key ? "self" : stateOf(peer),
       downSince,
       ephemeral,
+      confined,
       underlay: peer?.underlay ? formatEndpoint(peer.underlay) : null,
       describedMs: said ? Math.max(0, Math.round(now - said.at)) : null,
       version,

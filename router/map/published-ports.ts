@@ -5,12 +5,12 @@ import { addressesOn, type EndpointRow, idOf } from "../../features/containers/e
 
 export function publishedPorts(
   rows: readonly EndpointRow[],
-  publications: readonly Pick<PublicationView, "name" | "hostPorts" | "ports" | "target">[],
+  publications: readonly Pick<PublicationView, "name" | "hostPorts" | "ports" | "target" | "problem">[],
 ): readonly MapPortView[] {
   // Each row of a container has all its ports.
   const ofDocker = Array.from(Map.groupBy(rows, idOf).values(), ([row]) => (row ? portsOf(row) : [])).flat();
-  const ofWeave = publications.map(({ name, hostPorts, ports, target = null }) => {
-    return { address: null, hostPorts, ports, name, target };
+  const ofWeave = publications.map(({ name, hostPorts, ports, target = null, problem }) => {
+    return { address: null, hostPorts, ports, name, target, dead: problem !== undefined };
   });
   return [...ofWeave, ...ofDocker].toSorted(
     (a, b) => Number.parseInt(a.hostPorts, 10) - Number.parseInt(b.hostPorts, 10),
@@ -39,6 +39,7 @@ function portsOf(row: EndpointRow): readonly MapPortView[] {
         ports: textOf(port),
         name: row.name,
         target: addressesOn(row)[0] ?? null,
+        dead: false,
       };
     });
   });

@@ -8,8 +8,11 @@ import type { Description } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-view.ts";
 
-export type SelfFacts = Pick<ShellFacts, "fastPath" | "warnings"> &
-  Pick<Description, "address" | "exposed" | "ready" | "traffic" | "cutOff" | "published" | "flows">;
+export type SelfFacts = Pick<ShellFacts, "fastPath"> &
+  Pick<
+    Description,
+    "warnings" | "warningCounts" | "address" | "exposed" | "ready" | "traffic" | "cutOff" | "published" | "flows"
+  >;
 
 type Peer = ReturnType<typeof datapathPeerView>;
 
@@ -57,6 +60,7 @@ export class SelfDescription {
       paths,
       published: facts.published,
       warnings: facts.warnings,
+      warningCounts: facts.warningCounts,
       address: facts.address,
       exposed: facts.exposed,
       ready: facts.ready,

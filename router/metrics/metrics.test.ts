@@ -62,7 +62,6 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
     status,
     ready,
     hosts: [],
-    containers: [],
     features: [],
     ignoredErrors: new Map([["policy-is-retried", 2]]),
     events: { "direct-path-died": 1 },
@@ -142,6 +141,23 @@ test("the rules that allowed most have series, and the others are counted", () =
   expect(rules).toHaveLength(rulesMax);
   expect(rules.at(-1)).toBe('weave_policy_allowed_connections_total{policy="shop/here",rule="ingress 6"} 5');
   expect(lines.at(-1)).toBe("weave_policy_rules_omitted 5");
+});
+
+test("another host can neither repeat a series nor choose long or arbitrary labels", () => {
+  const port = { address: "x".repeat(64), hostPorts: "80/tcp", ports: "80/tcp", name: "\n".repeat(512), target: null };
+  const details = {
+    version: "see https://example.com",
+    containers: [],
+    published: [port, port, { ...port, hostPorts: "eighty" }].map((published) => ({ ...published, dead: false })),
+    warningCounts: [{ kind: "other", count: 1 } as const, { kind: "other", count: 1 } as const],
+  };
+  const host = { id: "02:00:00:00:00:02", name: "h2", downSince: null, ephemeral: false, confined: true, details };
+  const lines = metricsText({ ...reading([]), hosts: [host] }).text.split("\n");
+  expect(lines.filter((line) => line.includes('host="h2"'))).toEqual([
+    'weave_host_info{host="h2",version="invalid",ephemeral="false",confined="true"} 1',
+    'weave_warnings{host="h2",kind="other"} 1',
+    `weave_published_port_up{host="h2",address="",port="80/tcp",container="${"?".repeat(253)}"} 1`,
+  ]);
 });
 
 test("what has no value has no sample", () => {

@@ -3,7 +3,7 @@
  * shows. Pulled: nothing is counted here, a scrape reads one snapshot. Names begin with `weave_`, units are base units
  * (seconds, bytes), and counters end in `_total`. A counter begins anew with the process that counts it.
  *
- * Each member and each container of this host has a few series. Those of paths exist for the `peersMax` peers with most
+ * Each member and each container in `--metrics-scope` has a few series. Those of paths exist for the `peersMax` peers with most
  * traffic (`weave_peers_omitted` counts the rest), likewise for rules of policies; reasons and events come from catalogues.
  */
 
@@ -43,7 +43,6 @@ export const metrics: readonly Metric<Reading>[] = [
     "Longest stall of the router's event loop in the last ten minutes.",
     ({ status }) => seconds(status.router.longestStallMs),
   ),
-  singleGauge("warnings", "Number of warnings in weave status.", ({ status }) => status.router.warnings.length),
   singleGauge("encryption_enabled", "1 if the mesh is encrypted.", ({ status }) => Number(status.router.encryption)),
   singleGauge("router_resident_memory_bytes", "Resident memory of the router.", ({ residentBytes }) => residentBytes),
   singleCounter("router_cpu_seconds_total", "User and system CPU time of the router.", ({ cpuSeconds }) => cpuSeconds),

@@ -1,13 +1,25 @@
-/** The metrics of all members, and of this host's containers. They show the rows of `weave status` and `weave ps --all`. */
+/**
+ * The metrics of the members, and of their containers, published ports and warnings. They show the rows of `weave status`,
+ * `weave ps --all` and the map. Other hosts write many of the labels' values, so each value is checked or truncated.
+ */
+import { hostLabels } from "../../api/host-label.ts";
+import { shownVersion } from "../../api/hosts.ts";
+import { parseIp } from "../../base/ip.ts";
 import { bothWays, counter, gauge, type Metric, type Sample, seconds, singleGauge } from "../../base/metric.ts";
-import type { Reading } from "./reading.ts";
+import { printable } from "../../base/printable.ts";
+import type { HostDetails, Reading } from "./reading.ts";
 
 type Host = Reading["hosts"][number];
 
+/** As for the name of a container in the directory. */
+const nameBytesMax = 253;
+const portsPattern = /^\d{1,5}(-\d{1,5})?\/(tcp|udp|sctp)$/;
+
 export const overviewMetrics: readonly Metric<Reading>[] = [
-  singleGauge("ephemeral", "1 on an ephemeral host; absent on others.", ({ status, hosts }) =>
-    hosts.some(({ id, ephemeral }) => ephemeral && id === status.router.id) ? 1 : null,
+  singleGauge("ephemeral", "1 on an ephemeral host; absent on others.", (reading) =>
+    ownHost(reading)?.ephemeral ? 1 : null,
   ),
+  singleGauge("confined", "1 if this host is confined.", (reading) => Number(ownHost(reading)?.confined ?? false)),
   hostGauge("host_up", "1 if this router reaches the router of that member, directly or through others.", (host) =>
     Number(host.downSince === null),
   ),
@@ -15,33 +27,80 @@ export const overviewMetrics: readonly Metric<Reading>[] = [
     seconds(host.downSince),
   ),
   gauge(
+    "host_info",
+    "Always 1, for each host in --metrics-scope. An empty version: the host has not answered, so its warnings and published ports are unknown.",
+    ["host", "version", "ephemeral", "confined"],
+    inScope(({ version }, host) => [[1, { version: shownVersion(version) ?? "", ...rolesOf(host) }]]),
+  ),
+  gauge(
+    "warnings",
+    "Warnings in weave status, for each host in --metrics-scope. A kind without warnings has no series.",
+    ["host", "kind"],
+    inScope(({ warningCounts }) => warningCounts.map(({ kind, count }) => [count, { kind }])),
+  ),
+  gauge(
+    "published_port_up",
+    "For each published port of the hosts in --metrics-scope: 1 if it works, 0 if weave publish ls names a problem or its host is down.",
+    ["host", "address", "port", "container"],
+    inScope(({ published }, { downSince }) =>
+      published
+        .filter(({ hostPorts }) => portsPattern.test(hostPorts))
+        .map(({ address, hostPorts: port, name, dead }) => [
+          Number(!dead && downSince === null),
+          { address: parseIp(address ?? "") ?? "", port, container: printable(name, nameBytesMax) },
+        ]),
+    ),
+  ),
+  gauge(
     "container_info",
-    "Always 1, for each container of this host. The labels are as in weave ps --all.",
+    "Always 1, for each container of the hosts in --metrics-scope. The labels are as in weave ps --all.",
     ["id", "container", "host", "networks", "health"],
-    ({ status, containers }) =>
+    inScope(({ containers }) =>
       containers.map(({ id, name, networks, health }) => [
         1,
-        { id, container: name ?? id, host: status.router.name, networks: networks.join(), health },
+        { id, container: name ?? id, networks: networks.join(), health },
       ]),
+    ),
   ),
   counter(
     "container_bytes_total",
-    "Bytes that a container of this host received (in) and sent (out) on the mesh.",
-    ["id", "container", "direction"],
-    ({ containers }) =>
+    "Bytes that a container received (in) and sent (out) on the mesh. Another host reports its 256 busiest containers.",
+    ["id", "container", "host", "direction"],
+    inScope(({ containers }) =>
       containers.flatMap(({ id, name, bytesIn, bytesOut }) =>
         bothWays(bytesIn ?? undefined, bytesOut ?? undefined).map(
           ([count, direction]): Sample => [count, { id, container: name ?? id, ...direction }],
         ),
       ),
+    ),
   ),
 ];
 
+function ownHost({ status, hosts }: Reading): Host | undefined {
+  return hosts.find(({ id }) => id === status.router.id);
+}
+
+function rolesOf({ ephemeral, confined }: Host) {
+  return { ephemeral: String(ephemeral), confined: String(confined) };
+}
+
 /** A series for each member but this host. */
 function hostGauge(name: string, help: string, read: (host: Host) => number | null): Metric<Reading> {
-  return gauge(name, help, ["peer", "name", "ephemeral"], ({ status, hosts }) =>
+  return gauge(name, help, ["peer", "name", "ephemeral", "confined"], ({ status, hosts }) =>
     hosts
       .filter(({ id }) => id !== status.router.id)
-      .map((host) => [read(host), { peer: host.id, name: host.name, ephemeral: String(host.ephemeral) }]),
+      .map((host) => [read(host), { peer: host.id, name: host.name, ...rolesOf(host) }]),
   );
+}
+
+/** Reads each host that has details, and adds the label `host`. A host may repeat an item, and Prometheus refuses a repeated series. */
+function inScope(read: (details: HostDetails, host: Host) => readonly Sample[]): Metric<Reading>["read"] {
+  return ({ hosts }) => {
+    const label = hostLabels(hosts);
+    return hosts.flatMap((host) => {
+      const samples = host.details === undefined ? [] : read(host.details, host);
+      const distinct = new Map(samples.map((sample) => [Object.values(sample[1] ?? {}).join("\n"), sample]));
+      return Array.from(distinct.values(), ([value, labels]): Sample => [value, { ...labels, host: label(host) }]);
+    });
+  };
 }

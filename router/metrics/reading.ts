@@ -2,15 +2,23 @@
 
 import type { HostContainersView } from "../../api/hosts.ts";
 import type { ReadyView, StatusView } from "../../api/status.ts";
+import type { WarningCount } from "../../api/warning-kinds.ts";
 import type { Metric } from "../../base/metric.ts";
+
+export interface HostDetails extends Pick<HostContainersView, "containers" | "published"> {
+  /** Undefined: the host has not answered. */
+  readonly version: string | undefined;
+  readonly warningCounts: readonly WarningCount[];
+}
 
 /** One snapshot, taken at a scrape. */
 export interface Reading {
   readonly status: StatusView;
   readonly ready: ReadyView;
-  readonly hosts: readonly Omit<HostContainersView, "containers">[];
-  /** Only this host's. */
-  readonly containers: HostContainersView["containers"];
+  /** All members. Those in `--metrics-scope` have details. */
+  readonly hosts: readonly (Omit<HostContainersView, "containers" | "published"> & {
+    readonly details?: HostDetails;
+  })[];
   readonly features: readonly Metric<void>[];
   readonly events: Readonly<Record<string, number>>;
   readonly ignoredErrors: ReadonlyMap<string, number>;

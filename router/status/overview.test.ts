@@ -4,7 +4,7 @@ import { a, b, closedPort, type MemoryHost, MemoryMesh, rowOf } from "../../feat
 import { Overview, type OverviewHost } from "./overview.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-const office: OverviewHost = { key: b, id: "bb", name: "office", downSince: null, ephemeral: false };
+const office: OverviewHost = { key: b, id: "bb", name: "office", downSince: null, ephemeral: false, confined: false };
 afterEach(() => vi.useRealTimers());
 
 /** `peers`: the topology, which forgets a host that is away. */

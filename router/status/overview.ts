@@ -21,6 +21,7 @@ export interface OverviewHost extends Named {
   /** When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does. */
   readonly downSince: number | null;
   readonly ephemeral: boolean;
+  readonly confined: boolean;
 }
 
 interface Deps extends Pick<FeatureContext, "store" | "present"> {
@@ -58,7 +59,8 @@ export class Overview {
       const isUp = isConnected(status, key);
       if (!isUp && (member ? member.state === "ejected" : !inUse.has(key))) return [];
       const downSince = isUp ? null : (this.#downSince[key] ?? Date.now());
-      return { key, ...named, downSince, ephemeral: member?.terms.ephemeralSeconds !== undefined };
+      const { ephemeralSeconds, networks } = member?.terms ?? {};
+      return { key, ...named, downSince, ephemeral: ephemeralSeconds !== undefined, confined: networks !== undefined };
     });
     this.#downSince = Object.fromEntries(
       hosts.flatMap(({ key, downSince }) => (downSince === null ? [] : [[key, downSince]])),

@@ -21,6 +21,7 @@ import type {
 } from "../../api/status.ts";
 import { takeoverWaitText } from "../../api/takeover-wait.ts";
 import { version } from "../../api/version.ts";
+import { countByKind, type Warning, type WarningKind, warningsOfKind } from "../../api/warning-kinds.ts";
 import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -59,7 +60,7 @@ export interface ShellFacts
   readonly uplinks?: StatusView["uplinks"];
   /** The current time on the machines' clock. Ages are relative to it, not to a machine's last step. */
   readonly now: number;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   readonly datapathStarts: number;
   /** The longest time of the last ten minutes that the router was held up. */
   readonly longestStallMs: number;
@@ -104,35 +105,51 @@ function lacksProxyLine({ state, outbound, through, isForwarded }: ConnectionSta
   return state === "established" && !outbound && through !== undefined && isLoopback(through) && !isForwarded;
 }
 
-function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readonly OtherMeshView[]): RouterView {
+function warningsOf(
+  status: RouterStatus,
+  facts: ShellFacts,
+  otherMeshes: readonly OtherMeshView[],
+): readonly Warning[] {
   const { mesh, ipam } = status;
-  const warnings = [...facts.warnings, ...otherMeshes.map((other) => otherMeshWarning(mesh.meshId ?? "", other))];
-  warnings.push(...quarantineTexts(status));
+  const warnings = [...facts.warnings];
+  const add = (kind: WarningKind, ...texts: readonly string[]) => warnings.push(...warningsOfKind(kind, texts));
+  add("members", ...otherMeshes.map((other) => otherMeshWarning(mesh.meshId ?? "", other)), ...quarantineTexts(status));
   if (status.members.otherKeySeen)
-    warnings.push(
+    add(
+      "members",
       "a host had another recovery key within the last minute, so ejections may not reach it. If this warning stays, run weave host ls --json on each host to compare the fingerprints; weave recover --accept FINGERPRINT changes one",
     );
-  if (ipam.refused > 0) warnings.push(`${ipam.refused} address records were refused because a limit was reached`);
+  if (ipam.refused > 0) add("addresses", `${ipam.refused} address records were refused because a limit was reached`);
   if (status.values.crowding !== undefined)
-    warnings.push(
+    add(
+      "resources",
       `the mesh's store of names and labels is full. ${hostLabel(namesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
     );
   if (mesh.connections.some(lacksProxyLine))
-    warnings.push(
+    add(
+      "connections",
       "the front on this host does not report its clients' addresses, so one stranger can lock out all of them. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
     );
-  warnings.push(...duplicateWarnings(ipam.duplicates(), labelsIn(status)));
-  if (ipam.takeoverAwaits.length > 0) warnings.push(takeoverWaitText(ipam.takeoverAwaits.map(labelsIn(status))));
+  add("addresses", ...duplicateWarnings(ipam.duplicates(), labelsIn(status)));
+  if (ipam.takeoverAwaits.length > 0) add("addresses", takeoverWaitText(ipam.takeoverAwaits.map(labelsIn(status))));
   const [disputed] = ipam.disputed;
   if (disputed)
-    warnings.push(
+    add(
+      "addresses",
       `several hosts claim the same part of the range; weave ipam ${formatIpv4(disputed.first)} shows which, and what to do`,
     );
-  warnings.push(...flappingTexts(status), ...forgeryTexts(status));
+  add("addresses", ...flappingTexts(status), ...forgeryTexts(status));
   if (facts.longestStallMs >= longStallMs)
-    warnings.push(
+    add(
+      "resources",
       `this router was held up for ${(facts.longestStallMs / 1_000).toFixed(1)} s within the last ten minutes: it was suspended, or is short of processor time (weave_router_longest_stall_seconds)`,
     );
+  return warnings;
+}
+
+function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readonly OtherMeshView[]): RouterView {
+  const { mesh } = status;
+  const warnings = warningsOf(status, facts, otherMeshes);
   return {
     version,
     protocol: { min: protocolVersion, max: protocolVersion },
@@ -159,7 +176,8 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
       ? `${mesh.fenced.reason}${mesh.fenced.addresses.length > 0 ? ` (seen at ${mesh.fenced.addresses.join(" and ")})` : ""}`
       : null,
     excluded: exclusionOf(status) ?? null,
-    warnings,
+    warnings: warnings.map(({ text }) => text),
+    warningCounts: countByKind(warnings),
   };
 }
 

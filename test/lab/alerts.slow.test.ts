@@ -7,14 +7,16 @@ import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { recoveryPhraseFile } from "../../api/paths.ts";
+import { version } from "../../api/version.ts";
 import { blocksOf } from "../markdown.ts";
-import { meshLab, until } from "./mesh-lab.ts";
+import { containerLab, soon } from "./container-lab.ts";
+import { until } from "./mesh-lab.ts";
 import { blockSections } from "./shared-tables.ts";
 import { slownessNow } from "./slowness.ts";
 import { unpacked } from "./unpacked.ts";
 
 const metricsFlag = "--metrics-addr=0.0.0.0:6782";
-const lab = meshLab({ hosts: 4, containers: 0, words: [`--flag=${metricsFlag}`] });
+const lab = containerLab({ hosts: 4, containers: 0, words: [`--flag=${metricsFlag}`] });
 const folder = mkdtempSync(`${tmpdir()}/weave-alerts-`);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -46,12 +48,13 @@ const untilSeries = (expression: string) =>
 async function fired(): Promise<readonly string[]> {
   const alerts = await query(`last_over_time(ALERTS{alertstate="firing"}[${Date.now() - checkedAt}ms])`);
   // A busy machine holds routers up, and they rightly warn of that.
-  const stalled = await query(`max_over_time(weave_router_longest_stall_seconds[1h]) >= 1`);
+  const stalls = await query(`max_over_time(weave_router_longest_stall_seconds[1h]) >= 1`);
+  const stalled = stalls.map(({ instance = "" }) => targets.get(instance));
   return alerts
-    .filter(
-      (one) => one["alertname"] !== "WeaveWarning" || !stalled.some(({ instance }) => instance === one["instance"]),
+    .filter(({ kind, host }) => kind !== "resources" || !stalled.includes(host))
+    .map(({ alertname, instance = "", name, host }) =>
+      [alertname, targets.get(instance), name, host].filter(Boolean).join(" "),
     )
-    .map(({ alertname, instance = "", name }) => [alertname, targets.get(instance), name].filter(Boolean).join(" "))
     .toSorted();
 }
 
@@ -68,8 +71,8 @@ async function expectAlerts(expected: readonly string[], repair: () => Promise<u
   checkedAt = Date.now();
 }
 
-const phraseFile = async () =>
-  recoveryPhraseFile((await lab.client("h1").call("GET /v1/status")).router.stateDirectory);
+const phraseFile = async (host = "h1") =>
+  recoveryPhraseFile((await lab.client(host).call("GET /v1/status")).router.stateDirectory);
 
 beforeAll(async () => {
   // The founder warns while the file exists.
@@ -78,6 +81,7 @@ beforeAll(async () => {
   await lab.ok("h1", "weave", "host", "rm", "h4");
   const { token } = await lab.json<{ token: string }>("h1", "invite", "--ephemeral=1h");
   await lab.ok("h4", "weave", "join", "--name=h4", metricsFlag, token);
+  await lab.sh("h1", blocksOf(page).find(({ language }) => language === "sh")?.text ?? "false");
   await lab.ok("h3", "weave", "expose");
   targets.set(`${await lab.hostAddress("h3")}:6782`, "h3");
 
@@ -145,5 +149,39 @@ test("a healthy mesh raises nothing, until a router has a warning", { timeout: p
   await sleep(16 * minuteMs);
   expect(await fired()).toEqual([]);
   await lab.ok("h1", "touch", await phraseFile());
-  await untilSeries('ALERTS{alertname="WeaveWarning",alertstate="firing",instance="127.0.0.1:6782"}');
+  await untilSeries('ALERTS{alertname="WeaveWarning",alertstate="firing",host="h1",kind="configuration"}');
+});
+
+test("h1 reports another host's unhealthy container, dead port and warning", { timeout: patienceMs }, async () => {
+  const ofH1 = 'instance="127.0.0.1:6782"';
+  await lab.startDocker("h2");
+  const check = "--health-cmd='test -e /well' --health-interval=500ms --health-retries=1";
+  await lab.sh("h2", `docker run -d --init --name web --network weave ${check} busybox sleep 1000`);
+  await lab.sh("h1", "weave publish approve h3 web 80");
+  await soon(() => lab.sh("h3", "weave publish add web 8080:80")).toContain("waits for a program in web to listen");
+  expect(await lab.sh("h2", "weave ps --all")).toMatch(/^web +h2 +weave +unhealthy .* h3:8080->80\/tcp \(dead\)$/m);
+  expect(await lab.says("h1", "weave trace 10.99.0.3:8080")).toContain("h3 publishes this port to web:80/tcp");
+  expect(await lab.sh("h1", "weave complete-words -- publish add ''")).toBe("web");
+  await lab.ok("h2", "touch", await phraseFile("h2"));
+  for (const series of [
+    `count(weave_host_info{${ofH1},version="${version}"}) == 3`,
+    `weave_warnings{${ofH1},host="h2",kind="configuration"} == 1`,
+    `weave_container_info{${ofH1},host="h2",container="web",health="unhealthy"}`,
+    `weave_published_port_up{${ofH1},host="h3",port="8080/tcp"} == 0`,
+    'ALERTS{alertname="WeaveContainerUnhealthy",alertstate="firing",host="h2",container="web"}',
+    'ALERTS{alertname="WeavePublishedPortDead",alertstate="firing",host="h3",port="8080/tcp",container="web"}',
+  ])
+    await untilSeries(series);
+  await lab.sh("h2", "docker exec web sh -c 'touch /well; httpd -p 80'");
+  await untilSeries(`weave_published_port_up{${ofH1},host="h3"} == 1`);
+  await untilSeries('absent(ALERTS{alertname=~"WeaveContainerUnhealthy|WeavePublishedPortDead"})');
+});
+
+test("a confined host that is off is not critical, and its port is dead", { timeout: patienceMs }, async () => {
+  await lab.sh("h1", "weave host confine h3 weave");
+  await untilSeries('count(weave_host_up{name="h3",confined="true"} or weave_confined == 1) == 3');
+  await lab.lab("kill", "h3", "--host");
+  await untilSeries('weave_published_port_up{host="h3"} == 0');
+  await untilSeries('count(ALERTS{alertname=~"WeaveHostDown|WeaveScrapeFails",alertstate="firing"}) == 2');
+  expect(await query('ALERTS{severity="critical",alertstate="firing"}')).toEqual([]);
 });

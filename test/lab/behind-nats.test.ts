@@ -97,9 +97,7 @@ describe("three homes and a server", () => {
     }
     await hasNeighbours(hub, server);
     await reaches(`${left}c1`, `${right}c1`);
-    await eventually(() => weave(left, "status")).toMatch(
-      /^h2 .* direct +yes .*\nh3 .*\nh4 .* relayed via h[12] +yes /m,
-    );
+    await eventually(() => weave(left, "status")).toMatch(/^h2 .* direct .*\nh3 .*\nh4 .* relayed via h[12] /m);
     // Both ends know that the server cannot dial the home.
     const bothEnds = () => Promise.all([connectionOf(server, left), connectionOf(left, server)]);
     await eventually(bothEnds).toMatchObject([{ oneWay: true }, { oneWay: true }]);

@@ -299,7 +299,7 @@ describe("status, report, logs and version", () => {
     const whole = await json<StatusView>("status");
     const text = await done("status");
     expect(text).toMatch(/^first is ready .*range 10\.32\.0\.0\/13/);
-    expect(text).toMatch(/^h2 .* direct +yes /m);
+    expect(text).toMatch(/^h2 .* direct /m);
     expect(await done("host", "ls")).toMatch(new RegExp(`^first +${whole.router.id} +admin`, "m"));
     const views: Readonly<Record<string, readonly string[]>> = {
       peers: ["first", "h2", "10.99.0.2"],

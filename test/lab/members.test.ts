@@ -73,7 +73,7 @@ test("a host deletes its token when it has joined, and starts again without it",
 
 test("a confined host has containers and names in its network, and refuses all others with the remedy", async () => {
   expect(await weave("h2", "host", "ls")).toMatch(/^robot .* member .* robots +1h/m);
-  await expect.poll(() => weave("h2", "status"), { timeout: 20_000 }).toMatch(/^robot .* direct +yes .* 0$/m);
+  await expect.poll(() => weave("h2", "status"), { timeout: 20_000 }).toMatch(/^robot .* direct .* 0$/m);
   await using robot = await scratchNamespace("robot");
   await using floating = await scratchNamespace("floating");
   await weave("h2", "attach", "--allow-address=10.32.9.1", floating.path);

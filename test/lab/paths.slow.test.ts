@@ -41,7 +41,7 @@ test("behind a 1:1 NAT, traffic takes the private network encrypted, leaves it w
   const echoes = await startEchoes(lab, "h2", "h3");
   await expectQuiet(toPublic, echoes);
   expect(await toPrivate()).toBeGreaterThan(0);
-  await soon(() => lab.ok("h2", "weave", "status")).toMatch(/^h3 .* direct +yes .*% +172\.31\.0\.3:6783 on eth0 /m);
+  await soon(() => lab.ok("h2", "weave", "status")).toMatch(/^h3 .* direct .*% +172\.31\.0\.3:6783 on eth0 /m);
   const trace = await lab.ok("h2", "weave", "trace", "h3");
   expect(trace).toMatch(/direct +in-use +172\.31\.0\.3:6783 on eth0 .* on a private network/);
   expect(trace).toMatch(/direct +idle +198\.51\.100\.3:6783 on eth0 .* a private network is preferred/);

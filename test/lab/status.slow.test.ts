@@ -15,7 +15,7 @@ test("a host behind a NAT looks healthy", async () => {
   const address = await lab.hostAddress("h3");
   await lab.ok("h3", "weave", "expose");
   const row = new RegExp(
-    `^h3 +${address} \\(exposed\\) +direct +yes +[\\d.]+ms +(-|[\\d.]+%) +10\\.99\\.0\\.3:6783 on eth0 +1$`,
+    `^h3 +${address} \\(exposed\\) +direct +[\\d.]+ms +(-|[\\d.]+%) +10\\.99\\.0\\.3:6783 on eth0 +1$`,
     "m",
   );
   await expect.poll(() => status("h2"), patient).toSatisfy((text: string) => row.test(text) && !anyWarning.test(text));
@@ -40,7 +40,7 @@ test("ps --all has the containers of all hosts, with health and traffic", async 
   await lab.exec("h1c1", "ping", "-c100", "-i0.002", "-s1000", "-w3", lab.address("h4c1"));
   const text = await lab.ok("h2", "weave", "ps", "--all");
   for (const { name } of lab.view().hosts) {
-    const traffic = ["h1", "h4"].includes(name) ? String.raw`\d\d+\.\dK` : String.raw`(\d+|\d\.\dK)`;
+    const traffic = ["h1", "h4"].includes(name) ? String.raw`\d\d+\.\dKiB` : String.raw`(\d+B|\d\.\dKiB)`;
     expect(text).toMatch(new RegExp(`c1 +${name} +weave +ok +${traffic} +${traffic} +${lab.address(`${name}c1`)}`));
   }
 });
@@ -55,7 +55,7 @@ test("a killed router is reported also by a host that is not its neighbour, and 
 
 test("a link that fails without traffic is shown as relayed", async () => {
   await lab.lab("cut", "h2", "h3");
-  await expect.poll(() => status("h2"), patient).toMatch(/^h3 .* relayed via h1 +yes +[\d.]+ms/m);
+  await expect.poll(() => status("h2"), patient).toMatch(/^h3 .* relayed via h1 +[\d.]+ms/m);
 });
 
 test("an admin renames a host, and a later --name is reported", async () => {

@@ -75,6 +75,7 @@ function portOf(hostPort: number, container: [host: number, at: number]): MapPor
   const { name, addresses } = containerOf(...container);
   return {
     address: null,
+    dead: false,
     hostPorts: `${hostPort}/tcp`,
     ports: "80/tcp",
     name: name ?? "",
@@ -90,6 +91,7 @@ function hostOf(number: number, numbers: readonly number[]): MapHostView {
     state: number === 0 ? "self" : isDown ? "away" : "reachable",
     downSince: isDown ? Date.UTC(2020, 2, 1, 12) : null,
     ephemeral: false,
+    confined: false,
     underlay: `192.0.2.${number % 250}:6783`,
     describedMs: 900,
     version: "0.3.0",

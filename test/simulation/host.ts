@@ -414,6 +414,7 @@ export class Host {
       cutOff: [],
       paths: [],
       warnings: [],
+      warningCounts: [],
       published: [],
       behindNat: false,
       address: null,

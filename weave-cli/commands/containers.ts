@@ -52,7 +52,7 @@ export function addCommands(program: Command): void {
     usage: "ps [containers...]",
     summary: "List attached containers and their addresses",
     details:
-      "With --all, RECEIVED and SENT are the bytes on the mesh since the container was attached. They are missing if its host does not answer within 2 seconds, or if this host is confined.",
+      "With --all, PUBLISHED has the ports of any host that lead to the container. RECEIVED and SENT are the bytes on the mesh since the container was attached. They are missing if its host does not answer within 2 seconds, or if this host is confined.",
     terms: {
       title: "Health",
       entries: [
