@@ -106,7 +106,7 @@ install_debian() {
 }
 
 # An installation would start and enable the daemons of these packages.
-unpacked_packages='avahi-daemon avahi-utils bird2 firewalld liblxc-common liblxc1 lxc miniupnpd-nftables libnginx-mod-stream prometheus python3-firewall python3-nftables redis-server redis-tools squid ufw'
+unpacked_packages='avahi-daemon avahi-utils bird2 firewalld liblxc-common liblxc1 lxc miniupnpd-nftables libnginx-mod-stream prometheus python3-firewall python3-nftables redis-server redis-tools squid ufw wireguard-go wireguard-tools'
 
 # Unpacks them into build/debian, and installs only their libraries.
 unpack_debian() {

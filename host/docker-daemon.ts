@@ -48,6 +48,12 @@ export function isDockerRunning(): boolean {
   return findDocker() !== undefined;
 }
 
+/** Whether a Docker is installed in the PATH, and none runs. */
+export function isDockerStopped(): boolean {
+  const folders = (process.env["PATH"] ?? "").split(":");
+  return folders.some((folder) => existsSync(`${folder}/dockerd`)) && !isDockerRunning();
+}
+
 /** `table`: the text of /proc/net/unix, in which the flag 0x10000 marks a listener (proc_net(5)). */
 function listenersIn(table: string): readonly Listener[] {
   const lines = table.matchAll(/^\S+ \S+ \S+ 00010000 \S+ \S+ +(\d+) (\/.*)$/gm);

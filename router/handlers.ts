@@ -89,7 +89,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       stateDirectory: config.stateDirectory,
       logFile: config.logFile ?? null,
       configuredRange: formatCidr(config.range),
-      policy: policy.state(),
+      policy: policy.summary(),
       warnings: [
         ...warningsOfKind("protection", missingProtections()),
         ...list.warnings(),

@@ -21,6 +21,8 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "router/status/duplicate-warnings.ts namedMax",
     "weave-cli/doctor/container-probes.ts containersMax",
     "weave-cli/doctor/doctor.ts probedMax",
+    "weave-cli/doctor/doctor.ts waysMax",
+    "weave-cli/doctor/ingress-probes.ts probesMax",
     "weave-cli/doctor/routing.ts samplesMax",
     "weave-cli/hosts-text.ts warningsShown",
     "weave-cli/routes-text.ts hostsShown",
@@ -75,8 +77,6 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "mesh/tcp.ts endpointsMax",
     "mesh/wire.ts addressesMax",
     "router/token-addresses.ts membersMax",
-    "weave-cli/doctor/ingress-probes.ts probesMax",
-    "weave-cli/doctor/known-ways.ts waysMax",
     "weave-cli/lab-demo.ts 2",
   ],
   "A history keeps its latest items.": [

@@ -36,6 +36,7 @@ export function completion(shell: string): void {
 /** The candidates for an argument, by its name in the table of commands. */
 const known: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   peers: hosts,
+  host: hosts,
   hosts,
   "address|host": hosts,
   container: containers,
@@ -54,7 +55,14 @@ async function hosts(): Promise<readonly string[]> {
 }
 
 async function containers(): Promise<readonly string[]> {
-  return (await client().call("GET /v1/containers")).map(({ id, name }) => name ?? id);
+  const all = (await client().call("GET /v1/containers")).map(({ id, name }) => name ?? id);
+  // The list also has the host's own addresses, as `weave:expose`.
+  return all.filter((name) => !name.startsWith("weave:"));
+}
+
+/** The running containers of all hosts. The router knows them without a question to other hosts. */
+async function containersOfMesh(): Promise<readonly string[]> {
+  return [...new Set((await client().call("GET /v1/names")).names.flatMap(({ container }) => container ?? []))];
 }
 
 /** Leaves out words with special characters: the shell inserts them unquoted, and a host may have the name `$(reboot)`. */
@@ -74,5 +82,6 @@ export async function candidatesFor(program: Command, words: readonly string[]):
   const shown = command.commands.length > 0 ? command.createHelp().visibleCommands(command) : [];
   if (shown.length > 0) return fitting(shown.map((one) => one.name()).filter((name) => name !== "help"));
   const argument = command.registeredArguments[0]?.name() ?? "";
-  return fitting((await known[argument]?.().catch(() => [])) ?? []);
+  const list = command.parent?.name() === "publish" && argument === "container" ? containersOfMesh : known[argument];
+  return fitting((await list?.().catch(() => [])) ?? []);
 }

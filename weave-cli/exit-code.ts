@@ -1,4 +1,4 @@
-/** Exit statuses of `weave`, by the kind of error. Scripts may rely on them; `weave --help` lists them. */
+/** Exit statuses of `weave`, by the kind of error. Scripts may rely on them; `weave --help-all` lists them. */
 import { apiErrors } from "../api/error.ts";
 import type { ErrorKind, ErrorKinds } from "../base/error.ts";
 import { hostErrors } from "../host/error.ts";

@@ -39,8 +39,8 @@ export async function flows(ends: readonly string[], options: FlowsOptions): Pro
 
 /**
  * @example
- * FROM             TO              SERVICE   SENT  RETURNED  LAST  POLICY
- * web   db  tcp/5432  1.2MiB  34.5MiB  3s    allowed by default/db
+ * FROM  TO  SERVICE   SENT    RETURNED  LAST  POLICY
+ * web   db  tcp/5432  1.2MiB  34.5MiB   3s    allowed by default/db
  */
 function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: readonly string[]): string {
   const isJudged = all.some(({ verdict }) => verdict !== "unjudged");

@@ -19,6 +19,7 @@ import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
 import { newIdentityRemedy } from "../base/remedies.ts";
 import { linkPodmanPlugin } from "../host/cni-files.ts";
+import { isDockerStopped } from "../host/docker-daemon.ts";
 import { missingOptions } from "../host/kernel/missing-options.ts";
 import { lackText } from "../host/kernel/options.ts";
 import { placeFile } from "../host/place-file.ts";
@@ -316,6 +317,7 @@ function nextSteps(mayInvite: boolean, hasNetwork: boolean): readonly string[] {
     hasNetwork
       ? "start a container:    docker run -d --network weave --name NAME IMAGE"
       : "connect a container:  weave attach CONTAINER",
+    ...(isDockerStopped() ? ["start Docker:         systemctl start docker (it is installed, but does not run)"] : []),
   ];
 }
 

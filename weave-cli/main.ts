@@ -28,7 +28,7 @@ const program = new Command("weave")
   .addHelpText("before", firstSteps)
   .addHelpText(
     "after",
-    `\nweave COMMAND --help has details and examples. weave --help-all lists more commands.\n${exitStatusText()}`,
+    "\nweave COMMAND --help has details and examples. weave --help-all lists more commands, and the exit statuses.",
   );
 
 /** The code of the lab is loaded only for these. */
@@ -58,7 +58,7 @@ async function run(): Promise<number> {
   program.addOption(new Option("-V, --version", "the same as weave version").hideHelp());
   if (["", "-h", "--help"].includes(first)) listOnlyEverydayCommands();
   try {
-    if (first === "--help-all") program.help();
+    if (first === "--help-all") program.addHelpText("after", exitStatusText()).help();
     if (guessedCommands.has(first))
       program.error(`error: unknown command '${first}'. Use ${guessedCommands.get(first)}`);
     if (words.length === 0) {

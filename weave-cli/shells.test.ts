@@ -23,7 +23,7 @@ test("the help lists at most 25 commands, and --help-all the others too", async 
   const listed = async (flag: string) =>
     (await run(weave, [flag])).stdout.match(/(?<=^ {2})[a-z-]+(?= {2,}[A-Z])/gm) ?? [];
   const everyday = await listed("--help");
-  expect(everyday).toEqual(expect.arrayContaining(["launch", "host", "lab"]));
+  expect(everyday).toEqual(expect.arrayContaining(["launch", "host", "flows", "lab"]));
   expect(everyday.length).toBeLessThanOrEqual(25);
   expect((await listed("--help-all")).toSorted()).toEqual(await complete(""));
 });

@@ -67,6 +67,8 @@ export class Ingress {
     approved: [],
     exitAddresses: [],
   });
+  /** Called when `originsOf` has changed. Subnet routes set it. */
+  originsChanged = (): void => {};
   /** The bridges to which this host forwards the ports of `weave publish`. That feature sets it. */
   published: Interfaces = noInterfaces;
   /** As of the last `apply`. `isExit`: the host has a public address and the route `default`. `bridges`: it is its own containers' gateway there. */
@@ -193,6 +195,7 @@ export class Ingress {
   setOrigins(bridge: string, origins: readonly string[]): void {
     const value = origins.length === 0 ? undefined : utf8Encode(JSON.stringify(origins));
     this.#deps.store.write([{ key: keyPrefix + bridge, value }]);
+    this.originsChanged();
   }
 
   /** A router that lost its state does not know the addresses that the bridges still have. */

@@ -24,6 +24,9 @@ import type { DockerOverlay } from "./plugin.ts";
 /** Docker's resolver has no names on these networks. */
 const withoutNames = ["bridge", "host", "none"];
 
+/** The warning is about the first second of a container, so it ends like the other warnings about single events. */
+const lateStartShownMs = 600_000;
+
 /** Its plan is the container's `Sandbox.key`. */
 export class DockerResolvers implements NamespaceOwner<string> {
   readonly name = "the redirection of DNS queries";
@@ -33,6 +36,8 @@ export class DockerResolvers implements NamespaceOwner<string> {
   readonly #overlay: DockerOverlay;
   /** By sandbox, why the server is not there. */
   readonly #failures = new Map<string, string>();
+  /** By sandbox, when this router first saw it. */
+  readonly #startedAt = new Map<string, number>();
   readonly #bySandbox = queuesByName();
   /** Docker has reported the containers on its own networks. */
   #hasLocalNames = false;
@@ -41,11 +46,13 @@ export class DockerResolvers implements NamespaceOwner<string> {
     this.#server = server;
     this.#overlay = overlay;
     let sandboxes = this.#sandboxes();
+    for (const key of sandboxes) this.#startedAt.set(key, performance.now());
     overlay.endpoints.watch(({ put, removed }) => {
       if (![...put, ...removed].some(dockerPartOf)) return;
       const before = sandboxes;
       sandboxes = this.#sandboxes();
       for (const key of before.difference(sandboxes)) this.#leave(key);
+      for (const key of sandboxes.difference(before)) this.#startedAt.set(key, performance.now());
       // A container that was restarted with Docker shows its labels only now.
       for (const key of put.filter(allowlistOf).flatMap((row) => sandboxOf(row) ?? []))
         void this.#bySandbox(key, () => this.#server.stopIn(key));
@@ -123,10 +130,17 @@ export class DockerResolvers implements NamespaceOwner<string> {
     if (rows.some(isPinned) && container.dnsServers.length === 0)
       return `the container ${container.name} asks the host's DNS servers through its route default, which does not lead to private addresses. ${remedy}`;
     if (rows.every(({ network }) => network === defaultNetwork)) return undefined;
+    if (!this.#failures.has(key) && !this.#hasStartedLate(key, rows)) return undefined;
     const problem = this.#failures.has(key)
       ? `does not find names of other hosts: ${this.#failures.get(key)}`
       : "may not find names of other hosts in its first second, because Docker is older than release 28";
     return `the container ${container.name} ${problem}. ${remedy}`;
+  }
+
+  /** Whether the container is new to this router, and began on a separate network. One that is connected later finds the server in place. */
+  #hasStartedLate(key: string, rows: readonly EndpointRow[]): boolean {
+    const isLate = rows.some((row) => row.network !== defaultNetwork && this.needsRedirection(row));
+    return isLate && performance.now() - (this.#startedAt.get(key) ?? Number.NEGATIVE_INFINITY) < lateStartShownMs;
   }
 
   /** Lets the mesh's responses pass for those containers whose own names and networks are known. */
@@ -159,6 +173,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
   /** Our sockets would keep the namespace of a container alive that is not on the mesh any more. */
   #leave(key: string): void {
     this.#failures.delete(key);
+    this.#startedAt.delete(key);
     this.#server.localNames.set(key, undefined);
     void this.#bySandbox(key, () => this.#server.stopIn(key));
   }

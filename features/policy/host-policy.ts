@@ -281,6 +281,13 @@ export class HostPolicy {
     return { state: isUsed && !this.#cluster.hasLostObjects ? "in-force" : "unused", problem: null };
   }
 
+  /** As `state`, for `weave status`. The rules are in force as soon as a container has labels, but without a policy they restrict nothing. */
+  summary(): PolicyStateView {
+    const view = this.state();
+    const isEmpty = !this.#cluster.isKnown && !this.#mesh.shared.hasPolicies;
+    return view.state === "in-force" && isEmpty ? { ...view, state: "unused" } : view;
+  }
+
   /** Between addresses or pods. @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID */
   verdict(from: string, to: string, service: Service): PolicyVerdictView {
     const { objects, ends, host } = this.#connectionMeant(from, to);

@@ -6,14 +6,15 @@ import { MeshRoutes, type MeshRoutesDeps, routesKernel } from "./mesh-routes.ts"
 
 export function routesFeature(
   context: FeatureContext,
-  others: { readonly ingress: Pick<Ingress, "apply" | "routes">; readonly dns: RoutesDns } & Pick<
-    MeshRoutesDeps,
-    "hostAddress" | "containerRoutes" | "isNode" | "hasServices"
-  >,
+  others: {
+    readonly ingress: Pick<Ingress, "apply" | "routes" | "originsOf" | "originsChanged">;
+    readonly dns: RoutesDns;
+  } & Pick<MeshRoutesDeps, "hostAddress" | "containerRoutes" | "isNode" | "hasServices">,
   machine = routesKernel,
 ): MeshRoutes & Feature {
   const routes = new MeshRoutes({ ...context, ...others, machine });
   others.ingress.routes = () => routes.destinations();
+  others.ingress.originsChanged = () => void routes.reconcile();
   const parts = { ...context, routes, dns: others.dns };
   return Object.assign(routes, { handlers: routesHandlers(parts), statusLine: () => unacceptedRoutesLine(parts) });
 }

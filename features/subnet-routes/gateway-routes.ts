@@ -1,7 +1,7 @@
 /**
  * Announced routes in the kernel of a bridged mesh (decision 0046). The host gets two routing
  * tables whose next hops are the addresses of gateways: 6790 for containers that were attached with `--route`, and 6791 for
- * the host itself and for its other containers. The main table keeps all its routes. route-guard.ts has the firewall.
+ * the host itself, its other containers and the machines of `weave expose --from`. The main table keeps all its routes. route-guard.ts has the firewall.
  */
 import { linkLocalRoute, overlayBridge } from "../../host/bridge.ts";
 import type { Kernel, KernelState } from "../../host/kernel/state.ts";
@@ -24,6 +24,8 @@ export interface GatewayRoutes {
   readonly containerRoutes: Readonly<Record<string, NextHop>>;
   /** Only on a Kubernetes node: the pods that use `containerRoutes`. */
   readonly pods?: readonly RoutedPod[] | undefined;
+  /** The interfaces of `weave expose --from`. Their machines use `hostRoutes`, with the host's address. */
+  readonly origins: readonly string[];
   readonly guard: RouteGuardSets;
 }
 
@@ -34,7 +36,7 @@ const owner = "gateway routes";
 
 /** Makes the kernel's state this. Packets keep flowing meanwhile. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED */
 export async function setGatewayRoutes(kernel: Kernel, wanted: GatewayRoutes): Promise<void> {
-  await setRouteGuard(bridgedGuard(wanted.address, wanted.range, wanted.guard, wanted.pods));
+  await setRouteGuard(bridgedGuard(wanted.address, wanted.range, wanted.guard, wanted.pods, wanted.origins));
   await kernel.set(owner, stateOf(wanted));
 }
 
@@ -44,7 +46,7 @@ export async function removeGatewayRoutes(kernel: Kernel): Promise<void> {
   await removeRouteGuard();
 }
 
-function stateOf({ address, containers, pods, containerRoutes, hostRoutes }: GatewayRoutes): KernelState {
+function stateOf({ address, containers, pods, containerRoutes, hostRoutes, origins }: GatewayRoutes): KernelState {
   const rule = (table: number, from: string | undefined, inputDevice: string) => ({
     priority: table,
     table,
@@ -75,6 +77,7 @@ function stateOf({ address, containers, pods, containerRoutes, hostRoutes }: Gat
       ...containers.map((from) => rule(tables.containers, from, overlayBridge)),
       ...(pods ?? []).map((pod) => ({ ...rule(tables.containers, pod.address, overlayBridge), markBits: podMark })),
       { ...rule(tables.host, undefined, overlayBridge), markBits: pods && serviceMark },
+      ...origins.map((device) => rule(tables.host, undefined, device)),
       // Sockets that have no address yet. Replies from the host's other addresses keep their way.
       rule(tables.host, "0.0.0.0", "lo"),
       rule(tables.host, address, "lo"),

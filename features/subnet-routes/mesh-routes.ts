@@ -10,6 +10,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
 import type { Attachment } from "../../host/attachment.ts";
+import { overlayBridge } from "../../host/bridge.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
 import { ipv4NameServers } from "../../host/resolved.ts";
@@ -19,7 +20,8 @@ import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
 import type { HostAddress } from "../containers/host-address.ts";
 import type { HostRoutes } from "../containers/host-routes.ts";
-import type { Destinations } from "../containers/ingress.ts";
+import type { Destinations, Ingress } from "../containers/ingress.ts";
+import { isNetwork } from "../containers/ingress-rules.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type AcceptanceReason, AcceptedRoutes, whyUnaccepted } from "./accepted-routes.ts";
 import { Announcements, type HostRoute } from "./announcements.ts";
@@ -48,7 +50,7 @@ export type RoutesKernel = typeof routesKernel;
 
 export interface MeshRoutesDeps extends FeatureContext {
   /** Its guard reads `destinations`. */
-  readonly ingress: { apply(): Promise<void> };
+  readonly ingress: Pick<Ingress, "apply" | "originsOf">;
   readonly hostAddress: Pick<HostAddress, "take" | "isNeededByRoutes">;
   readonly containerRoutes: Pick<HostRoutes, "offer">;
   readonly machine: RoutesKernel;
@@ -298,6 +300,8 @@ export class MeshRoutes {
       unaccepted: elections.flatMap(({ network }) => (whyWaiting(network) ? network : [])),
       containers: this.#users(),
       pods: this.#deps.isNode ? this.#pods() : undefined,
+      // A routing rule for a network of `--from` would also take the host's own replies from its address in that network.
+      origins: this.#deps.ingress.originsOf(overlayBridge).filter((origin) => !isNetwork(origin)),
     });
     await this.#change([plan, this.announcements.ownApproved()], async () => {
       await this.#deps.ingress.apply();

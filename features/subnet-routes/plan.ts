@@ -31,6 +31,7 @@ export interface PlanInput extends Surroundings {
   /** The addresses of containers that were attached with `--route`. */
   readonly containers: readonly Ipv4[];
   readonly pods?: GatewayRoutes["pods"];
+  readonly origins: GatewayRoutes["origins"];
 }
 
 export function planOf(input: PlanInput): GatewayRoutes {
@@ -58,6 +59,7 @@ export function planOf(input: PlanInput): GatewayRoutes {
     ]),
     containers: input.containers.map(formatIpv4).toSorted(),
     pods: input.pods,
+    origins: input.origins,
     // Without a gateway packets must not leave with the address of this host.
     containerRoutes: routesOf([
       [everywhere, "unreachable"],
@@ -70,6 +72,7 @@ export function planOf(input: PlanInput): GatewayRoutes {
       forwarded: forwardedBy(own, input),
       twoWay: forwardedBy(twoWay(own), input),
       exitAddresses: exitAddresses.map((address) => ({ from: address, to: address })),
+      usedByHost: intervalsOf(behind(forHost)),
       masqueraded: intervalsOf(difference(behind(remote), behind(twoWay(remote)))),
     },
   };

@@ -36,6 +36,8 @@ export interface RouteGuardSets {
   readonly exitAddresses: readonly Interval[];
   /** Destinations that other hosts announce and masquerade. */
   readonly masqueraded: readonly Interval[];
+  /** Destinations that the host itself reaches through other hosts. */
+  readonly usedByHost: readonly Interval[];
 }
 
 const table = sectionOf("inet", "routes");
@@ -53,12 +55,13 @@ function forgeryRule(twoWay: keyof RouteGuardSets, range: string): Rule {
   return [...entering, match("fib saddr . iif oif", "==", 0), drop("forged_source")];
 }
 
-/** `address`: this host's. `range`: the mesh's. */
+/** `address`: this host's. `range`: the mesh's. `origins`: as in `GatewayRoutes`. */
 export function bridgedGuard(
   address: string,
   range: string,
   sets: RouteGuardSets,
   pods: readonly RoutedPod[] | undefined,
+  origins: readonly string[],
 ): TableSpec {
   const translate = masquerade({ isRandom: true });
   // A port that Docker publishes at the gateway's own address.
@@ -87,6 +90,8 @@ export function bridgedGuard(
     [fromMesh, toOutside, isIn("ip daddr", "forwarded"), translate],
     // Replies then return through this host too. A stateful firewall drops connections of which it sees one direction.
     [fromMesh, toMesh, isIn("ip daddr", "masqueraded"), translate],
+    // Other hosts then judge the packet as this host's own, so its confinement holds for these machines too.
+    ...origins.map((device) => [match("iifname", "==", device), toMesh, isIn("ip daddr", "usedByHost"), translate]),
   ];
   const translated = [
     ...(sets.twoWay.length > 0 ? [forgeryRule("twoWay", range)] : []),

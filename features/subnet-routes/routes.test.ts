@@ -27,7 +27,7 @@ function candidate(host: number, network: string, term = 0): Candidate {
 function plan(all: readonly Candidate[], more: Partial<PlanInput> = {}) {
   const self = keyOf(1);
   const own = all.filter(({ host }) => host === self);
-  const empty = { networks: [], addresses: [], peers: [], containers: [], unaccepted: [] };
+  const empty = { networks: [], addresses: [], peers: [], containers: [], unaccepted: [], origins: [] };
   return planOf({ self, range, address: range.address + 1, own, elections: elect(all, () => true), ...empty, ...more });
 }
 

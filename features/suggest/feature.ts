@@ -19,7 +19,7 @@ interface Deps {
   readonly directory: Pick<DirectoryView, "all">;
   readonly policy: Pick<HostPolicy, "preview">;
   /** The whole names in the approvals of routes. */
-  routeNames(): readonly { readonly name: string; readonly addresses: readonly string[] }[];
+  readonly routeNames: () => readonly { readonly name: string; readonly addresses: readonly string[] }[];
   /** The domain of the mesh's DNS. */
   readonly domain: string;
   /** Asks all hosts. */

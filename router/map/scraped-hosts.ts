@@ -1,4 +1,5 @@
 /** The hosts for a scrape of the metrics, from the same sources as the map (decision 0186). */
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import { askHosts, type SurveyParts } from "./hosts-handlers.ts";
@@ -7,16 +8,19 @@ export type OwnReport = Pick<Description, "version" | "warningCounts" | "publish
 
 /** Asking 1,000 hosts takes 25 seconds, and a scrape must not wait for that. So it also uses the answers to earlier scrapes. */
 const describedMsMax: Millis = 180_000;
+/** A scrape waits, for 2 seconds, only for hosts whose last answer is older. So a host that has just failed does not delay it. */
+const freshMs: Millis = 45_000;
 
-/** With the scope `host`, only this host has details, and nothing is sent. With `mesh`, waits up to 2 seconds and a round trip for answers. */
+/** With the scope `host`, only this host has details, and nothing is sent. With `mesh`, the call asks all hosts. */
 export async function scrapedHosts(parts: SurveyParts, scope: "host" | "mesh", own: OwnReport) {
   const { overview } = parts;
   const self = parts.drive.status().mesh.key;
-  if (scope === "mesh")
-    await askHosts(
-      parts,
-      overview.hosts().flatMap(({ key }) => (key === self ? [] : key)),
-    );
+  if (scope === "mesh") {
+    const earlier = parts.survey().descriptions;
+    const isStale = (key: PeerKey) => parts.now() - (earlier.get(key)?.at ?? Number.NEGATIVE_INFINITY) > freshMs;
+    const awaited = overview.hosts().flatMap(({ key }) => (key !== self && isStale(key) ? key : []));
+    await askHosts(parts, awaited);
+  }
   const { descriptions } = parts.survey();
   return overview.hosts().map((host) => {
     if (scope === "host" && host.key !== self) return host;

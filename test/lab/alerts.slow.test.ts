@@ -16,7 +16,7 @@ import { slownessNow } from "./slowness.ts";
 import { unpacked } from "./unpacked.ts";
 
 const metricsFlag = "--metrics-addr=0.0.0.0:6782";
-const lab = containerLab({ hosts: 4, containers: 0, words: [`--flag=${metricsFlag}`] });
+const lab = containerLab({ hosts: 4, containers: 0, words: [`--flag=${metricsFlag}`, "--flag=--metrics-scope=mesh"] });
 const folder = mkdtempSync(`${tmpdir()}/weave-alerts-`);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -81,7 +81,6 @@ beforeAll(async () => {
   await lab.ok("h1", "weave", "host", "rm", "h4");
   const { token } = await lab.json<{ token: string }>("h1", "invite", "--ephemeral=1h");
   await lab.ok("h4", "weave", "join", "--name=h4", metricsFlag, token);
-  await lab.sh("h1", blocksOf(page).find(({ language }) => language === "sh")?.text ?? "false");
   await lab.ok("h3", "weave", "expose");
   targets.set(`${await lab.hostAddress("h3")}:6782`, "h3");
 
@@ -164,7 +163,7 @@ test("h1 reports another host's unhealthy container, dead port and warning", { t
   expect(await lab.sh("h1", "weave complete-words -- publish add ''")).toBe("web");
   await lab.ok("h2", "touch", await phraseFile("h2"));
   for (const series of [
-    `count(weave_host_info{${ofH1},version="${version}"}) == 3`,
+    `count(weave_host_info{${ofH1},host=~"h[123]",version="${version}"}) == 3`,
     `weave_warnings{${ofH1},host="h2",kind="configuration"} == 1`,
     `weave_container_info{${ofH1},host="h2",container="web",health="unhealthy"}`,
     `weave_published_port_up{${ofH1},host="h3",port="8080/tcp"} == 0`,
@@ -179,7 +178,7 @@ test("h1 reports another host's unhealthy container, dead port and warning", { t
 
 test("a confined host that is off is not critical, and its port is dead", { timeout: patienceMs }, async () => {
   await lab.sh("h1", "weave host confine h3 weave");
-  await untilSeries('count(weave_host_up{name="h3",confined="true"} or weave_confined == 1) == 3');
+  await untilSeries('weave_confined == 1 unless on () weave_host_up{name="h3",confined="false"}');
   await lab.lab("kill", "h3", "--host");
   await untilSeries('weave_published_port_up{host="h3"} == 0');
   await untilSeries('count(ALERTS{alertname=~"WeaveHostDown|WeaveScrapeFails",alertstate="firing"}) == 2');

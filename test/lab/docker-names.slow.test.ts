@@ -196,6 +196,9 @@ test("responses have the replicas of all hosts, and lose an unhealthy one within
 test("without the router a container finds other names, and with it the mesh's again, and the warnings about --dns", async () => {
   await start("h2", "mail", "weave", "--label=weave.route=default");
   await start("h2", "advised", "weave", "--label=weave.route=default --dns=169.254.67.83");
+  // As in docs/guides/share.md: a network that is connected after the start needs no --dns.
+  await start("h2", "advised-later", "weave");
+  await sh("h2", "docker network connect back advised-later");
   for (const host of hosts) await labKill(lab.name, host, "router");
   await soon(() => finds("h1", "client-h1", "example.org", "far")).toEqual([outside, outside]);
   await Promise.all(hosts.map((host) => labStart(lab.name, host)));

@@ -75,6 +75,10 @@ test("each thing that is in a router's way is found, and gone when it is mended"
     ip link set eth0 mtu 1500`);
   expect(await problemCodesAt(lab, "h4")).toEqual([]);
 
+  const alone = await lab.exec("h4", "weave", "doctor");
+  expect([alone.status, alone.stdout]).toEqual([7, expect.stringContaining("NOT CHECKED  router  no router runs")]);
+  expect(alone.stdout).toMatch(/^0 failures, 0 warnings, \d not checked$/m);
+
   // Hosts of a lab have one clock, so the command's process gets another. It starts in 1970, as on a machine without a battery.
   const in1970 = "--import=data:text/javascript,Date.now=()=>Math.round(performance.now())";
   const { status, stdout } = await lab.exec("h4", "env", `NODE_OPTIONS=${in1970}`, "weave", "doctor");

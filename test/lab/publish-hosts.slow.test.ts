@@ -98,7 +98,7 @@ describe("IPv6", () => {
     await soon(() => get6(8080)).toBe(`web ${client6}`);
     await flow(server6, 7002).printed(`web ${client6}`);
     expect(await get(8080)).toBe(`web ${client}`);
-    expect(await listed()).toMatch(/^8080\/tcp +web:80\/tcp +h2 +active$/m);
+    await soon(listed).toMatch(/^8080\/tcp +web:80\/tcp +h2 +active$/m);
     expect(await sh(vps, curl(`[${server6}]:8080`))).toBe(`web ${server6}`);
     expect(await sh(vps, "sysctl -n net.ipv6.conf.all.forwarding")).toBe(state.includes("= 0") ? "0" : "1");
   });
@@ -135,7 +135,7 @@ describe("IPv6", () => {
     await attach(second, "--name=old --network=back", "old");
     await add("old 8082:80 --network back");
     await soon(() => get(8082)).toBe(`old ${client}`);
-    expect(await listed()).toMatch(/^8082.*active, IPv4 only$.*8082\/tcp refuses IPv6 clients: old has no IPv6/ms);
+    await soon(listed).toMatch(/^8082.*active, IPv4 only$.*8082\/tcp refuses IPv6 clients: old has no IPv6/ms);
     expect(await get6(8082)).toBe("7");
   });
 

@@ -79,7 +79,7 @@ test("a TCP and a UDP server behind a NAT log the client's address, also if the 
   await soon(() => outside(`dig +short +time=1 -b ${client} @${server} game.test`)).toContain("192.0.2.1");
   expect(await says(home, "docker logs web")).toContain(client);
   expect(await says(home, "docker logs dns")).toContain(`query[A] game.test from ${client}`);
-  expect(await listed()).toMatch(/^8080\/tcp +web:80\/tcp +h2 +active, IPv4 only$/m);
+  await soon(listed).toMatch(/^8080\/tcp +web:80\/tcp +h2 +active, IPv4 only$/m);
 });
 
 test("a port that the host uses is refused, also at the end of a range", async () => {

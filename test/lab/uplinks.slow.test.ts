@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { DoctorView } from "../../weave-cli/doctor/doctor.ts";
+import { isProblem } from "../../weave-cli/doctor/finding.ts";
 import { counting, meshLab, until } from "./mesh-lab.ts";
 import { startEchoes } from "./tcp-echoes.ts";
 import { expectQuietBackup, expectStates, seenAt, statusOf } from "./uplinks.ts";
@@ -10,7 +11,7 @@ const lab = meshLab({ hosts: 2, words: ["--layout=h2=two-uplinks"] });
 
 async function doctorsProblems(): Promise<readonly string[]> {
   const { findings }: DoctorView = JSON.parse((await lab.exec("h2", "weave", "doctor", "--json")).stdout);
-  const problems = findings.filter(({ level, code }) => level !== "ok" && /^(uplink|rp-filter|tcp)$/.test(code));
+  const problems = findings.filter(isProblem).filter(({ code }) => /^(uplink|rp-filter|tcp)$/.test(code));
   return problems.map(({ code, what, next }) => `${code}: ${what}: ${next}`);
 }
 

@@ -79,13 +79,17 @@ export function addCommands(program: Command): void {
     examples: [
       ["expose", "on the host office: other hosts can then run ssh office"],
       ["expose net:10.2.1.0/24", "one address of this subnet"],
-      ["expose --from wg0", "machines behind the interface wg0 reach containers too"],
+      ["expose --from wg0", "machines behind the interface wg0 reach containers and this host's routes"],
       ["expose --name gateway", "with the DNS name gateway.weave.internal"],
     ],
   })
     .option("--name <NAME>", "DNS name on the mesh (default: the host's name)")
     .option("--network <NAME>", "the network (default: weave)")
-    .option("--from <ORIGIN>", "let an interface or a network connect to containers; may be repeated", repeated)
+    .option(
+      "--from <ORIGIN>",
+      "let an interface or a network connect to containers; an interface also uses this host's routes; may be repeated",
+      repeated,
+    )
     .action(lazily(async () => (await import("../expose.ts")).expose));
 
   command(program, {

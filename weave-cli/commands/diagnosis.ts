@@ -38,7 +38,7 @@ export function addCommands(program: Command): void {
     usage: "doctor",
     summary: "Check this host and the mesh for problems",
     details:
-      "Each finding has the reason and what to do. FAIL: something does not work. WARN: something works badly or not always. Exit status 0: no problem found; 1: at least one FAIL or WARN.",
+      "Each finding has the reason and what to do. FAIL: something does not work. WARN: something works badly or not always. NOT CHECKED: doctor could not make this check. Exit status 1: at least one FAIL or WARN; otherwise 7 if no router answers, and else 0.",
     terms: { title: "Findings", entries: Object.entries(diagnoses) },
     examples: [
       ["doctor", ""],

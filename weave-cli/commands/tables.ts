@@ -14,7 +14,7 @@ const tables: readonly Table[] = [
     load: () => import("./mesh.ts"),
   },
   { everyday: ["host"], load: () => import("./hosts.ts") },
-  { everyday: ["ps", "attach", "expose", "hide"], load: () => import("./containers.ts") },
+  { everyday: ["ps", "attach", "expose"], load: () => import("./containers.ts") },
   { everyday: ["network"], load: () => import("./networks.ts") },
   { everyday: ["route"], load: () => import("./routes.ts") },
   { everyday: ["publish"], load: () => import("./publish.ts") },
@@ -22,7 +22,7 @@ const tables: readonly Table[] = [
   { everyday: ["dns"], load: () => import("./dns.ts") },
   { everyday: ["policy"], load: () => import("./policy.ts") },
   { everyday: ["apply"], load: () => import("./mesh-file.ts") },
-  { everyday: ["status", "doctor", "trace", "map", "logs"], load: () => import("./diagnosis.ts") },
+  { everyday: ["status", "doctor", "trace", "flows", "map", "logs"], load: () => import("./diagnosis.ts") },
   { everyday: [], load: () => import("./installation.ts") },
 ];
 

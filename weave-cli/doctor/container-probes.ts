@@ -16,7 +16,7 @@ import { type Probe, type ProbeResult, probeMac } from "../../host/probe/probe.t
 import { sendAnnouncedProbes } from "../probes.ts";
 import { plural } from "../render.ts";
 import { attachedHere } from "./attached.ts";
-import { type Finding, fail, ok } from "./finding.ts";
+import { type Finding, fail, ok, unchecked } from "./finding.ts";
 import { firewalldIngress, isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 
 /** Each probe is a rule that all packets of the host pass for a moment. */
@@ -27,6 +27,7 @@ const patienceMs = 3_000;
 const discardPort = 9;
 /** A header without a question. The server refuses it at once, and asks no other server. */
 const emptyQuery = Buffer.from([0x67, 0x83, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
+const traceAny = "weave trace FROM TO:PORT tests any connection";
 const restart = "restart the router: weave stop, then weave launch";
 
 /** A container of this host, or one that another host could have. */
@@ -78,7 +79,13 @@ export async function containerFindings(report: ReportView, range: Cidr): Promis
     ...dnsFindings(results.filter(({ to }) => to === linkLocalAddress)),
     ...forwardFindings(results.filter(({ to }) => to !== linkLocalAddress)),
     ...(unprobed > 0
-      ? [ok("firewall-forward", `${plural(unprobed, "more container")} not probed; weave trace tests any connection`)]
+      ? [
+          unchecked(
+            "firewall-forward",
+            `${plural(unprobed, "container")} not probed, because doctor probes at most ${containersMax}`,
+            traceAny,
+          ),
+        ]
       : []),
   ];
 }
@@ -172,7 +179,10 @@ function dnsFindings(results: readonly Result[]): readonly Finding[] {
   const asked = results.filter(({ isDelivered, fate }) => isDelivered && fate.kind === "passed");
   const answered = asked.filter(({ answer }) => answer !== undefined).length;
   if (answered > 0) return [ok("dns", `the DNS server answers ${plural(answered, "container")}`)];
-  return asked.length === 0 ? [] : [fail("dns", "the DNS server does not answer containers", why, restart)];
+  if (asked.length > 0) return [fail("dns", "the DNS server does not answer containers", why, restart)];
+  if (results.length === 0) return [];
+  const what = "DNS from containers was not checked, because no probe reached the server";
+  return [unchecked("dns", what, "look up a name inside a container")];
 }
 
 /** An exception for forwarded packets, by the interfaces that are given. */
@@ -253,5 +263,10 @@ function forwardFindings(results: readonly Result[]): readonly Finding[] {
   // A probe that a policy drops has not met the other programs' rules.
   if (findings.length === 0 && results.some(({ fate }) => fate.kind === "passed"))
     return [ok("firewall-forward", "no other program's rule drops connections between containers")];
+  if (findings.length === 0 && results.length > 0) {
+    const what =
+      "other programs' rules for containers were not checked, because weave's own rules or policies stop each probe";
+    return [unchecked("firewall-forward", what, traceAny)];
+  }
   return [...Map.groupBy(findings, ({ next }) => next).values()].flatMap((same) => same.slice(0, 1));
 }

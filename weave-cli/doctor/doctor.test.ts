@@ -36,6 +36,7 @@ const resources: ResourceFacts = {
 };
 const directory: StateFacts = {
   path: "/var/lib/weave",
+  isRoot: true,
   exists: true,
   writable: true,
   freeBytes: 1e10,
@@ -69,9 +70,24 @@ describe("a sound host", () => {
       underlayFindings(underlay),
       resourceFindings(resources),
     ].flat();
-    expect(problems(all)).toEqual([]);
+    // h3 answers no ping.
+    expect(problems(all)).toEqual(["unchecked path-mtu"]);
     expect(all.length).toBeGreaterThan(10);
   });
+});
+
+test.each<[string, readonly Finding[]]>([
+  ["kernel", kernelFindings({ ...kernel, missingOptions: undefined })],
+  ["state-files", stateFindings({ ...directory, isRoot: false, writable: false })],
+  ["disk", stateFindings({ ...directory, freeBytes: undefined })],
+  ["memory", resourceFindings({ ...resources, memoryAvailableBytes: undefined })],
+  ["control-port", underlayFindings({ ...underlay, listeners: undefined })],
+  ["range", underlayFindings({ ...underlay, overlapping: undefined })],
+  ["underlay-mtu", underlayFindings({ ...underlay, devices: [] })],
+  ["loss", ways({ lost: undefined })],
+])("the check %s does not pass without its fact", (code, findings) => {
+  expect(problems(findings)).toEqual([`unchecked ${code}`]);
+  expect(findings.filter((finding) => finding.code === code)).toHaveLength(1);
 });
 
 describe("each problem is named, with why and what to do", () => {

@@ -1,6 +1,7 @@
 /**
  * `weave doctor`: checks this host and, if a router runs, the mesh. Each finding has a reason and a remedy. Exit status
- * 0: no problem found; 1: at least one failure or warning.
+ * 1: at least one failure or warning; otherwise 7 if no router answers, and else 0. Other checks that were not made are printed, but do
+ * not change the status: on some healthy hosts they are never possible.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -23,7 +24,8 @@ import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { plural } from "../render.ts";
 import { containerFindings } from "./container-probes.ts";
-import { causesFirst, type Finding, type FindingLevel, fail, ok, warn } from "./finding.ts";
+import { dockerFindings } from "./docker.ts";
+import { causesFirst, type Finding, type FindingLevel, fail, ok, unchecked, warn } from "./finding.ts";
 import { hostNamesFindings } from "./host-names.ts";
 import { hostProbeFindings } from "./host-probes.ts";
 import { ingressFindings } from "./ingress-probes.ts";
@@ -38,6 +40,8 @@ import { backupFilterFindings, waysBesideDeadUplinks } from "./uplinks.ts";
 
 /** A probe of a host that does not answer takes seconds. */
 const probedMax = 64;
+/** Each address costs programs and time. */
+const waysMax = 64;
 const probesAtOnce = 16;
 const secondOpinionMs = 1_500;
 
@@ -46,6 +50,7 @@ export interface DoctorView {
   readonly findings: readonly Finding[];
   readonly failures: number;
   readonly warnings: number;
+  readonly unchecked: number;
 }
 
 export async function doctor(options: { readonly json?: boolean; readonly verbose?: boolean }): Promise<void> {
@@ -60,10 +65,11 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
     stateRefusals(directory),
   ]);
   const settings = { ...optionsOf(mesh, configuration), stateDirectory: directory, stateRefusals: refusals };
+  const ways = await waysBesideDeadUplinks(settings.ways, mesh?.status.uplinks ?? []);
   const host = (
     await Promise.all([
-      inspectHost({ ...settings, ways: await waysBesideDeadUplinks(settings.ways, mesh?.status.uplinks ?? []) }),
-      packetFindings(settings, report),
+      inspectHost({ ...settings, ways: ways.slice(0, waysMax) }),
+      packetFindings({ ...settings, ways: settings.ways.slice(0, waysMax) }, report),
       report === undefined ? [] : serviceFindings(),
       neighbourFindings(),
     ])
@@ -74,25 +80,54 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
     mesh !== undefined ? meshFindings(mesh) : isExplained ? [] : [problem ?? missingRouterFinding(directory)];
   // If DNS is blocked, the look-up for this hint takes 20 seconds and blames the resolver.
   const hints =
-    report === undefined || host.some(({ level }) => level === "fail") ? [] : await hostNamesFindings(client);
-  const all = [...configuration.findings, ...host, ...others, ...hints];
+    report === undefined ? [] : await hostNamesFindings(client, !host.some(({ level }) => level === "fail"));
+  const untested = untestedWays(settings.ways.length - ways.length, ways.length - waysMax);
+  const all = [...configuration.findings, ...host, ...untested, ...dockerFindings(), ...others, ...hints];
   const count = (level: FindingLevel) => all.filter((finding) => finding.level === level).length;
-  const view: DoctorView = { findings: causesFirst(all), failures: count("fail"), warnings: count("warn") };
+  const view: DoctorView = {
+    findings: causesFirst(all),
+    failures: count("fail"),
+    warnings: count("warn"),
+    unchecked: count("unchecked"),
+  };
   print(options, view, () => doctorText(view, options.verbose ?? false));
   if (view.failures + view.warnings > 0) process.exitCode = exitStatuses.failed.status;
+  else if (report === undefined) process.exitCode = exitStatuses.unreachable.status;
+}
+
+function untestedWays(behindDeadUplinks: number, surplus: number): readonly Finding[] {
+  const about = (count: number, reason: string, next: string) =>
+    count > 0
+      ? [unchecked("tcp", `the underlay to ${plural(count, "host")} was not tested, because ${reason}`, next)]
+      : [];
+  return [
+    ...about(behindDeadUplinks, "the tests would take a dead uplink", "repair the uplink, and run weave doctor again"),
+    ...about(surplus, `doctor tests at most ${waysMax}`, "weave trace HOST tests any host"),
+  ];
 }
 
 /** The findings from test packets and route look-ups. */
 async function packetFindings({ port, ways, range }: InspectOptions, report?: ReportView): Promise<readonly Finding[]> {
-  // The finding `root` reports this.
-  if (process.geteuid?.() !== 0) return [];
+  if (process.geteuid?.() !== 0)
+    return [
+      unchecked(
+        "firewall",
+        "the firewall and the routing rules were not checked, because that needs root",
+        "sudo weave doctor",
+      ),
+    ];
   const findings = report === undefined ? [] : [...(await routingFindings(range))];
   // Containers' probes would be lost, and a firewall would get the blame.
   const isMisrouted = findings.some(({ level }) => level === "fail");
   try {
     findings.push(...(await hostProbeFindings(port, ways, report?.status)));
     findings.push(...(await backupFilterFindings(port)));
-    if (report === undefined || isMisrouted) return findings;
+    // The finding `router` reports this.
+    if (report === undefined) return findings;
+    if (isMisrouted) {
+      const what = "the paths of containers were not checked, because a routing rule takes their packets";
+      return [...findings, unchecked("firewall-forward", what, "correct the rule, and run weave doctor again")];
+    }
     findings.push(...(await containerFindings(report, range)));
     if (report.status.ipam.mode === "bridged") findings.push(...(await ingressFindings(range)));
   } catch (error) {
@@ -106,18 +141,24 @@ async function packetFindings({ port, ways, range }: InspectOptions, report?: Re
 }
 
 /** @example "FAIL  disk  the disk of /var/lib/weave is full …\n      why: …\n      do:  …" */
-function doctorText({ findings, failures, warnings }: DoctorView, isVerbose: boolean): string {
+function doctorText({ findings, failures, warnings, unchecked: skipped }: DoctorView, isVerbose: boolean): string {
   const width = Math.max(...findings.map(({ code }) => code.length));
   // A terminal shows the end.
-  const problemsLast = findings.toSorted((a, b) => Number(a.level !== "ok") - Number(b.level !== "ok"));
+  const rank = { ok: 0, unchecked: 1, warn: 2, fail: 2 };
+  const problemsLast = findings.toSorted((a, b) => rank[a.level] - rank[b.level]);
   const lines = problemsLast.flatMap(({ code, level, what, why, next }) => {
     const advice = next === "" ? [] : [`      why: ${why}`, `      do:  ${next}`];
+    if (level === "unchecked") return ["", `NOT CHECKED  ${code}  ${what}`, `      do:  ${next}`];
     if (level !== "ok") return ["", `${level.toUpperCase()}  ${code}  ${what}`, ...advice];
     if (next) return [`hint  ${code}  ${what}`, `      do:  ${next}`];
     return isVerbose ? [`ok    ${code.padEnd(width)}  ${what}`] : [];
   });
-  const result =
-    failures + warnings === 0 ? "no problems found" : `${plural(failures, "failure")}, ${plural(warnings, "warning")}`;
+  const counts = [
+    plural(failures, "failure"),
+    plural(warnings, "warning"),
+    ...(skipped > 0 ? [`${skipped} not checked`] : []),
+  ];
+  const result = failures + warnings + skipped === 0 ? "no problems found" : counts.join(", ");
   return [...lines, "", result].join("\n").trimStart();
 }
 
@@ -159,7 +200,7 @@ function optionsOf(
 
 /** Runs the router's own check in a separate process, because the command may not import it. */
 async function stateRefusals(directory: string): Promise<readonly StateRefusal[]> {
-  // Only root can read its files.
+  // Only root can read its files, which `stateFindings` reports.
   if (process.geteuid?.() !== 0 || !existsSync(directory)) return [];
   const program = [...routerProgram("state-check"), directory];
   return run(process.execPath, program).then(
@@ -214,9 +255,11 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
   );
   const names = [...connected, ...pathless].slice(0, probedMax);
   const limited = atMost(probesAtOnce);
+  let unprobed = connected.length + pathless.length - names.length;
   const probeOf = async (name: string) => {
     const probe = await limited(() => probed(client, name)).catch(() => undefined);
     // The host may have left in the meantime.
+    if (probe === undefined) unprobed++;
     return probe !== undefined && !(probe.reachable && pathless.includes(name)) ? [probe] : [];
   };
   const listing = client.call("GET /v1/hosts").catch(() => undefined);
@@ -228,6 +271,6 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
     ready: await client.call("GET /v1/ready"),
     version,
     probes: probes.toSorted((a, b) => (a.to.name < b.to.name ? -1 : 1)),
-    unprobed: connected.length - Math.min(connected.length, probedMax),
+    unprobed,
   };
 }

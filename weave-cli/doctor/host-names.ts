@@ -5,14 +5,23 @@ import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { ipv4Addresses } from "../../host/netlink/address.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 import { resolvedInstance, resolvedSearches } from "../../host/resolved.ts";
-import { type Finding, ok } from "./finding.ts";
+import { type Finding, ok, unchecked } from "./finding.ts";
 
-/** None on a host without a DNS server, or without an address on the mesh. */
-export async function hostNamesFindings(client: WeaveClient): Promise<readonly Finding[]> {
+/** None on a host without a DNS server, or without an address on the mesh. `mayLookUp`: no failure is known that could block DNS. */
+export async function hostNamesFindings(client: WeaveClient, mayLookUp: boolean): Promise<readonly Finding[]> {
   const view = await client.call("GET /v1/names").catch(() => undefined);
-  if (!view?.listening.length || (await ipv4Addresses(overlayBridge)).length === 0) return [];
+  const notChecked = (reason: string) => [
+    unchecked(
+      "host-names",
+      `the host's own look-ups were not checked, because ${reason}`,
+      "run weave doctor again when that is solved",
+    ),
+  ];
+  if (view === undefined) return notChecked("the router did not list the names");
+  if (view.listening.length === 0 || (await ipv4Addresses(overlayBridge)).length === 0) return [];
   // A node's router runs in a pod, and cannot configure the node's resolver.
   if (process.env["KUBERNETES_SERVICE_HOST"] !== undefined) return [];
+  if (!mayLookUp) return notChecked("another check has failed");
   const { domain, names } = view;
   const sample = names.find(
     ({ name, network }) => network === undefined && name.endsWith(`.${domain}`) && !name.startsWith("*"),

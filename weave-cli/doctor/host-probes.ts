@@ -6,7 +6,7 @@ import { isDatagramLink } from "../../base/link-address.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 import { type Probe, type ProbeResult, sendProbes } from "../../host/probe/probe.ts";
 import { possibleUnderlayAddresses } from "../../host/underlay-devices.ts";
-import { type Finding, fail, ok, warn } from "./finding.ts";
+import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 import { isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 import type { Way } from "./probe-ways.ts";
 
@@ -36,7 +36,11 @@ export async function hostProbeFindings(
   const results = await sendProbes(probes.flat());
   const groups = Map.groupBy(results, ({ protocol, hook }) => `${protocol} ${hook}`);
   const findings = [...groups.values()].flatMap((group) => findingOf(group));
-  if (findings.length > 0 || results.length === 0) return findings;
+  if (findings.length > 0) return findings;
+  if (results.length === 0) {
+    const what = `the firewall was not checked for port ${port}, because this host has no route to another host`;
+    return [unchecked("firewall", what, "connect the host to a network, and run weave doctor again")];
+  }
   return [ok("firewall", `TCP and UDP ${port} pass this host's firewall in both directions`)];
 }
 

@@ -8,7 +8,7 @@ import { listAddresses } from "../../host/netlink/address.ts";
 import { isOverlayDevice } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import { sendAnnouncedProbes } from "../probes.ts";
-import { type Finding, fail } from "./finding.ts";
+import { type Finding, fail, unchecked } from "./finding.ts";
 import { firewalldCommand, firewalldIngress, obstacleText } from "./firewall.ts";
 
 const probesMax = 64;
@@ -35,5 +35,7 @@ export async function ingressFindings(range: Cidr): Promise<readonly Finding[]> 
     const why = "the machines behind this interface cannot connect to containers";
     return [fail("firewall-forward", what, why, firewalldCommand(firewalldIngress(range)))];
   }
-  return [];
+  if (probes.length <= probesMax) return [];
+  const what = `${probes.length - probesMax} paths from this host's other networks to containers were not probed, because there are too many`;
+  return [unchecked("firewall-forward", what, "connect to a container from each network that shall reach containers")];
 }

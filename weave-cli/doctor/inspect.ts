@@ -1,6 +1,6 @@
 /**
  * Inspects this host: gathers facts, and passes them to the pure checks in this folder. A check whose fact is
- * unavailable (not root, a program missing) reports that or is skipped. Nothing is changed, except that the kernel
+ * unavailable (not root, a program missing) reports that it was not made. Nothing is changed, except that the kernel
  * may load modules. About 20 programs, 0.2 s; a second or two more if other hosts do
  * not answer.
  */
@@ -56,12 +56,12 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
   const [kernel, listeners, overlapping, resources, state, waysFound] = await Promise.all([
     kernelFacts(),
     readListeners(),
-    routesOverlapping(range).catch(() => []),
+    routesOverlapping(range).catch(() => undefined),
     resourceFacts(ours.length > 0),
     stateFacts(options),
     probeWays(ways, { packetBytes, seenAt }),
   ]);
-  const weaves = weavesAmong(listeners);
+  const weaves = weavesAmong(listeners ?? []);
   return [
     ...kernelFindings(kernel),
     ...underlayFindings({
@@ -99,9 +99,9 @@ async function forwardsForContainers(): Promise<boolean | undefined> {
   return (await readSysctl(`net/ipv4/conf/${bridgeOf(leaving.network)}/forwarding`)) === "1";
 }
 
-async function readListeners(): Promise<readonly Listener[]> {
+async function readListeners(): Promise<readonly Listener[] | undefined> {
   const listed = await run("ss", ["-H", "-l", "-n", "-t", "-u", "-p"]).catch(() => undefined);
-  return listenersIn(listed?.stdout ?? "");
+  return listed && listenersIn(listed.stdout);
 }
 
 const datapathProgram = "build/weave-datapath";
@@ -136,7 +136,7 @@ async function resourceFacts(running: boolean): Promise<ResourceFacts> {
   const available = /^MemAvailable:\s+(\d+) kB/m.exec(readText("/proc/meminfo") ?? "")?.[1];
   return {
     running,
-    memoryAvailableBytes: available === undefined ? Number.POSITIVE_INFINITY : 1_024 * Number(available),
+    memoryAvailableBytes: available === undefined ? undefined : 1_024 * Number(available),
     connections: {
       tracked: Number((await readSysctl("net/netfilter/nf_conntrack_count")) ?? 0),
       max: Number((await readSysctl("net/netfilter/nf_conntrack_max")) ?? 0),
@@ -154,9 +154,10 @@ async function stateFacts({ stateDirectory: path, stateRefusals: refusals }: Ins
   );
   return {
     path,
+    isRoot: process.geteuid?.() === 0,
     exists: existsSync(path),
     writable: await writable,
-    freeBytes: disk === undefined ? Number.POSITIVE_INFINITY : disk.bavail * disk.bsize,
+    freeBytes: disk && disk.bavail * disk.bsize,
     // Some file systems do not count inodes.
     freeFiles: disk === undefined || disk.files === 0 ? Number.POSITIVE_INFINITY : disk.ffree,
     identityMode: (await stat(`${path}/identity.json`).catch(() => undefined))?.mode,

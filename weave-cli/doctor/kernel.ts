@@ -3,7 +3,7 @@ import { type KernelOption, kernelRemedy, lackText } from "../../host/kernel/opt
 import type { Requirement } from "../../host/preflight.ts";
 import { privilegeRemedy } from "../../host/user-namespace.ts";
 import type { DiagnosisCode } from "./diagnoses.ts";
-import { type Finding, fail, ok, warn } from "./finding.ts";
+import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface KernelFacts {
   readonly requirements: readonly Requirement[];
@@ -60,8 +60,10 @@ function unprivileged({ isInUserNamespace }: KernelFacts): readonly Finding[] {
 
 /** An optional part is only a hint: a feature that is in use reports its own failure. */
 function options({ missingOptions }: KernelFacts): readonly Finding[] {
-  if (missingOptions?.length === 0) return [ok("kernel", "the kernel has the options that weave uses")];
-  return (missingOptions ?? []).map((option) =>
+  if (missingOptions === undefined)
+    return [unchecked("kernel", "the kernel's options were not checked, because that needs root", "sudo weave doctor")];
+  if (missingOptions.length === 0) return [ok("kernel", "the kernel has the options that weave uses")];
+  return missingOptions.map((option) =>
     option.isRequired
       ? fail("kernel", lackText(option), "no router starts without it", kernelRemedy)
       : { ...ok("kernel", lackText(option)), next: `if you need that, ${kernelRemedy}` },

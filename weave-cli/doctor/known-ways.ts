@@ -11,12 +11,10 @@ import { isDatagramLink, isTunnelLink, linkAddress } from "../../base/link-addre
 import { needsTunnel } from "../connection-problems.ts";
 import type { Way } from "./probe-ways.ts";
 
-/** Each address costs programs and time. */
-const waysMax = 64;
-
 /** With fewer probes the share of lost ones means nothing. */
 const probesLeast = 50;
 
+/** Connected hosts come first. */
 export function waysOf(status: StatusView, probes: readonly TraceView[]): readonly Way[] {
   const own = status.peers.find(({ self }) => self)?.connections ?? [];
   const isSeen = (peer: PeerView) => own.some(({ id, remote }) => id === peer.id && !isTunnelLink(remote));
@@ -25,7 +23,7 @@ export function waysOf(status: StatusView, probes: readonly TraceView[]): readon
     (peer) => !peer.self && peer.underlay !== null && (isSeen(peer) || !needsTunnel(peer.id, status)),
   );
   const ways = others.map((peer) => wayTo(peer, status, probes));
-  return ways.toSorted((one, other) => Number(other.isConnected) - Number(one.isConnected)).slice(0, waysMax);
+  return ways.toSorted((one, other) => Number(other.isConnected) - Number(one.isConnected));
 }
 
 function wayTo(peer: PeerView, { connections, datapath, router }: StatusView, probes: readonly TraceView[]): Way {
@@ -64,7 +62,7 @@ export function seenAt({ peers, router }: StatusView): readonly string[] {
 
 /** `targets` are written as in weave.conf. */
 export function waysToTargets(targets: readonly string[], port: number): readonly Way[] {
-  return targets.slice(0, waysMax).flatMap((target) => {
+  return targets.flatMap((target) => {
     const place = parseHostPort(target, port);
     if (place === undefined) return [];
     const unknown = { isConnected: false, cannotDialUs: false, isCutOff: false, mtu: undefined, lost: 0 };

@@ -51,6 +51,7 @@ function facts(rest: object = {}, status: object = {}): MeshFacts {
     version: "1.0.0",
     probes: [probe("h2", {})],
     unprobed: 0,
+    hosts: [],
     ...rest,
   } as unknown as MeshFacts;
 }
@@ -58,6 +59,13 @@ const problems = (given: MeshFacts) =>
   meshFindings(given)
     .filter(({ level }) => level !== "ok")
     .map(({ code, level, next }) => `${level} ${code}: ${next}`);
+
+test("hosts that were not probed or not listed are reported as not checked", () => {
+  expect(problems(facts({ unprobed: 3, hosts: undefined }))).toEqual([
+    expect.stringContaining("unchecked path"),
+    expect.stringContaining("unchecked single-host"),
+  ]);
+});
 
 test("the remedy for a host that is gone is the command that ends the warning", () => {
   const remedies = (status: object) => {

@@ -23,7 +23,7 @@ import { plural, roundTrip } from "../render.ts";
 import { dependenceTexts } from "../single-hosts.ts";
 import { clockFindings } from "./clock.ts";
 import type { DiagnosisCode } from "./diagnoses.ts";
-import { type Finding, fail, ok, warn } from "./finding.ts";
+import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 import { uplinkFindings } from "./uplinks.ts";
 
 export interface MeshFacts {
@@ -33,7 +33,7 @@ export interface MeshFacts {
   readonly version: string;
   /** One for each probed host. */
   readonly probes: readonly TraceView[];
-  /** The number of hosts that were not probed, because there are too many. */
+  /** The number of hosts that were not probed, because there are too many or the router did not answer. */
   readonly unprobed: number;
   /** Undefined: the router did not list them in time. */
   readonly hosts?: readonly HostView[] | undefined;
@@ -53,6 +53,11 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
         "containers cannot reach other hosts, and no container can be attached",
         status.router.excluded,
       ),
+      unchecked(
+        "path",
+        "the mesh was not checked, because this host is not a member",
+        "join, and run weave doctor again",
+      ),
     ];
   return [
     versions(facts),
@@ -66,9 +71,23 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
     ...crashes(status),
     ...floodFilter(status),
     // Without a bridge, each probe would only repeat that finding.
-    ...(hasBridge(facts) ? facts.probes.map((probe) => path(probe, status)) : []),
+    ...(hasBridge(facts)
+      ? facts.probes.map((probe) => path(probe, status))
+      : [
+          unchecked(
+            "path",
+            "the paths to other hosts were not checked, because the bridge does not work",
+            "repair it, and run weave doctor again",
+          ),
+        ]),
     ...(facts.unprobed > 0
-      ? [ok("path", `${plural(facts.unprobed, "more host")} not probed; weave trace HOST does`)]
+      ? [
+          unchecked(
+            "path",
+            `the paths to ${plural(facts.unprobed, "host")} were not probed`,
+            "weave trace HOST probes any host",
+          ),
+        ]
       : []),
     ...singleHosts(facts),
   ];
@@ -76,13 +95,19 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
 
 /** Only hints, because everything works, and some NATs leave no choice. */
 function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
-  if (hosts === undefined) return [];
+  const notChecked = (reason: string) =>
+    unchecked(
+      "single-host",
+      `the dependence on single hosts was not checked in full, because ${reason}`,
+      "run weave doctor again",
+    );
+  if (hosts === undefined) return [notChecked("the router did not list the hosts in time")];
   const texts = dependenceTexts(hosts);
   const silent = hosts.filter(({ connected, ready }) => connected && ready === null);
-  const proviso = silent.length === 0 ? "" : `; the paths of ${plural(silent.length, "host")} are unknown`;
-  if (texts.length === 0) return [ok("single-host", `no two hosts depend on a single other host${proviso}`)];
+  const unknown = silent.length === 0 ? [] : [notChecked(`${plural(silent.length, "host")} did not answer`)];
+  if (texts.length + unknown.length === 0) return [ok("single-host", "no two hosts depend on a single other host")];
   const next = `forward TCP and UDP port ${status.router.port} to one host of each pair, or add a second host that both can reach`;
-  return texts.map((text) => ({ ...ok("single-host", text), next }));
+  return [...texts.map((text) => ({ ...ok("single-host", text), next })), ...unknown];
 }
 
 /** The warnings that neither a failed readiness check nor the finding `uplink` reports. */

@@ -4,7 +4,7 @@ import { namePrefix } from "../../host/attachment.ts";
 import { isOverlayDevice } from "../../host/network-devices.ts";
 import { run } from "../../host/run.ts";
 import { isSystemd } from "../systemd.ts";
-import { type Finding, fail, warn } from "./finding.ts";
+import { type Finding, fail, unchecked, warn } from "./finding.ts";
 
 /** As in deploy/neighbours/. The last one is a container's interface before Docker takes it. */
 const ourNames = ["weave", "weave-*", "weavenet*", "vethwe*", "we????????????"];
@@ -41,7 +41,12 @@ async function managerFindings({
 }: (typeof managers)[number]): Promise<readonly Finding[]> {
   // The client would start its service.
   if ((await outputOf(`systemctl is-active ${unit}`)) === "") return [];
-  const taken = Array.from((await outputOf(list)).matchAll(managed), ([, name = ""]) => name).find(
+  const interfaces = await outputOf(list);
+  if (interfaces === "") {
+    const what = `${unit} was not checked, because it did not list its interfaces`;
+    return [unchecked("neighbour", what, `see that ${list} shows weave's interfaces as unmanaged`)];
+  }
+  const taken = Array.from(interfaces.matchAll(managed), ([, name = ""]) => name).find(
     (name) => isOverlayDevice(name) || name.startsWith(namePrefix),
   );
   if (taken === undefined) return [];

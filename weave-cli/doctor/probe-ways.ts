@@ -70,11 +70,11 @@ async function largestTo(address: string, packetBytes: number): Promise<number |
  * The share of a hundred pings within a second that got no answer. Undefined where all are lost: the host may not
  * answer pings.
  */
-async function lossTo(address: string): Promise<number> {
+async function lossTo(address: string): Promise<number | undefined> {
   const args = ["-n", "-q", "-c100", "-i0.01", `-W${patienceSeconds}`, address];
   const { stdout } = await run("ping", args, { acceptStatus: [0, 1] }).catch(() => ({ stdout: "" }));
   const share = Number(/([\d.]+)% packet loss/.exec(stdout)?.[1] ?? 100) / 100;
-  return share === 1 ? 0 : share;
+  return share === 1 ? undefined : share;
 }
 
 async function passes(address: string, bytes: number): Promise<boolean> {

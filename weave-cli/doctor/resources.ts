@@ -1,8 +1,9 @@
 /** Memory, and the kernel's table of connections. Pure. */
-import { type Finding, fail, ok, warn } from "./finding.ts";
+import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface ResourceFacts {
-  readonly memoryAvailableBytes: number;
+  /** Undefined: /proc/meminfo cannot be read. */
+  readonly memoryAvailableBytes: number | undefined;
   /** A router runs, so its resources are already allocated. */
   readonly running: boolean;
   /** The kernel's table of connections. `max` is 0 without connection tracking. */
@@ -18,6 +19,8 @@ export function resourceFindings(facts: ResourceFacts): readonly Finding[] {
 }
 
 function memory({ memoryAvailableBytes, running }: ResourceFacts): Finding {
+  if (memoryAvailableBytes === undefined)
+    return unchecked("memory", "memory was not checked, because /proc/meminfo cannot be read", "mount /proc");
   const what = `${Math.round(memoryAvailableBytes / mebibyte)} MB of memory are available`;
   const matters = "weave needs about 100 MB; without free memory the kernel may kill the router";
   if (memoryAvailableBytes < memoryOut) return fail("memory", what, matters, "free some, or use a larger host");

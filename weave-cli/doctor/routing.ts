@@ -7,7 +7,7 @@ import { routingNumbers } from "../../host/kernel/state.ts";
 import { listRoutes, localTable, mainTable, type Route, routeOf } from "../../host/netlink/route.ts";
 import { listRoutingRules, type RoutingRule } from "../../host/netlink/routing-rule.ts";
 import { attachedHere } from "./attached.ts";
-import { type Finding, fail, ok } from "./finding.ts";
+import { type Finding, fail, ok, unchecked } from "./finding.ts";
 import { outsideAddress } from "./host-probes.ts";
 
 /** Packets that weave's own routes must get. */
@@ -41,8 +41,9 @@ export async function routingFindings(range: Cidr): Promise<readonly Finding[]> 
     const rule = await culprit(sample, route, foreign);
     if (rule !== undefined) return [taken(sample, route, rule, own)];
   }
-  const extent = samples.length > samplesMax ? ` (checked ${samplesMax} of ${samples.length} destinations)` : "";
-  return [ok("routing", `no other program's routing rule takes the mesh's packets${extent}`)];
+  if (samples.length <= samplesMax) return [ok("routing", "no other program's routing rule takes the mesh's packets")];
+  const what = `the routes to ${samples.length - samplesMax} of ${samples.length} destinations were not checked, because there are too many`;
+  return [unchecked("routing", what, "ip route get ADDRESS shows the route to any address")];
 }
 
 /** From the host to its containers, and to each part of the range that a foreign rule or route names. */

@@ -3,14 +3,20 @@ import { existsSync } from "node:fs";
 import { runPaths } from "../../api/paths.ts";
 import { hasLostSupervisor } from "../processes.ts";
 import { isRouterUnit } from "../systemd.ts";
-import { type Finding, fail, ok, warn } from "./finding.ts";
+import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
+
+const notChecked = "so the mesh, the routing rules and the paths of containers were not checked";
 
 /** For a host on which no router answers. */
 export function missingRouterFinding(stateDirectory: string): Finding {
   // Only root can look into the directory. The finding `root` reports that.
-  if (process.geteuid?.() !== 0) return ok("router", "no router answers, so the mesh was not checked");
+  if (process.geteuid?.() !== 0) return unchecked("router", `no router answers, ${notChecked}`, "sudo weave doctor");
   if (!existsSync(`${stateDirectory}/identity.json`))
-    return ok("router", "this host is in no mesh yet; weave launch starts one, and weave join joins one");
+    return unchecked(
+      "router",
+      `no router runs and this host is in no mesh, ${notChecked}`,
+      "weave launch starts a mesh, and weave join joins one. If one of them has failed, repeat it to see why",
+    );
   return fail(
     "router",
     "this host belongs to a mesh, but its router does not run",

@@ -1,13 +1,16 @@
 /** The state directory: whether it can be written, has room, is intact, and belongs to this host alone. Pure. */
 import { newIdentityRemedy } from "../../base/remedies.ts";
-import { type Finding, fail, ok, warn } from "./finding.ts";
+import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface StateFacts {
   readonly path: string;
+  /** Only root can look into the directory. */
+  readonly isRoot: boolean;
   readonly exists: boolean;
   /** Whether the directory, or its nearest existing parent, is writable. */
   readonly writable: boolean;
-  readonly freeBytes: number;
+  /** Undefined: the file system does not tell. */
+  readonly freeBytes: number | undefined;
   /** How many more files fit on the disk. */
   readonly freeFiles: number;
   /** Permission bits of the host's secret key; undefined when there is none. */
@@ -31,6 +34,11 @@ const matters = "identity and addresses are kept there, and written before any a
 
 export function stateFindings(facts: StateFacts): readonly Finding[] {
   const { path, exists, writable } = facts;
+  if (!facts.isRoot)
+    return [
+      unchecked("state-files", `${path} was not checked, because that needs root`, "sudo weave doctor"),
+      disk(facts),
+    ];
   if (writable)
     return [
       ok("state-directory", exists ? `${path} is writable` : `${path} can be made`),
@@ -43,6 +51,12 @@ export function stateFindings(facts: StateFacts): readonly Finding[] {
 }
 
 function disk({ path, freeBytes, freeFiles }: StateFacts): Finding {
+  if (freeBytes === undefined)
+    return unchecked(
+      "disk",
+      `the disk of ${path} was not checked, because it does not report its free space`,
+      `df ${path}`,
+    );
   const left = `${Math.floor(freeBytes / mebibyte)} MB`;
   if (freeBytes < bytesLeast || freeFiles < filesLeast)
     return fail(

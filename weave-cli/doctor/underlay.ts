@@ -1,9 +1,10 @@
 /** Checks the underlay's ports, MTU and routes, and conflicts with other programs. Pure. */
-import { type Finding, fail, ok, warn } from "./finding.ts";
+import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface UnderlayFacts {
   readonly port: number;
-  readonly listeners: readonly Listener[];
+  /** Undefined: `ss` has failed. */
+  readonly listeners: readonly Listener[] | undefined;
   /** Process ids of this host's router and datapath process; none: neither runs. */
   readonly ours: readonly number[];
   /** A datapath process whose router ended. */
@@ -15,7 +16,8 @@ export interface UnderlayFacts {
   /** Headers and seals around a frame. */
   readonly tunnelBytes: number;
   readonly range: string;
-  readonly overlapping: readonly { readonly destination: string; readonly device: string }[];
+  /** Undefined: the kernel did not list its routes. */
+  readonly overlapping: readonly { readonly destination: string; readonly device: string }[] | undefined;
 }
 
 /** A socket that takes packets, as `ss -ltunp` shows it. */
@@ -48,6 +50,14 @@ function routerFinding({ bereft }: UnderlayFacts): readonly Finding[] {
 
 function portFindings(facts: UnderlayFacts): readonly Finding[] {
   const { port } = facts;
+  if (facts.listeners === undefined)
+    return [
+      unchecked(
+        "control-port",
+        `port ${port} was not checked, because ss has failed`,
+        "install iproute2, and try ss -ltunp",
+      ),
+    ];
   const taken = facts.listeners.filter((one) => one.port === port && !isOurs(one, facts));
   if (taken.length === 0)
     return [ok("control-port", `TCP and UDP ${port} are ${facts.ours.length > 0 ? "weave's" : "free"}`)];
@@ -91,13 +101,23 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
     );
   }
   if (devices.length === 0)
-    return ok(code, "no default route, and no other host is named: which interface leads to them is not known yet");
+    return unchecked(
+      code,
+      "the underlay's MTU was not checked, because this host has no default route and knows no other host",
+      "run weave doctor again when a host is connected",
+    );
   const spare = Math.min(...devices.map(({ mtu }) => mtu)) - tunnelBytes;
   const more = spare >= overlayMtu + 500 ? `; --mtu ${spare} would carry more in a packet, if all hosts have it` : "";
   return ok(code, `containers' MTU ${overlayMtu} fits the underlay (${shown(devices)})${more}`);
 }
 
 function rangeFinding({ range, overlapping }: UnderlayFacts): Finding {
+  if (overlapping === undefined)
+    return unchecked(
+      "range",
+      `the range ${range} was not checked, because the kernel did not list its routes`,
+      "compare it with ip route",
+    );
   if (overlapping.length === 0) return ok("range", `no route and no address of this host lies in the range ${range}`);
   const shown = overlapping.map(({ destination, device }) => `${destination} on ${device}`).join(", ");
   return fail(

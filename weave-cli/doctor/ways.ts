@@ -1,6 +1,6 @@
 /** Checks the paths to other hosts: their MTU, whether TCP passes, and whether this host's kernel drops packets. Pure. */
 import { abridged } from "../../base/lists.ts";
-import { type Finding, fail, ok, warn } from "./finding.ts";
+import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface WayFacts {
   /** The other host, for display: `h2 (10.99.0.2)`. */
@@ -15,8 +15,8 @@ export interface WayFacts {
   readonly cannotDialUs: boolean;
   /** The interface on which the reverse path filter drops its packets. */
   readonly droppedOn: string | undefined;
-  /** The share of packets that is lost, 0 to 1. */
-  readonly lost: number;
+  /** The share of packets that is lost, 0 to 1. Undefined: the datapath suspects a loss, and pings cannot measure it. */
+  readonly lost: number | undefined;
 }
 
 export interface WaysFacts {
@@ -47,7 +47,25 @@ export function waysFindings(facts: WaysFacts): readonly Finding[] {
     ),
     ok("rp-filter", "the kernel's reverse path filter drops nothing of other hosts'"),
   ];
-  return [...well.filter(({ code }) => found.every((finding) => finding.code !== code)), ...found];
+  return [...well.filter(({ code }) => found.every((finding) => finding.code !== code)), ...found, ...unmeasured(ways)];
+}
+
+/** A host without a control connection may be off, or behind a NAT at an address that leads nowhere, so only connected hosts count. */
+function unmeasured(ways: readonly WayFacts[]): readonly Finding[] {
+  const about = (code: "path-mtu" | "loss", subject: string, isUnknown: (way: WayFacts) => boolean) =>
+    ofThose(
+      ways.filter((way) => way.isConnected && isUnknown(way)),
+      (names) =>
+        unchecked(
+          code,
+          `${subject} to ${names} was not measured, because no ping was answered`,
+          "install ping, and allow ICMP echo between the hosts",
+        ),
+    );
+  return [
+    ...about("path-mtu", "the MTU of the path", ({ mtu }) => mtu === undefined),
+    ...about("loss", "the loss on the path", ({ lost }) => lost === undefined),
+  ];
 }
 
 function sizes({ ways, packetBytes, tunnelBytes }: WaysFacts): readonly Finding[] {
@@ -105,8 +123,8 @@ function reversePaths(ways: readonly WayFacts[]): readonly Finding[] {
 }
 
 function losses(ways: readonly WayFacts[]): readonly Finding[] {
-  const lossy = ways.filter(({ lost }) => lost > lossMax);
-  const most = Math.round(100 * Math.max(...lossy.map(({ lost }) => lost)));
+  const lossy = ways.filter(({ lost = 0 }) => lost > lossMax);
+  const most = Math.round(100 * Math.max(...lossy.map(({ lost = 0 }) => lost)));
   return ofThose(lossy, (names) =>
     warn(
       "loss",

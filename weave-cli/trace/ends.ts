@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../api/client.ts";
 import type { MapContainerView, MapHostView } from "../../api/mesh-map.ts";
 import type { NetworkView } from "../../api/networks.ts";
+import { parseHostPort } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import { familyOf, ipOf, type Prefix, parseIp, prefixContains } from "../../base/ip.ts";
 import { resolveContainer } from "../../host/container.ts";
@@ -115,6 +116,22 @@ export class Ends {
     if (host === undefined) return undefined;
     const addresses = host.address === null ? [] : [host.address];
     return { text: text || host.name, addresses, networks: [defaultNetwork], host, isHost: true };
+  }
+
+  /** The port that a member publishes at this address outside the mesh. Undefined: none is known. */
+  async publishedAt(address: string, port: number, protocol: string) {
+    const { self, hosts } = await this.#client.call("GET /v1/map");
+    const isOwn = (await listAddresses()).some((own) => ipOf(own.address) === address);
+    const owner = hosts.find(({ id, underlay }) =>
+      isOwn ? id === self : parseHostPort(underlay ?? "", 0)?.host === address,
+    );
+    const host = await this.#described(owner?.id);
+    const published = host?.published.find(({ address: at, hostPorts }) => {
+      const [range = "", ownProtocol] = hostPorts.split("/");
+      const [first = 0, last = first] = range.split("-").map(Number);
+      return (at ?? address) === address && ownProtocol === protocol && first <= port && port <= last;
+    });
+    return host && published && { ...published, host: host.name };
   }
 
   async #containerHere(text: string): Promise<End | undefined> {

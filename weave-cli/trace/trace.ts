@@ -53,9 +53,33 @@ export async function trace(words: readonly string[], { json = false, protocol }
   }
   const from = await ends.source(source);
   const targets = await ends.targets(name, from, async () => (await senderOf(from, linkLocalAddress))?.netns);
-  const results = await Promise.all(targets.map((to) => resultOf(client, { from, to, port, protocol }, roundTripMs)));
+  const results = await Promise.all(
+    targets.map(async (to) => {
+      const question = { from, to, port, protocol };
+      return withPublishedPort(await resultOf(client, question, roundTripMs), question, ends);
+    }),
+  );
   print({ json }, results, (all) => all.map(resultText).join("\n\n"));
   if (results.some(({ verdict }) => verdict !== "reachable")) process.exitCode = exitStatuses.failed.status;
+}
+
+/** At a published port the container answers, so a hint about the host's own programs would mislead. */
+async function withPublishedPort(
+  result: TraceResult,
+  { to, port, protocol }: Question,
+  ends: Ends,
+): Promise<TraceResult> {
+  const { address, cause } = result;
+  const isUnexplained = cause === "port-closed" || cause === "no-answer";
+  if (!isUnexplained || address === undefined || port === undefined || to.networks.length > 0) return result;
+  const published = await ends.publishedAt(address, port, protocol);
+  if (published === undefined) return result;
+  const { host, name, ports, dead } = published;
+  const outcome = cause === "port-closed" ? "refused the connection" : "did not answer";
+  const advice = dead
+    ? `weave publish ls on ${host} shows why the port does not work`
+    : `Check that a program in ${name} listens there. If this client has a private address, publish the port with --masquerade`;
+  return { ...result, reason: `${to.text} ${outcome}. ${host} publishes this port to ${name}:${ports}. ${advice}` };
 }
 
 async function resultOf(client: WeaveClient, question: Question, roundTripMs: number): Promise<TraceResult> {

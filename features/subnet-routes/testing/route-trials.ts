@@ -50,6 +50,7 @@ const sets = {
   twoWay: [network("192.168.2")],
   exitAddresses: [{ from: "198.51.100.1", to: "198.51.100.1" }],
   masqueraded: [{ from: "192.168.2.128", to: "192.168.3.255" }],
+  usedByHost: [network("192.168.3")],
 };
 const call: Packet = { from: "weave", source: "10.32.0.2", target: "192.168.1.9" };
 
@@ -104,6 +105,14 @@ function gatewayTrials() {
       "docker0 to 172.17.0.2",
     ),
     ...trials("another machine uses the other gateway", { ...call, ...fromOutside, target: "192.168.3.9" }, "weave"),
+    ...trials(
+      "a machine of weave expose --from uses a route",
+      { from: "lan", source: "192.168.1.9", target: "192.168.3.9" },
+      `weave from ${address}`,
+      [{ target: "192.168.2.200" }, "weave"],
+      [{ target: "192.168.3.200" }, "eth0"],
+      [fromOutside, "weave"],
+    ),
     ...trials(
       "a container calls a port that Docker publishes on the gateway",
       published,
@@ -202,7 +211,7 @@ const setUp = (name: string, table: TableSpec, all: SetUp["trials"]): SetUp => (
 const pods = [{ address: "10.32.0.3", networks: ["203.0.113.0/24"] }];
 
 export const routeSetUps: readonly SetUp[] = [
-  setUp("a gateway", bridgedGuard(address, range, sets, undefined), gatewayTrials()),
-  setUp("a node", bridgedGuard(address, range, { ...sets, forwarded: [], twoWay: [] }, pods), podTrials()),
+  setUp("a gateway", bridgedGuard(address, range, sets, undefined, ["lan"]), gatewayTrials()),
+  setUp("a node", bridgedGuard(address, range, { ...sets, forwarded: [], twoWay: [] }, pods, []), podTrials()),
   setUp("a gateway of a routed mesh", routedGuard(sets.forwarded, range, [6783]), routedTrials),
 ];

@@ -70,7 +70,7 @@ test("3. names in a shell", async () => {
 test("4. a published service, and a laptop with WireGuard", async () => {
   await follow(stepsOf("publish", "A proxy"));
   await world.add("laptop");
-  await follow(stepsOf("wireguard"));
+  await follow(["On the server", "On the device"].flatMap((heading) => stepsOf("wireguard", heading)));
   await expectItLasts();
   expect(await on("laptop", "ssh office hostname")).toBe("office\n");
   await on("laptop", "getent hosts www.example.com");

@@ -114,7 +114,7 @@ export class FeatureRouter {
       { networks, directory },
       lan.kernelOf(site, (call) => this.inKernel(call)),
     );
-    const ingress = { apply: async () => {}, routes: undefined as never };
+    const ingress = { apply: async () => {}, routes: undefined as never, originsOf: () => [], originsChanged() {} };
     const allocation = { kind: "allocate", owner: hostOwner, subnet: undefined } as const;
     const take = async () => hostAddressIn(context.ipam()) ?? (await context.request(allocation)).addresses[0]!;
     const routes = routesFeature(
