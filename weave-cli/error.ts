@@ -36,7 +36,7 @@ export const cliErrors = {
   MESH_FILE_REFUSED: "refused",
   /** A setting differs again after `weave apply` has made it. */
   MESH_FILE_CONTESTED: "refused",
-  /** A mesh file grants something to a name whose key no admin has accepted. The rest is applied. Facts: hosts. */
+  /** A grant or a policy of a mesh file names a host whose key no admin has accepted. All but its grants is applied. Facts: hosts. */
   HOST_NOT_ACCEPTED: "refused",
   /** Hosts did not tell `weave export` their settings. Facts: hosts. */
   EXPORT_INCOMPLETE: "timeout",

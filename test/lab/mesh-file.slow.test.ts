@@ -115,6 +115,18 @@ test("diff names the admin whose settings a file would replace", async () => {
   expect(changes.filter(({ replaces }) => replaces !== home)).toEqual([]);
 });
 
+test("apply prints the warnings of the single commands", async () => {
+  const policy = networkPolicy("shop/typo", selecting("nothing"));
+  const hosts = { [office]: { routes: { [siteNetwork]: { names: { h1c1: machine } } } } };
+  writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts, policies: [policy] }));
+  const { status, stdout, stderr } = await attempt(home, `apply ${pathOf("other.yaml")} --accept ${office}`);
+  expect(status, stdout + stderr).toBe(0);
+  expect(stderr).toContain("warning: the policy shop/typo selects no container");
+  expect(stderr).toMatch(/warning: the name h1c1\S* no longer leads to the container/);
+  await weave(home, `apply --prune ${file()} --accept ${home}`);
+  await soon(() => attempt(office, `diff --prune ${file()}`)).toMatchObject({ status: 0, stdout: "" });
+});
+
 test("--prune removes the network that a user has created, and leaves that of a runtime", async () => {
   const input = JSON.stringify({ name: "shop_back", id: "0".repeat(64), driver: "weave" });
   await lab.client(office).call("POST /v1/netavark", { command: "create", netns: "", input });

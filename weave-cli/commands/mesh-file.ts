@@ -20,7 +20,7 @@ export function addCommands(program: Command): void {
       usage: "apply <file>",
       summary: "Apply this host's part of a mesh file",
       details:
-        "Run it on each host, with the same FILE; - is standard input. A host applies its own exposure, routes, names and published ports. An admin also applies networks, policies, confinements and approvals. An invalid file changes nothing. Preview the changes with weave diff FILE, and get a first file from weave export.\n\nThe exit status is 0 also if something waits for another host. It is 5 if the file grants something to a host whose key is neither in the file nor accepted.",
+        "Run it on each host, with the same FILE; - is standard input. A host applies its own exposure, routes, names and published ports. An admin also applies networks, policies, confinements and approvals. An invalid file changes nothing. Preview the changes with weave diff FILE, and get a first file from weave export.\n\nThe exit status is 0 also if something waits for another host. It is 5 if a grant or a policy names a host whose key is neither in the file nor accepted.",
       examples: [
         ["apply mesh.yaml", ""],
         ["apply mesh.yaml --accept vps", "after vps has joined with a new key"],
@@ -34,7 +34,7 @@ export function addCommands(program: Command): void {
       usage: "diff <file>",
       summary: "Show what weave apply would change on this host",
       details:
-        "The exit status is 1 if weave apply would change something or withhold a grant, and 2 if FILE is invalid. Settings that wait for another host are listed, and do not count.",
+        "The exit status is 1 if weave apply would change something or a key is not accepted, and 2 if FILE is invalid. Settings that wait for another host are listed, and do not count.",
       examples: [
         ["diff mesh.yaml", ""],
         ["diff mesh.yaml --prune", "also list what the file lacks"],
@@ -45,7 +45,7 @@ export function addCommands(program: Command): void {
           ["+", "is added"],
           ["~", "is changed"],
           ["-", "is removed"],
-          ["!", "is withheld until an admin accepts the host's key"],
+          ["!", "is a host whose key an admin must accept"],
         ],
       },
     }),

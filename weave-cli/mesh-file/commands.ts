@@ -30,9 +30,13 @@ export async function apply(path: string, options: Options): Promise<void> {
   );
   if (plan.unaccepted.length === 0) return;
   const hosts = plan.unaccepted.map(({ name }) => name).join(", ");
-  throw cliError("HOST_NOT_ACCEPTED", `applied the file, except for the grants to ${hosts}. Accept the keys first`, {
-    hosts,
-  });
+  throw cliError(
+    "HOST_NOT_ACCEPTED",
+    `nobody has accepted the key of ${hosts}. The file is applied, except for the withheld grants`,
+    {
+      hosts,
+    },
+  );
 }
 
 export async function diff(path: string, options: Options): Promise<void> {
@@ -79,11 +83,13 @@ function stepText({ action, host, setting, replaces }: Step): string {
   return `${signs[action]} ${host === undefined ? "" : `${host}: `}${setting}${owner}`;
 }
 
-function unacceptedText({ name, key, withheld }: UnacceptedHost): readonly string[] {
+function unacceptedText({ name, key, withheld, policies }: UnacceptedHost): readonly string[] {
   return [
-    `! ${name}: nobody has accepted the key of this host, so it does not get:`,
-    ...withheld.map((setting) => `    ${setting}`),
-    `  If weave host ls shows that it is your machine, run weave apply with --accept ${name}, or add to the host in the file:`,
+    `! ${name}: nobody has accepted the key of this host`,
+    ...withheld.map((setting) => `    withheld: ${setting}`),
+    ...policies.map((place) => `    NOT withheld: the policy at ${place}, which matches the host by its name`),
+    `  If ${name} in weave host ls is not your machine, remove it with weave host rm ${name}.`,
+    `  If it is, run weave apply with --accept ${name}, or add this line to the host in the file:`,
     `    key: ${key}`,
   ];
 }

@@ -139,16 +139,35 @@ describe("a grant", () => {
     expect(plan(file(gone), { accepted: [{ key: vps, name: "vps" }] }).lines).toEqual(granted);
     for (const flag of ["vps", vps])
       expect(plan(file(), {}, false, [flag]).lines).toEqual([`add acceptance of the key ${vps}`, ...granted]);
-    expect(() => plan(file(), {}, false, [gone])).toThrow("cannot accept");
+    expect(() => plan(file(), {}, false, [gone])).toThrow("no member has this key");
   });
 
-  test("of visitors waits for the key of the container's host, and a policy's host causes a warning", () => {
+  test("stays with an admin that was accepted, when another host has become the admin", () => {
+    expect(plan("hosts: { home: {} }", {}, false, ["home"]).lines).toEqual([`add acceptance of the key ${home}`]);
+    const accepted = [{ key: home, name: "home" }];
+    expect(plan("hosts: { home: {} }", { accepted }, false, ["home"]).lines).toEqual([]);
+  });
+
+  test("of visitors waits for the key of the container's host, and a policy's host is reported as not accepted", () => {
     const text = `hosts: { vps: {}, home: { publish: [{ ports: 80, container: web, host: vps, masquerade: true }] } }\n${policy("podSelector: { matchLabels: { weave.host: vps } }")}`;
     expect(plan(text)).toMatchObject({
       lines: ["add policy default/db"],
-      warnings: [expect.stringContaining("ANYWAY")],
+      unaccepted: [{ name: "vps", withheld: [], policies: ["f:3"] }],
     });
-    expect(plan(text, { accepted: [{ key: vps, name: "vps" }] })).toMatchObject({ steps: { length: 2 }, warnings: [] });
+    expect(plan(text, { accepted: [{ key: vps, name: "vps" }] })).toMatchObject({
+      steps: { length: 2 },
+      unaccepted: [],
+      warnings: [],
+    });
+  });
+
+  test("by a policy alone is reported for a member, and causes a warning for a free name", () => {
+    const text = policy("podSelector: { matchExpressions: [{ key: weave.host, operator: In, values: [vps, nas] }] }");
+    expect(plan(text)).toMatchObject({
+      unaccepted: [{ name: "vps", key: vps, policies: ["f:2"] }],
+      warnings: [expect.stringContaining("f:2: the policy names the host nas")],
+    });
+    expect(plan(text, {}, false, ["vps"]).unaccepted).toEqual([]);
   });
 });
 

@@ -44,8 +44,12 @@ export function identityOf(file: ReadFile, mesh: Mesh, name: string): Identity {
   if (member === undefined) return { member, reason: `a host joins as ${name}` };
   if (namesakes.length > 0)
     return { member: undefined, reason: `only one host is called ${name}. Run weave host rename, or give its key` };
-  const wasAccepted = mesh.accepted.some((accepted) => accepted.key === member.key && sameName(accepted.name, name));
-  return { member, isAccepted: wasAccepted || member.state === "admin" };
+  return { member, isAccepted: hasAcceptance(mesh, member) || member.state === "admin" };
+}
+
+/** Whether `weave apply --accept` has stored the member's key with its present name. */
+export function hasAcceptance(mesh: Mesh, { key, name }: MemberView): boolean {
+  return mesh.accepted.some((accepted) => accepted.key === key && sameName(accepted.name, name));
 }
 
 /** `printer` becomes `printer.weave.internal`, and a name outside the domain stays. @throws NAME_INVALID */

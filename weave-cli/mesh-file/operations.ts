@@ -1,6 +1,8 @@
 /** Reads the present state from a router, and runs the steps of a plan. It keeps no state, so any run completes an interrupted one. */
 import type { WeaveClient } from "../../api/client.ts";
 import { apiError } from "../../api/error.ts";
+import type { PolicyAppliedView } from "../../api/policy.ts";
+import { policyIdOf } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
 import { cliError } from "../error.ts";
 import { checkFile } from "./check.ts";
@@ -50,7 +52,7 @@ export async function diffFile(
 }
 
 /**
- * Returns the steps that ran, with what still waits. It stops at the first step that fails, because later steps may give access that
+ * Returns the steps that ran, with their warnings and what still waits. It stops at the first step that fails, because later steps may give access that
  * the failed one should have limited. `done` is called after each step.
  * @throws as `diffFile`, before any change; the router's error with the line of the file; MESH_FILE_CONTESTED
  */
@@ -64,6 +66,7 @@ export async function applyFile(
   checkFile(file, mesh, prune);
   let plan = planOf({ file, mesh, prune }, accept);
   const ran: Step[] = [];
+  const warnings: string[] = [];
   for (let round = 1; plan.steps.length > 0; round++) {
     if (round > roundsMax) {
       const text = `${plan.steps[0]?.setting} differs again after it was applied. Check whether another admin applies another file`;
@@ -71,7 +74,7 @@ export async function applyFile(
     }
     const sent = new Set<Call>();
     for (const step of plan.steps) {
-      if (!sent.has(step.call)) await run(client, file, step);
+      if (!sent.has(step.call)) warnings.push(...(await run(client, file, step)));
       sent.add(step.call);
       ran.push(step);
       done(step);
@@ -80,22 +83,29 @@ export async function applyFile(
     // The acceptances are stored now. A host that has taken one of the names since must not get one too.
     plan = planOf({ file, mesh, prune }, []);
   }
-  return { ...plan, steps: ran };
+  return { ...plan, steps: ran, warnings: [...new Set([...warnings, ...plan.warnings])] };
 }
 
+/** Returns the warnings that the single command would print. */
 async function run(
   client: Client,
   file: ReadFile,
   { call, path, action, setting, harmlessError }: Step,
-): Promise<void> {
+): Promise<readonly string[]> {
   try {
-    await client.call(call.route, call.request as never);
+    return warningsIn(await client.call(call.route, call.request as never));
   } catch (error) {
     if (!(error instanceof WeaveError)) throw error;
-    if (error.code === harmlessError) return;
+    if (error.code === harmlessError) return [];
     const text = `${file.placeOf(path)}: cannot ${action} the ${setting}: ${error.message}\nThe earlier steps are done. The next weave apply continues here`;
     throw new WeaveError(error.code, text, error.facts);
   }
+}
+
+function warningsIn(answer: unknown): readonly string[] {
+  const { warnings = [], applied = [] } = answer as Partial<PolicyAppliedView & { warnings: readonly string[] }>;
+  const idle = applied.filter(({ selected }) => selected === 0).map(policyIdOf);
+  return [...warnings, ...idle.map((id) => `the policy ${id} selects no container yet, so it restricts nothing`)];
 }
 
 /** @throws NOT_AN_ADMIN, and as `readMesh` and `exportOf` */

@@ -5,7 +5,8 @@ import { hostLabel } from "../../features/policy/objects/owner-labels.ts";
 import { cliError } from "../error.ts";
 import { grantSteps } from "./grant-steps.ts";
 import { type HostPlanning, hostSteps } from "./host-steps.ts";
-import { activeMembers, hostIn, identityOf, isOnAdmin, type Mesh, memberWith, sameName } from "./mesh.ts";
+import { activeMembers, hasAcceptance, hostIn, identityOf, isOnAdmin, memberWith, sameName } from "./mesh.ts";
+import type { ReadFile } from "./read.ts";
 import { networkSteps, policySteps } from "./shared-steps.ts";
 import { call, isStep, type Planning, phases, type Step, type Wait } from "./step.ts";
 
@@ -14,6 +15,8 @@ export interface UnacceptedHost {
   readonly key: string;
   /** The grants that it does not get. */
   readonly withheld: readonly string[];
+  /** `FILE:LINE` of each policy that names the host. Routers match `weave.host` by the name, so these policies apply to any key. */
+  readonly policies: readonly string[];
 }
 
 export interface Plan {
@@ -41,17 +44,19 @@ export function planOf(given: Planning, accept: readonly string[]): Plan {
 }
 
 function acceptanceSteps({ file, mesh }: Planning, accept: readonly string[]) {
-  const named = [...Object.keys(file.hosts), ...hostsInPolicies(file.policies.map(({ content }) => content))];
+  const named = namedHosts(file);
   return [...new Set(accept)].flatMap((text) => {
     const refuse = (reason: string) =>
       cliError("HOST_NOT_ACCEPTED", `cannot accept ${text}: ${reason}`, { hosts: text });
     if (!isOnAdmin(mesh)) throw refuse("this host is not an admin. Use --accept on an admin");
     const name = activeMembers(mesh).find(({ key }) => key === text)?.name ?? text;
+    if (name === text && /^[0-9a-f]{64}$/.test(text)) throw refuse("no member has this key");
     if (!named.some((other) => sameName(other, name))) throw refuse(`the file does not name a host ${name}`);
     const identity = identityOf(file, mesh, name);
     if (identity.member === undefined) throw refuse(`wait until ${identity.reason}`);
     if (name !== text && identity.member.key !== text) throw refuse(`the file has another key for ${name}`);
-    if (identity.isAccepted) return [];
+    // An admin, or a host whose key is in the file, is stored too: the admin may change, and the key may be deleted from the file.
+    if (hasAcceptance(mesh, identity.member)) return [];
     const accepted = { key: identity.member.key, name: identity.member.name };
     const step: Step = {
       phase: "close",
@@ -92,7 +97,7 @@ function missingGrants(planning: Planning): readonly Wait[] {
 function adminsPart(planning: Planning) {
   const { file, mesh } = planning;
   const items: (Step | Wait)[] = [...networkSteps(planning), ...policySteps(planning)];
-  const unaccepted: UnacceptedHost[] = [];
+  const withheldByName = new Map<string, readonly Step[]>();
   for (const [name, host] of Object.entries(file.hosts)) {
     const identity = identityOf(file, mesh, name);
     if (identity.member === undefined) {
@@ -102,12 +107,18 @@ function adminsPart(planning: Planning) {
     const forHost = { ...planning, name, host, member: identity.member };
     const grants = grantSteps(forHost);
     const withheld = grants.filter(isStep).filter(({ phase }) => !identity.isAccepted && phase === "open");
-    if (withheld.length > 0)
-      unaccepted.push({ name, key: identity.member.key, withheld: withheld.map(({ setting }) => setting) });
+    withheldByName.set(name, withheld);
     // A step that only takes access away is safe for any key.
     items.push(...grants.filter((item) => !isStep(item) || !withheld.includes(item)));
     if (identity.member.key !== mesh.self) items.push(...waitForHost(forHost), ...waitForLimit(forHost));
   }
+  const unaccepted = namedHosts(file).flatMap((name): readonly UnacceptedHost[] => {
+    const identity = identityOf(file, mesh, name);
+    if (identity.member === undefined || identity.isAccepted) return [];
+    const withheld = (withheldByName.get(name) ?? []).map(({ setting }) => setting);
+    const policies = policiesNaming(file, name);
+    return withheld.length + policies.length > 0 ? [{ name, key: identity.member.key, withheld, policies }] : [];
+  });
   return { items, unaccepted };
 }
 
@@ -141,21 +152,30 @@ function warningsOf(planning: Planning): readonly string[] {
       return [];
     return `${file.placeOf(["hosts", name, "key"])}: ${name} has a new key. Write it there: ${identity.member.key}`;
   });
-  return [...outdated, ...policyWarnings(planning, mesh)];
+  return [...outdated, ...freeNameWarnings(planning)];
 }
 
-/** Routers match `weave.host` by the name. To withhold the policy would leave its containers without protection. */
-function policyWarnings({ file }: Planning, mesh: Mesh): readonly string[] {
+/** The policy is applied all the same: without it, its containers would have no protection. */
+function freeNameWarnings({ file, mesh }: Planning): readonly string[] {
+  return namedHosts(file)
+    .filter((name) => identityOf(file, mesh, name).member === undefined)
+    .flatMap((name) =>
+      policiesNaming(file, name).map(
+        (place) => `${place}: the policy names the host ${name}, and applies to any host that has or takes this name`,
+      ),
+    );
+}
+
+/** The names under `hosts` and in policies, each once. */
+function namedHosts(file: ReadFile): readonly string[] {
+  const inPolicies = hostsInPolicies(file.policies.map(({ content }) => content));
+  return [...Object.keys(file.hosts), ...inPolicies.filter((name) => hostIn(file, name) === undefined)];
+}
+
+/** Returns `FILE:LINE` of each policy that selects by the host's name. */
+function policiesNaming(file: ReadFile, name: string): readonly string[] {
   return file.policies.flatMap(({ content }, at) =>
-    hostsInPolicies(content).flatMap((name) => {
-      const identity = identityOf(file, mesh, name);
-      const start = `${file.placeOf(["policies", at])}: the policy names the host ${name}`;
-      if (identity.member !== undefined)
-        return identity.isAccepted
-          ? []
-          : `${start}, whose key nobody has accepted. The policy applies to that host ANYWAY. If it is not your machine, run weave host rm ${identity.member.id}. If it is, use --accept ${name}`;
-      return `${start}, and applies to ANY host that has or takes this name`;
-    }),
+    hostsInPolicies(content).some((other) => sameName(other, name)) ? file.placeOf(["policies", at]) : [],
   );
 }
 
