@@ -135,6 +135,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
       durable,
       isAdmin: (host) => members.isAdmin(host),
       members: () => members.status(),
+      hasFormerMembers: () => members.formerMembers().length > 0,
       hasRun: (host) => ipam.hasUsageOf(host),
       hasAnswered: (host) => isLive(host) && ipam.hasAnswered(host),
       differingNeighbours: () =>

@@ -4,7 +4,7 @@
  * An earlier machine may have had the same key. Its records are then only on other hosts, and a new record would replace them. So the
  * admin signs no membership records and assigns no addresses until one of these holds:
  *
- * - The mesh has run, and every member has sent its records.
+ * - The mesh has run, and every member has sent its records. At least one of them took part, so it is no other new admin.
  * - Nothing shows that the mesh has run, the data is less than a day old, and another new machine has arrived.
  * - The user ends the wait with `weave found`.
  *
@@ -35,6 +35,8 @@ export interface PreparedWaitDeps {
   readonly durable: DurableState;
   isAdmin(host: PeerKey): boolean;
   members(): Pick<MembersStatus, "recoveryKey" | "hosts" | "invitations">;
+  /** Whether a host was ejected or has left. `members` omits those that have left. */
+  hasFormerMembers(): boolean;
   /** Whether the host has ever written a record of its addresses, which each host does before it assigns one. */
   hasRun(host: PeerKey): boolean;
   /** Whether the host is reachable now, and has sent its records of the ring since this launch. */
@@ -64,12 +66,25 @@ export type PreparedWaitOutput =
 /** Undefined: this host does not wait. */
 export type PreparedWaitStatus =
   | {
-      /** `members`: the mesh has run. `machine`: it may begin when another machine has arrived. `user`: the data is too old for that. */
+      /**
+       * `members`: the mesh has run. `machine`: it may begin when another machine has arrived. `user`: this admin knows no member that
+       * could have the records, and may not assume a first start.
+       */
       readonly awaits: "members" | "machine" | "user";
       /** Names of the members that have not sent their records. */
       readonly missing: readonly string[];
     }
   | undefined;
+
+interface Survey {
+  readonly meshHasRun: boolean;
+  /** Names of the members that have not sent their records. */
+  readonly missing: readonly string[];
+  /** Another member has sent its records. */
+  readonly hasAnswer: boolean;
+  /** A member that took part in the running mesh has sent its records. A former member shows only the record about itself. */
+  readonly hasWitness: boolean;
+}
 
 /** Its value is the time of the preparation, in decimal milliseconds since 1970. */
 const waitKey = "members/prepared-wait";
@@ -151,15 +166,15 @@ export class PreparedWait implements Machine<PreparedWaitInput, PreparedWaitOutp
 
   status(): PreparedWaitStatus {
     if (!this.isWaiting) return undefined;
-    const { meshHasRun, missing } = this.#survey();
-    if (meshHasRun) return { awaits: "members", missing: missing };
-    return { awaits: this.#isFirstDay ? "machine" : "user", missing: [] };
+    const { meshHasRun, missing, hasWitness } = this.#survey();
+    if (meshHasRun && (hasWitness || missing.length > 0)) return { awaits: "members", missing };
+    return { awaits: !meshHasRun && this.#isFirstDay ? "machine" : "user", missing: [] };
   }
 
   #check(now: Millis): readonly PreparedWaitOutput[] {
     this.#launchedAt ??= now;
-    const { meshHasRun, missing, hasAnswer } = this.#survey();
-    const isComplete = meshHasRun && hasAnswer && missing.length === 0;
+    const { meshHasRun, missing, hasAnswer, hasWitness } = this.#survey();
+    const isComplete = hasWitness && missing.length === 0;
     this.#completeSince = isComplete ? (this.#completeSince ?? now) : undefined;
     if (now >= (this.#completeSince ?? never) + settleMs) return this.#end("members");
     const mayBegin = !meshHasRun && this.#isFirstDay && (hasAnswer || this.#hasMetNewHost);
@@ -173,18 +188,20 @@ export class PreparedWait implements Machine<PreparedWaitInput, PreparedWaitOutp
     return members.map(({ peer }) => ({ kind: "unicast", to: peer, payload: new Uint8Array(0) }));
   }
 
-  #survey(): { readonly meshHasRun: boolean; readonly missing: readonly string[]; readonly hasAnswer: boolean } {
+  #survey(): Survey {
     const deps = this.#deps;
     const { hosts } = deps.members();
     const others = hosts.filter(({ peer, state }) => peer !== this.#self && state !== "ejected");
     const differing = new Set(deps.differingNeighbours());
     const hasSentAll = (peer: PeerKey) => deps.hasAnswered(peer) && !differing.has(peer);
+    const tookPart = ({ peer, state }: (typeof hosts)[number]) => state !== "admin" || deps.hasRun(peer);
     // Later, an admin without records may have run after all, while the members that have answered were off.
-    const awaited = others.filter(({ peer, state }) => state !== "admin" || deps.hasRun(peer) || !this.#isFirstDay);
+    const awaited = others.filter((host) => tookPart(host) || !this.#isFirstDay);
     return {
-      meshHasRun: hosts.some(({ peer, state }) => state !== "admin" || deps.hasRun(peer)),
+      meshHasRun: hosts.some(tookPart) || deps.hasFormerMembers(),
       missing: awaited.filter(({ peer }) => !hasSentAll(peer)).map(({ name }) => name),
       hasAnswer: others.some(({ peer }) => hasSentAll(peer)),
+      hasWitness: others.some((host) => tookPart(host) && hasSentAll(host.peer)),
     };
   }
 
@@ -194,7 +211,7 @@ export class PreparedWait implements Machine<PreparedWaitInput, PreparedWaitOutp
     return Math.abs(this.#unixMs - this.#preparedAt) < firstDayMs;
   }
 
-  /** Only a host that no admin has admitted yet shows an invitation. */
+  /** A host that returns after a power-off shows an invitation too, but its records then show that the mesh has run. */
   #provesInvitation(peer: PeerKey, credentials: Uint8Array): boolean {
     const shown = decodeCredentials(credentials).invitation;
     const { recoveryKey, invitations } = this.#deps.members();

@@ -43,7 +43,7 @@ export function preparedWaitText({ awaits, missing }: NonNullable<RouterStatus["
   if (awaits === "machine")
     return `${state}. A new mesh begins when this router has run for ${firstStartMs / 1_000} s and a second machine has connected. ${remedy}`;
   if (awaits === "user")
-    return `${state}. It has met no running host of the mesh, and its data is more than a day old or its clock is wrong. Start the other hosts, and check that they reach this host's TCP port. ${remedy}`;
+    return `${state}. It has met no running member of the mesh. It does not begin a new mesh, because its data is more than a day old, its clock is wrong, or a former member has dialled it. Start the other hosts, and check that they reach this host's TCP port. ${remedy}`;
   if (missing.length === 0) return `${state}. It is comparing its records with those of the other hosts`;
   return `${state}. It waits for the records of ${abridged(missing, 16)}. Start these hosts, or remove them with \`weave host rm\` on another admin. To continue without their records, run \`weave found\` here, and then check \`weave host ls\``;
 }

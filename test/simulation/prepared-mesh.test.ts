@@ -214,3 +214,44 @@ describe("an admin that is created again", () => {
     expect(statesOn(first)).toContain(`${vanished.name} ejected`);
   });
 });
+
+describe("a former member shows that the mesh has run, but cannot bring its records", () => {
+  const ephemeral = { ...noTerms, ephemeralSeconds: 3_600 };
+
+  /** Two admins and an ephemeral worker that have run in the first day of their data. */
+  function runningSite() {
+    const site = new Site(1, 2, 1, 0, ephemeral);
+    for (const host of site.world.hosts) host.start();
+    site.awaitReady(site.world.hosts);
+    const [first, second, worker] = site.world.hosts as [Host, Host, Host];
+    expect(site.allocate(first, 5)).toBe(true);
+    site.world.run(5_000);
+    return { site, first, second, worker };
+  }
+
+  it("a worker that returns after a power-off is no new machine for an admin that was created again", () => {
+    const { site, first, second, worker } = runningSite();
+    for (const kind of ["leave", "depart"] as const) expect(site.ask(worker, { kind })).toMatchObject({ ok: true });
+    site.world.run(1_000);
+    for (const host of [worker, second]) host.powerCut(false);
+    site.create(first);
+    for (const host of [first, worker]) host.start();
+    site.world.run(longMs);
+    expect(waitOf(first)).toEqual({ awaits: "user", missing: [] });
+    second.start();
+    site.awaitReady([first, worker]);
+    expect(site.allocate(first, 5)).toBe(true);
+  });
+
+  it("two admins that were created again do not end each other's wait when an ejected host dials them", () => {
+    const { site, first, second, worker } = runningSite();
+    site.ask(first, { kind: "eject", peer: worker.identity.key, name: worker.name, releaseSeconds: 86_400 });
+    site.world.run(65_000);
+    worker.powerCut(false);
+    for (const admin of [first, second]) site.create(admin);
+    for (const host of site.world.hosts) host.start();
+    site.world.run(longMs);
+    expect(statesOn(first)).toContain(`${worker.name} ejected`);
+    expect([first, second].map((admin) => waitOf(admin)?.awaits)).toEqual(["user", "user"]);
+  });
+});
