@@ -47,7 +47,7 @@ export interface AdminContext {
   /** The admins whose routers answer now, sorted by key. They include this host if it is one. */
   readonly reachableAdmins: readonly PeerKey[];
   /** False while this host may lack the records of another admin (deciding-admin.ts). */
-  readonly hasCaughtUp: boolean;
+  readonly isPauseOver: boolean;
   /** The current Unix time. */
   readonly seconds: number;
   /** Signs the statements, and adds all of them or none. */
@@ -149,8 +149,8 @@ export class Admin {
   }
 
   #decidesAbout(invitation: OpenInvitation): boolean {
-    const { reachableAdmins, hasCaughtUp } = this.#context;
-    return decidingAdmin(invitation, reachableAdmins) === this.#self && (invitation.uses === 1 || hasCaughtUp);
+    const { reachableAdmins, isPauseOver } = this.#context;
+    return decidingAdmin(invitation, reachableAdmins) === this.#self && (invitation.uses === 1 || isPauseOver);
   }
 
   /** The host keeps the terms that it had. Another token can only narrow them. */

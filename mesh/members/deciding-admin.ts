@@ -19,7 +19,7 @@ export function decidingAdmin({ issuer, uses }: OpenInvitation, reachableAdmins:
 }
 
 /** The time in which an admin admits no host with a token for many, because it may lack the admissions of another admin. */
-export class CatchUp {
+export class AdmissionPause {
   #endsAt: Millis = 0;
   /** Undefined before the first step. */
   #reachable: readonly PeerKey[] | undefined;

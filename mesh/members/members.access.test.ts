@@ -100,7 +100,7 @@ function meshWith(...records: readonly Signed[]) {
       password,
       present: new Set(),
       reachableAdmins: [keys.self.key, keys.second.key].toSorted(),
-      hasCaughtUp: true,
+      isPauseOver: true,
       seconds,
       write(signer, statements) {
         written.push(...statements);

@@ -26,7 +26,7 @@ import {
   encodeCredentials,
   type ShownInvitation,
 } from "./credentials.ts";
-import { CatchUp, decidingAdmin } from "./deciding-admin.ts";
+import { AdmissionPause, decidingAdmin } from "./deciding-admin.ts";
 import { Departure } from "./departure.ts";
 import { MemberEvents } from "./events.ts";
 import { GracePeriods } from "./grace-periods.ts";
@@ -95,7 +95,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   /** Only with a password, in a launch that began without other members. */
   #nameClaim: NameClaim | undefined;
   readonly #absences = new Absences();
-  readonly #catchUp = new CatchUp();
+  readonly #admissionPause = new AdmissionPause();
   readonly #departure: Departure;
   readonly #gracePeriods: GracePeriods;
   readonly #limit: NetworkLimit;
@@ -243,7 +243,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (isFirstStep) this.#start();
     if (input.kind === "peers") this.#present = input.present;
     const isOther = (admin: PeerKey) => admin !== this.#self;
-    this.#catchUp.update(now, this.admins().filter(isOther).length, this.#reachableAdmins().filter(isOther));
+    this.#admissionPause.update(now, this.admins().filter(isOther).length, this.#reachableAdmins().filter(isOther));
     if (this.#mesh && this.#mesh.wakeAt() <= now) this.#noticed(this.#mesh.wake(now));
     if (this.#next && this.#next.decidesAt <= now) this.#decideAbout(this.#next);
     switch (input.kind) {
@@ -575,7 +575,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       password: this.#passwordKey,
       present: this.#present,
       reachableAdmins: this.#reachableAdmins(),
-      hasCaughtUp: this.#catchUp.isOver(this.#now),
+      isPauseOver: this.#admissionPause.isOver(this.#now),
       seconds: this.#seconds(),
       write: write ?? publish,
     });
