@@ -11,7 +11,7 @@ export interface PrepareRequest {
   readonly uses: number;
   /** The end of that token, in seconds since 1970. */
   readonly expires: number;
-  /** A worker is ejected after it has been gone for this time; undefined: never. */
+  /** A worker leaves at power-off, and is ejected after it has been gone for this time. Undefined: workers are permanent. */
   readonly ephemeralSeconds: number | undefined;
 }
 

@@ -44,6 +44,8 @@ export function tokenFileFeature({ config, paths, isMember, request, report }: T
     warnings() {
       if (!isMember() || (isAbsolute(value) && !existsSync(value))) return [];
       const place = isAbsolute(value) ? value : source;
+      if (config.preparedAdmin)
+        return [`this admin's key is still in ${place}. Remove it: each reader of it can act as this admin`];
       return [`this host has joined, and its token is still in ${place}. Remove it: it may admit more hosts`];
     },
   };

@@ -22,9 +22,8 @@ export function exclusionOf({ members, mesh }: Pick<RouterStatus, "members" | "m
     return "this host waits for an admin to admit its key. In Kubernetes, check that its Node exists, and read the log of weave-controller";
   if (mesh.refusedAs.code === "invitation-expired")
     return `the mesh refuses this host: "${mesh.refusedAs.message}". If a clock is wrong, set it. Run \`weave invite\` on an admin host, then here \`weave join TOKEN\``;
-  const reason =
-    mesh.refusedAs.code === "invitation-invalid"
-      ? "its invitation is expired, cancelled or used"
-      : "no current admin admitted it";
-  return `the mesh refuses this host because ${reason}. To join, run \`weave invite\` on an admin host, then here \`weave join TOKEN\``;
+  const remedy = "To join, run `weave invite` on an admin host, then here `weave join TOKEN`";
+  return mesh.refusedAs.code === "invitation-invalid"
+    ? `the mesh refuses this host because its invitation is expired, cancelled or used. ${remedy}. If a token for ephemeral hosts is only full, this host joins by itself when a place is free`
+    : `the mesh refuses this host because no current admin admitted it. ${remedy}`;
 }

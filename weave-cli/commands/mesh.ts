@@ -89,7 +89,10 @@ export function addCommands(program: Command): void {
   })
     .option("--uses <COUNT>", "number of workers that the token admits", "20")
     .option("--expires <TIME>", "validity of the token, such as 12h or 90d", "30d")
-    .option("--ephemeral <TIME>", "eject a worker that is gone for TIME; the token then admits another one")
+    .option(
+      "--ephemeral <TIME>",
+      "let a worker leave at power-off, and eject one that is gone for TIME; the token then admits another one",
+    )
     .option("--ipalloc-range <CIDR>", "range of the containers' addresses", defaultRange)
     .action(lazily(async () => (await import("../prepare.ts")).prepare));
 
