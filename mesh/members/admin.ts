@@ -7,7 +7,7 @@ import type { Identity } from "../../crypto/identity.ts";
 import { contentBytesMax } from "../../gossip/signed-record.ts";
 import { clusterNameRefusal } from "./clusters.ts";
 import type { AdmissionRequest } from "./credentials.ts";
-import { decidingAdmin } from "./deciding-admin.ts";
+import { adminForNotices, decidingAdmin } from "./deciding-admin.ts";
 import { isHostName } from "./host-name.ts";
 import { invitationKeys, isInvited } from "./invitation.ts";
 import type { MemberRecords } from "./member-records.ts";
@@ -172,7 +172,7 @@ export class Admin {
 
   /** Another admin may have honoured the notice of leaving and filled the place, which a token for one host must not allow. */
   #mayRenew({ peer, invitation }: HostStatement): boolean {
-    if (this.#membership.admitterOf(peer) === this.#self) return true;
+    if (adminForNotices(this.#membership, peer) === this.#self) return true;
     return this.#membership.invitations().some(({ key, uses }) => key === invitation && uses > 1);
   }
 

@@ -5,7 +5,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { settleMs } from "./member-records.ts";
-import type { OpenInvitation } from "./membership.ts";
+import type { Membership, OpenInvitation } from "./membership.ts";
 
 /** The time for a router that has just started to connect to the other admins. */
 const afterLaunchMs: Millis = 10_000;
@@ -16,6 +16,16 @@ const afterLaunchMs: Millis = 10_000;
  */
 export function decidingAdmin({ issuer, uses }: OpenInvitation, reachableAdmins: readonly PeerKey[]): PeerKey {
   return uses === 1 || reachableAdmins.includes(issuer) ? issuer : (reachableAdmins[0] ?? issuer);
+}
+
+/**
+ * The admin to which a member sends its notices if it can. For an invitation for one host that is the issuer, because only the issuer
+ * knows whether it has filled the place. The admitter may be another admin after a host was renamed or confined.
+ */
+export function adminForNotices(membership: Membership, peer: PeerKey): PeerKey | undefined {
+  const { invitation } = membership.originOf(peer);
+  const open = membership.invitations().find(({ key }) => key === invitation);
+  return open?.uses === 1 ? open.issuer : membership.admitterOf(peer);
 }
 
 /** The time in which an admin admits no host with a token for many, because it may lack the admissions of another admin. */

@@ -197,6 +197,24 @@ test("a notice that no admin received is void after the next launch", () => {
   expect(issuer.members.isMember(host.key)).toBe(true);
 });
 
+test("a token for one host stays exact when another admin has the oldest record about a host that has left", () => {
+  const { issuer, other, together, deliver, worker, powerOff } = meshWithToken(1, ephemeral);
+  const host = worker(4, issuer);
+  for (const admin of [other, issuer]) {
+    settle([issuer, other, host]);
+    together([admin], 1_000);
+    admin.request({ kind: "rename", peer: host.key, name: `robot-${admin.name}` });
+  }
+  settle([issuer, other, host]);
+  deliver(issuer, powerOff(host, issuer));
+  worker(5, issuer);
+  host.launch();
+  together([host, other], 2_000);
+  deliver(other, lastRequestOf(host));
+  issuer.exchange(other);
+  expect([usedOn(issuer), issuer.members.isMember(host.key)]).toEqual([1, false]);
+});
+
 test("an admin lets a host return once a second at most, and leave at any time", () => {
   const { issuer, together, deliver, worker, powerOff } = meshWithToken(2, ephemeral);
   const host = worker(4, issuer);

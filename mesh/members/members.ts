@@ -26,7 +26,7 @@ import {
   encodeCredentials,
   type ShownInvitation,
 } from "./credentials.ts";
-import { AdmissionPause, decidingAdmin } from "./deciding-admin.ts";
+import { AdmissionPause, adminForNotices, decidingAdmin } from "./deciding-admin.ts";
 import { Departure } from "./departure.ts";
 import { MemberEvents } from "./events.ts";
 import { GracePeriods } from "./grace-periods.ts";
@@ -419,7 +419,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const { invitation } = this.#departure;
     if (!this.#departure.takeRepeat(this.#now) || !invitation || !membership.isMember(this.#self)) return;
     const reachable = this.#reachableAdmins();
-    const admin = reachable.find((peer) => peer === membership.admitterOf(this.#self)) ?? reachable[0];
+    const preferred = adminForNotices(membership, this.#self);
+    const admin = reachable.find((peer) => peer === preferred) ?? reachable[0];
     const host = { peer: this.#self, name: this.nameOf(this.#self) };
     if (admin) this.#ask(mesh, admin, { ...host, ...invitation, notice: this.#signedNotice(mesh) });
   }
