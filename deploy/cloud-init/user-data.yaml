@@ -46,6 +46,8 @@ write_files:
 
       [Install]
       WantedBy=multi-user.target
+      # Without the rules no container may start.
+      RequiredBy=docker.service
 
   # nftables.service deletes all rules when it starts, reloads or stops.
   - path: /etc/systemd/system/nftables.service.d/metadata-guard.conf
