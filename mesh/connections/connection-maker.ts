@@ -100,7 +100,11 @@ export class ConnectionMaker {
     this.#known = deps.known;
     this.#referrals = new Referrals(options.defaultPort);
     this.#self = options.self;
-    this.tokenTargets = new TokenTargets(options.self, (host) => this.#isReachedAtAll(host));
+    this.tokenTargets = new TokenTargets(
+      options.self,
+      (host) => this.#isReachedAtAll(host),
+      () => this.#connected.size > 0,
+    );
     this.#defaultPort = options.defaultPort;
     this.#discovery = options.discovery;
     this.#hasProxy = options.hasProxy ?? false;

@@ -26,7 +26,6 @@ export class StoredTargets {
   readonly #maker: ConnectionMaker;
   readonly #defaultPort: number;
   readonly #hosts = new Map<string, PeerKey>();
-  readonly #ejected = new Set<string>();
   /** The names that had several addresses of one family when they were last resolved. */
   readonly #pools = new Set<string>();
 
@@ -38,6 +37,10 @@ export class StoredTargets {
 
   get all(): readonly string[] {
     return [...this.#maker.targets, ...this.#ejected];
+  }
+
+  get #ejected(): Set<string> {
+    return this.#maker.tokenTargets.ejected;
   }
 
   get #tokenHosts(): Map<string, PeerKey | undefined> {

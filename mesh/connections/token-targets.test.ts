@@ -1,10 +1,13 @@
 /** A token with three addresses: the new host's own, a dead one, and the one that works. */
 import { expect, it } from "vitest";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { MeshMembers } from "../mesh-types.ts";
+import { allMembers } from "../testing/all-members.ts";
 import { ToyWorld } from "../testing/toy-world.ts";
 
 const [own, dead, working] = ["10.0.0.2", "10.0.9.1", "10.0.0.1"];
 
-function joined(token = [own, dead, working]) {
+function joined(token = [own, dead, working], members = allMembers) {
   const world = new ToyWorld(1);
   const dials = new Set<string>();
   const durable = new Map<string, Uint8Array>();
@@ -14,6 +17,7 @@ function joined(token = [own, dead, working]) {
       targets,
       tokenTargets: targets,
       durable,
+      members,
       onOutput: (output) =>
         void (output.kind === "dial" && dials.add(`${output.endpoint.host} ${output.isLearned ? "learned" : "named"}`)),
     });
@@ -48,6 +52,21 @@ it("all are dialled again when the host is lost, each as a learned address", () 
   world.run(60_000);
   world.kill(server);
   expect(dialsWithin(30_000)).toEqual([`${working} learned`, `${own} learned`, `${dead} learned`]);
+});
+
+it("they stay at rest when a new server has replaced the ejected one", () => {
+  const ejected = new Set<PeerKey>();
+  const members: MeshMembers = { ...allMembers, whyRefuse: (host) => (ejected.has(host) ? "ejected" : undefined) };
+  const { world, server, host, dialsWithin, restart, rows } = joined([dead, working], members);
+  world.run(60_000);
+  world.kill(server);
+  ejected.add(server.key);
+  restart();
+  world.launch({ host: "10.0.0.3" });
+  host().step({ kind: "connect", targets: ["10.0.0.3"], replace: false });
+  world.run(60_000);
+  expect(dialsWithin(600_000)).toEqual([]);
+  expect(rows()).toEqual(["10.0.0.3:6783 established"]);
 });
 
 it("an address that the user names afterwards is dialled and reported, also after a restart", () => {

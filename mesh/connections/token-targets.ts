@@ -12,13 +12,17 @@ const failuresMax = 2;
 export class TokenTargets {
   /** Each target with the host that answered there or announced the address, also before this launch. */
   readonly hosts = new Map<string, PeerKey | undefined>();
+  /** The targets whose host was ejected, also those that the user named. */
+  readonly ejected = new Set<string>();
   /** Failures in a row while the host was reached. */
   readonly #failures = new WeakMap<Destination, number>();
   readonly #isReached: (host: PeerKey) => boolean;
+  readonly #hasNeighbour: () => boolean;
   readonly #self: PeerKey;
 
-  constructor(self: PeerKey, isReached: (host: PeerKey) => boolean) {
+  constructor(self: PeerKey, isReached: (host: PeerKey) => boolean, hasNeighbour: () => boolean) {
     this.#self = self;
+    this.#hasNeighbour = hasNeighbour;
     this.#isReached = isReached;
   }
 
@@ -27,12 +31,17 @@ export class TokenTargets {
     return this.hosts.size > 1 && this.hosts.has(target);
   }
 
-  /** Whether no other host answered at this target, and its host is reached otherwise. Without a known host, any host of the token counts. */
+  /**
+   * Whether no other host answered at this target, and its host is reached otherwise. Without a known host, any host of the token
+   * counts. If one of them was ejected, as a replaced server is, any neighbour counts in its place.
+   */
   isRedundant({ target, peer }: Destination): boolean {
     const isOther = (host: PeerKey | undefined): host is PeerKey => host !== undefined && host !== this.#self;
     if (target === undefined || isOther(peer) || !this.hosts.has(target)) return false;
     const known = this.hosts.get(target);
-    return (isOther(known) ? [known] : [...this.hosts.values()].filter(isOther)).some(this.#isReached);
+    if (isOther(known)) return this.#isReached(known);
+    if (!this.ejected.isDisjointFrom(this.hosts)) return this.#hasNeighbour();
+    return [...this.hosts.values()].filter(isOther).some(this.#isReached);
   }
 
   failed(at: Destination): void {
