@@ -81,7 +81,7 @@ export const ExposeRequest = v.object({
   from: v.optional(
     about(
       listOf(word),
-      "Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this host. Absent: no change.",
+      "Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this host. On the default network, those behind an interface also use its routes. Absent: no change.",
     ),
   ),
 });

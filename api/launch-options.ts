@@ -127,7 +127,7 @@ const table = {
   "expose-from": {
     value: "ORIGINS",
     unset: "none",
-    help: "interfaces and networks, separated by commas, whose machines may connect to containers through this host",
+    help: "interfaces and networks, separated by commas, whose machines may connect to containers through this host; those behind an interface also use this host's routes",
   },
   "no-dns": { help: "do not run the DNS server; other hosts still resolve the names of this host's containers" },
   "dns-domain": { value: "DOMAIN", default: "weave.internal", help: "DNS domain of containers; the same on all hosts" },
@@ -155,7 +155,7 @@ const table = {
   "metrics-scope": {
     value: "SCOPE",
     default: "host",
-    help: "whose versions, containers, published ports and warnings the metrics have: host, or mesh, for which each scrape asks all hosts",
+    help: "host: the metrics report the version, containers, published ports and warnings of this host; mesh: those of all hosts, which each scrape then asks",
   },
   "state-dir": {
     value: "DIR",

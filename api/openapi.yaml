@@ -3079,7 +3079,7 @@ components:
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
           description: "Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this
-            host. Absent: no change."
+            host. On the default network, those behind an interface also use its routes. Absent: no change."
       required: []
     ExposedView:
       type: object

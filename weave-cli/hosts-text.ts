@@ -52,7 +52,7 @@ function headText({ ready, router, ipam, datapath }: Summary): string {
 
 export function hostsText(hosts: readonly HostView[]): string {
   const label = hostLabels(hosts);
-  // These two columns appear only when they have news.
+  // These two columns appear only if a path is not encrypted, or if the versions differ.
   const hasPlaintext = hosts.some(({ encrypted }) => encrypted === false);
   const hasVersions = new Set(hosts.flatMap(({ version }) => version ?? [])).size > 1;
   const rows = hosts.map((host) => {

@@ -170,7 +170,7 @@ export class Publisher {
     if (closed === undefined) return undefined;
     const services = [publication, ...this.approvalsOf(this.#deps.self, publication)];
     if (!services.some(({ ports }) => closed.includes(portsText(ports)))) return undefined;
-    return `waits for a program in ${publication.name} to listen on ${portsText(publication.ports)}, at another address than localhost`;
+    return `waits for a program in ${publication.name} to listen on ${portsText(publication.ports)}, at an address other than localhost`;
   }
 
   /** Why the port refuses IPv6 clients. Undefined: it serves them, or it has no target. */

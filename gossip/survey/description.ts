@@ -41,6 +41,9 @@ export const textLengthMax = 512;
 /** The first of each list, and its texts' beginnings. */
 export function bounded(description: Description): Description {
   const { version, cutOff, paths, warnings, flows } = description;
+  // Alerts need the dead ports, so those are the last to be left out.
+  const ranked = description.published.toSorted((a, b) => Number(b.dead) - Number(a.dead));
+  const published = description.published.length > publishedMax ? ranked.slice(0, publishedMax) : description.published;
   return {
     ...description,
     version: cut(version),
@@ -48,7 +51,7 @@ export function bounded(description: Description): Description {
     paths: paths.slice(0, pathsMax).map((path) => ({ ...path, why: cut(path.why) })),
     warnings: abridgedLines(warnings, warningsMax - 1, "warnings; run weave doctor on that host").map(cut),
     flows: flows.slice(0, flowsMax).map((flow) => ({ ...flow, policies: flow.policies.slice(0, policiesMax) })),
-    published: description.published.slice(0, publishedMax).map((port) => ({ ...port, name: cut(port.name) })),
+    published: published.map((port) => ({ ...port, name: cut(port.name) })),
     traffic: description.traffic.slice(0, trafficMax),
   };
 }

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { FlowEndView, type MapPathView } from "../../api/mesh-map.ts";
 import { warningKinds } from "../../api/warning-kinds.ts";
 import { fromHex, toHex } from "../../base/bytes.ts";
-import { bounded, cutOffMax, type Description, textLengthMax } from "./description.ts";
+import { bounded, cutOffMax, type Description, publishedMax, textLengthMax } from "./description.ts";
 import { decodeDescription, decodeMessage, encodeDescription, encodeMessage } from "./wire.ts";
 
 const aText = fc.string({ unit: "grapheme", maxLength: 20 });
@@ -80,6 +80,20 @@ test("whatever a host has, what it says can be read", () => {
       expect(read?.cutOff).toEqual(cutOff.slice(0, cutOffMax));
     }),
     { numRuns: 50 },
+  );
+});
+
+test("a dead port is reported also by a host with more ports than fit", () => {
+  const published = Array.from({ length: publishedMax + 1 }, (_, at) => {
+    const hostPorts = `${8_000 + at}/tcp`;
+    return { address: null, hostPorts, ports: "80/tcp", name: "web", target: null, dead: at === publishedMax };
+  });
+  fc.assert(
+    fc.property(aDescription, (said) => {
+      const read = decodeDescription(encodeDescription(bounded({ ...said, published })));
+      expect(read?.published).toContainEqual(published.at(-1));
+    }),
+    { numRuns: 1 },
   );
 });
 

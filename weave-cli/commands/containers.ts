@@ -52,7 +52,7 @@ export function addCommands(program: Command): void {
     usage: "ps [containers...]",
     summary: "List attached containers and their addresses",
     details:
-      "With --all, PUBLISHED has the ports of any host that lead to the container. RECEIVED and SENT are the bytes on the mesh since the container was attached. They are missing if its host does not answer within 2 seconds, or if this host is confined.",
+      "With --all, PUBLISHED has the ports of any host that lead to the container. RECEIVED and SENT are the bytes on the mesh since the container was attached. Ports and bytes are missing if their host does not answer within 2 seconds, or if this host is confined.",
     terms: {
       title: "Health",
       entries: [
@@ -87,7 +87,7 @@ export function addCommands(program: Command): void {
     .option("--network <NAME>", "the network (default: weave)")
     .option(
       "--from <ORIGIN>",
-      "let an interface or a network connect to containers; an interface also uses this host's routes; may be repeated",
+      "let an interface or a network connect to containers; on the network weave, an interface also uses this host's routes; may be repeated",
       repeated,
     )
     .action(lazily(async () => (await import("../expose.ts")).expose));

@@ -82,7 +82,7 @@ export async function containerFindings(report: ReportView, range: Cidr): Promis
       ? [
           unchecked(
             "firewall-forward",
-            `${plural(unprobed, "container")} not probed, because doctor probes at most ${containersMax}`,
+            `the paths of ${plural(unprobed, "container")} were not probed, because doctor probes at most ${containersMax} containers`,
             traceAny,
           ),
         ]

@@ -102,7 +102,7 @@ function untestedWays(behindDeadUplinks: number, surplus: number): readonly Find
       : [];
   return [
     ...about(behindDeadUplinks, "the tests would take a dead uplink", "repair the uplink, and run weave doctor again"),
-    ...about(surplus, `doctor tests at most ${waysMax}`, "weave trace HOST tests any host"),
+    ...about(surplus, `doctor tests at most ${waysMax} hosts`, "weave trace HOST tests any host"),
   ];
 }
 

@@ -14,7 +14,7 @@ export async function hostNamesFindings(client: WeaveClient, mayLookUp: boolean)
     unchecked(
       "host-names",
       `the host's own look-ups were not checked, because ${reason}`,
-      "run weave doctor again when that is solved",
+      "run weave doctor again after you have fixed the other findings",
     ),
   ];
   if (view === undefined) return notChecked("the router did not list the names");

@@ -84,7 +84,7 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
       ? [
           unchecked(
             "path",
-            `the paths to ${plural(facts.unprobed, "host")} were not probed`,
+            `the paths to ${plural(facts.unprobed, "host")} were not probed, because there are too many hosts or the router did not answer`,
             "weave trace HOST probes any host",
           ),
         ]

@@ -70,7 +70,7 @@ const Exposure = fields({
   from: v.optional(
     about(
       list(text(isOrigin, "an interface outside the mesh such as wg0, or a network without host bits"), originsMax),
-      "Interfaces and networks whose machines may connect to containers through the host.",
+      "Interfaces and networks whose machines may connect to containers through the host. Those behind an interface also use its routes.",
     ),
     [],
   ),
