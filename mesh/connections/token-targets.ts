@@ -40,7 +40,7 @@ export class TokenTargets {
     if (target === undefined || isOther(peer) || !this.hosts.has(target)) return false;
     const known = this.hosts.get(target);
     if (isOther(known)) return this.#isReached(known);
-    if (!this.ejected.isDisjointFrom(this.hosts)) return this.#hasNeighbour();
+    if ([...this.hosts.keys()].some((other) => this.ejected.has(other))) return this.#hasNeighbour();
     return [...this.hosts.values()].filter(isOther).some(this.#isReached);
   }
 
