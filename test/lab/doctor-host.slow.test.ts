@@ -36,7 +36,9 @@ test("each thing that is in a router's way is found, and gone when it is mended"
   expect((await shell("sysctl -n net.ipv4.conf.weave.forwarding")).trim()).toBe("1");
   await lab.lab("kill", "h4");
   expect(await problemCodesAt(lab, "h4")).toEqual(["fail router"]);
-  await shell("weave stop; echo peers = 10.99.0.3 > /etc/weave/weave.conf");
+  await shell("weave stop; echo port = banana > /etc/weave/weave.conf");
+  expect((await problemCodesAt(lab, "h4")).toSorted()).toEqual(["fail configuration", "fail router"]);
+  await shell("echo peers = 10.99.0.3 > /etc/weave/weave.conf");
   expect(await problemCodesAt(lab, "h4")).toEqual(["fail router"]);
 
   const original = join(hostNamed(await readLab(lab.name), "h3").folder, "state/identity.json");

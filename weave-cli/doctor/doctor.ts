@@ -23,6 +23,7 @@ import { isInUserNamespace, privilegeRemedy } from "../../host/user-namespace.ts
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { plural } from "../render.ts";
+import { checkOrders } from "../router-service.ts";
 import { containerFindings } from "./container-probes.ts";
 import { dockerFindings } from "./docker.ts";
 import { causesFirst, type Finding, type FindingLevel, fail, ok, unchecked, warn } from "./finding.ts";
@@ -57,7 +58,7 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
   if (!options.json && process.stderr.isTTY) note("weave: checking this host, and sending test packets");
   const client = new WeaveClient({ timeoutMs: 15_000 });
   const { report, problem } = await reportIfAny(client);
-  const configuration = configurationIn(configFile);
+  const configuration = await configurationIn(configFile, report !== undefined);
   const directory =
     report?.status.router.stateDirectory ?? configuration.settings.get("state-dir")?.value ?? defaultStateDirectory;
   const [mesh, refusals] = await Promise.all([
@@ -216,11 +217,15 @@ interface Configuration {
 }
 
 /** The settings in the configuration file, and whether the file is valid. */
-function configurationIn(path: string): Configuration {
+async function configurationIn(path: string, isRouterRunning: boolean): Promise<Configuration> {
   const nothing = { settings: new Map(), targets: [] };
   const code = "configuration";
   try {
-    return { ...parseConfigFile(readFileSync(path, "utf8"), path), findings: [ok(code, `${path} can be read`)] };
+    const configuration = readFileSync(path, "utf8");
+    const parsed = parseConfigFile(configuration, path);
+    // An invalid value may be why no router runs. The check reads the secrets that the file names, so it needs root.
+    if (!isRouterRunning && process.geteuid?.() === 0) await checkOrders({ configuration, arguments: [] });
+    return { ...parsed, findings: [ok(code, `${path} can be read`)] };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return { ...nothing, findings: [] };
     const matters = "the router cannot start";

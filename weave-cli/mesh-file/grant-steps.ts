@@ -4,7 +4,7 @@ import { checkedName } from "../../features/containers/dns-name.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { covers, idOf, portsText } from "../../features/publish/ports.ts";
 import { type HostPlanning, stepsFor } from "./host-steps.ts";
-import { type Mesh, sameName, serviceIn, serviceOf, shortName, wholeName } from "./mesh.ts";
+import { type Mesh, overlapsRange, sameName, serviceIn, serviceOf, shortName, wholeName } from "./mesh.ts";
 import type { Path } from "./read.ts";
 import { type Call, call, lacking, otherAdmin, type Step, type Wait } from "./step.ts";
 
@@ -134,8 +134,10 @@ const namesText = ({ names }: Grant, mesh: Mesh) => names.map((entry) => nameTex
 
 export function grantText(grant: Grant, mesh: Mesh): string {
   switch (grant.kind) {
-    case "route":
-      return [`approval of the route ${grant.id}`, ...namesText(grant, mesh)].join(", ");
+    case "route": {
+      const danger = overlapsRange(grant.id, mesh) ? " (the host can then send as every container in it)" : "";
+      return [`approval of the route ${grant.id}${danger}`, ...namesText(grant, mesh)].join(", ");
+    }
     case "route-use":
       return `approval to use routes to ${grant.id}`;
     case "name":
