@@ -74,7 +74,7 @@ const rows: readonly Row[] = [
 
 /** They only read, run for ever, or make a new secret each time. `found` has a test of its own below. */
 const declareNothing =
-  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|found|.* (ls|lookup|show|explain|suggest))$/;
+  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|prepare|found|.* (ls|lookup|show|explain|suggest))$/;
 
 function leavesOf(command: Command): readonly string[] {
   return command.commands.flatMap((one) =>
