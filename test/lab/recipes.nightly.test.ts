@@ -124,7 +124,7 @@ describe("a friend", () => {
     const [db, home] = [await addressOf("db"), await addressOf("h1")];
 
     let token = "";
-    for (const { host, command, promise } of stepsOf("share")) {
+    for (const { host, command, promise } of stepsOf("share", "# Share")) {
       const printed = await sh(hosts[host] ?? "", command.replace("TOKEN", token));
       expect(printed).toContain(promise?.text ?? "");
       token = /weave join (\S+)/.exec(printed)?.[1] ?? token;
