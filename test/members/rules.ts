@@ -152,8 +152,13 @@ function admittedBy(history: History, judge: SimHost, { key, joiners }: Ticket):
   const cameByForgery = (host: SimHost) =>
     history.tampered.has(host) &&
     judge.members.status().hosts.find(({ peer }) => peer === host.key)?.invitation !== key;
+  // A host that gave its place up can return by the recovery phrase, which needs no place.
+  const cameByPhrase = (host: SimHost) => history.departed.has(host) && judge.members.isAdmin(host.key);
   const isCounted = (host: SimHost) =>
-    !isAccused(history, host) && !history.audit.admittedNodes.has(host.key) && !cameByForgery(host);
+    !isAccused(history, host) &&
+    !history.audit.admittedNodes.has(host.key) &&
+    !cameByForgery(host) &&
+    !cameByPhrase(host);
   return joiners.filter((host) => isCounted(host) && judge.members.isMember(host.key));
 }
 
