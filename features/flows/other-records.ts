@@ -5,10 +5,10 @@
 import * as v from "valibot";
 import type { FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Clock, Millis } from "../../base/time.ts";
+import type { Millis } from "../../base/time.ts";
 import { listOf } from "../../base/wire-fields.ts";
 import { cursorLengthMax, pageBytesMax } from "../../gossip/survey/wire.ts";
-import { atMost, oneAtATime } from "../../host/serialize.ts";
+import { type Ask, HostQuestions, type QuestionDeps } from "../host-questions.ts";
 import { lineBytesMax, milliseconds, readLines, sentence } from "./recorded-lines.ts";
 import { reasonsMax, recordBytesMax, weekMs } from "./week-record.ts";
 
@@ -18,9 +18,7 @@ export interface NamedHost {
   readonly name: string;
 }
 
-interface Deps {
-  readonly clock: Pick<Clock, "now" | "after">;
-  present(): ReadonlySet<PeerKey>;
+interface Deps extends QuestionDeps {
   /** Asks a host for the page that follows `after`. `received` gets the answer. */
   ask(host: PeerKey, after: string): void;
 }
@@ -40,18 +38,9 @@ export const pageFlowBytesMax = pageBytesMax - 32_768;
 const pagesMax = 2 * Math.ceil(recordBytesMax / (pageFlowBytesMax - lineBytesMax));
 /** For all hosts together, and less than a client of the API accepts. */
 const answerBytesMax = 48 * 1_024 * 1_024;
-const hostsAtOnce = 16;
 const patienceMs: Millis = 4_000;
-const triesMax = 3;
-/** With `patienceMs` it is less than a client of the API waits. */
-const fetchMsMax: Millis = 45_000;
 
-interface Budget {
-  readonly endAt: Millis;
-  bytes: number;
-}
-
-type Page = Uint8Array | "refused" | "silent";
+type Page = Uint8Array | "refused";
 
 export function emptyRecord({ id, name }: Omit<NamedHost, "key">, state: FlowRecordView["state"]): FlowRecordView {
   return { id, name, state, watchedMs: 0, incomplete: [], flows: [] };
@@ -59,33 +48,31 @@ export function emptyRecord({ id, name }: Omit<NamedHost, "key">, state: FlowRec
 
 export class OtherRecords {
   readonly #deps: Deps;
-  readonly #waiting = new Map<PeerKey, (page: Page) => void>();
-  /** The survey keeps one open question for each host. */
-  readonly #serialize = oneAtATime();
+  readonly #questions: HostQuestions<Page>;
 
   constructor(deps: Deps) {
     this.#deps = deps;
+    this.#questions = new HostQuestions(deps, patienceMs);
   }
 
   /** Never fails. A host that is down costs no time, and one that is silent 12 seconds. */
   fetch(hosts: readonly NamedHost[]): Promise<readonly FlowRecordView[]> {
     // A request for this host's record alone must not wait for another one's silent hosts.
     if (hosts.length === 0) return Promise.resolve([]);
-    const budget = { endAt: this.#deps.clock.now() + fetchMsMax, bytes: answerBytesMax };
-    const limited = atMost(hostsAtOnce);
-    return this.#serialize(() => Promise.all(hosts.map((host) => limited(() => this.#recordOf(host, budget)))));
+    const budget = { bytes: answerBytesMax };
+    return this.#questions.round(hosts, (host, ask) => this.#recordOf(host, ask, budget));
   }
 
   /** `page` undefined: the host refuses. */
   received(host: PeerKey, page: Uint8Array | undefined): void {
-    this.#waiting.get(host)?.(page ?? "refused");
+    this.#questions.received(host, page ?? "refused");
   }
 
-  async #recordOf(host: NamedHost, budget: Budget): Promise<FlowRecordView> {
+  async #recordOf(host: NamedHost, ask: Ask<Page>, budget: { bytes: number }): Promise<FlowRecordView> {
     const flows: RecordedFlowView[] = [];
     const own = new Set<string>();
     for (let [after, pages] = ["", 1]; ; pages++) {
-      const page = await this.#pageOf(host.key, after, budget);
+      const page = (await ask(host.key, () => this.#deps.ask(host.key, after))) ?? "silent";
       if (typeof page === "string") return emptyRecord(host, page);
       const { heading, flows: read, invalid } = readLines(new TextDecoder().decode(page), pageHeading);
       if (heading?.state !== "answered") return emptyRecord(host, heading?.state ?? "silent");
@@ -101,20 +88,5 @@ export class OtherRecords {
       }
       after = heading.next;
     }
-  }
-
-  async #pageOf(host: PeerKey, after: string, { endAt }: Budget): Promise<Page> {
-    const { clock } = this.#deps;
-    for (let tries = 0; tries < triesMax && this.#deps.present().has(host) && clock.now() < endAt; tries++) {
-      const { promise, resolve } = Promise.withResolvers<Page>();
-      const cancel = clock.after(patienceMs, () => resolve("silent"));
-      this.#waiting.set(host, resolve);
-      this.#deps.ask(host, after);
-      const page = await promise;
-      cancel();
-      this.#waiting.delete(host);
-      if (page !== "silent") return page;
-    }
-    return "silent";
   }
 }

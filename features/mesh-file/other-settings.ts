@@ -3,58 +3,35 @@ import * as v from "valibot";
 import { HostSettings } from "../../api/mesh-file.ts";
 import { jsonIn } from "../../base/fields.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Clock, Millis } from "../../base/time.ts";
-import { atMost, oneAtATime } from "../../host/serialize.ts";
+import type { Millis } from "../../base/time.ts";
+import { HostQuestions, type QuestionDeps } from "../host-questions.ts";
 
-interface Deps {
-  readonly clock: Pick<Clock, "now" | "after">;
-  present(): ReadonlySet<PeerKey>;
+interface Deps extends QuestionDeps {
   /** `received` gets the answer. */
   ask(host: PeerKey): void;
 }
 
-const hostsAtOnce = 16;
 const patienceMs: Millis = 3_000;
-const triesMax = 3;
-/** With `patienceMs` it is less than a client of the API waits. */
-const fetchMsMax: Millis = 45_000;
 
 export class OtherSettings {
   readonly #deps: Deps;
-  readonly #waiting = new Map<PeerKey, (answer: Uint8Array) => void>();
-  /** The survey keeps one open question for each host. */
-  readonly #serialize = oneAtATime();
+  readonly #questions: HostQuestions<Uint8Array>;
 
   constructor(deps: Deps) {
     this.#deps = deps;
+    this.#questions = new HostQuestions(deps, patienceMs);
   }
 
   /** Never fails. `settings` is null for a host that is down, is silent for 9 seconds, or gives an invalid answer. */
   fetch(hosts: readonly PeerKey[]): Promise<readonly { key: PeerKey; settings: HostSettings | null }[]> {
-    const endAt = this.#deps.clock.now() + fetchMsMax;
-    const limited = atMost(hostsAtOnce);
-    const answerOf = async (key: PeerKey) => ({ key, settings: await limited(() => this.#settingsOf(key, endAt)) });
-    return this.#serialize(() => Promise.all(hosts.map(answerOf)));
+    return this.#questions.round(hosts, async (key, ask) => {
+      const answer = await ask(key, () => this.#deps.ask(key));
+      const parsed = answer && v.safeParse(HostSettings, jsonIn(answer), { abortEarly: true });
+      return { key, settings: parsed?.success ? parsed.output : null };
+    });
   }
 
   received(host: PeerKey, answer: Uint8Array): void {
-    this.#waiting.get(host)?.(answer);
-  }
-
-  async #settingsOf(host: PeerKey, endAt: Millis): Promise<HostSettings | null> {
-    const { clock } = this.#deps;
-    for (let tries = 0; tries < triesMax && this.#deps.present().has(host) && clock.now() < endAt; tries++) {
-      const { promise, resolve } = Promise.withResolvers<Uint8Array | undefined>();
-      const cancel = clock.after(patienceMs, () => resolve(undefined));
-      this.#waiting.set(host, resolve);
-      this.#deps.ask(host);
-      const answer = await promise;
-      cancel();
-      this.#waiting.delete(host);
-      if (answer === undefined) continue;
-      const { success, output } = v.safeParse(HostSettings, jsonIn(answer), { abortEarly: true });
-      return success ? output : null;
-    }
-    return null;
+    this.#questions.received(host, answer);
   }
 }

@@ -1,0 +1,61 @@
+/** Asks other hosts through the survey and waits for their answers, with retries and within the time that a client of the API waits. */
+import type { PeerKey } from "../base/host-id.ts";
+import type { Clock, Millis } from "../base/time.ts";
+import { atMost, oneAtATime } from "../host/serialize.ts";
+
+export interface QuestionDeps {
+  readonly clock: Pick<Clock, "now" | "after">;
+  present(): ReadonlySet<PeerKey>;
+}
+
+/** Calls `send` until the host answers. Undefined: the host is down or silent, or the round's time is over. */
+export type Ask<Answer> = (host: PeerKey, send: () => void) => Promise<Answer | undefined>;
+
+const hostsAtOnce = 16;
+const triesMax = 3;
+/** With one try's wait it is less than a client of the API waits. */
+const roundMsMax: Millis = 45_000;
+
+export class HostQuestions<Answer> {
+  readonly #deps: QuestionDeps;
+  readonly #patienceMs: Millis;
+  readonly #waiting = new Map<PeerKey, (answer: Answer) => void>();
+  /** The survey keeps one open question for each host. */
+  readonly #serialize = oneAtATime();
+
+  /** `patienceMs`: the wait for an answer before the question is repeated. */
+  constructor(deps: QuestionDeps, patienceMs: Millis) {
+    this.#deps = deps;
+    this.#patienceMs = patienceMs;
+  }
+
+  /** Runs `work` for each host, after earlier rounds have ended. The wait for those counts towards this round's time. */
+  round<Host, Result>(
+    hosts: readonly Host[],
+    work: (host: Host, ask: Ask<Answer>) => Promise<Result>,
+  ): Promise<readonly Result[]> {
+    const endAt = this.#deps.clock.now() + roundMsMax;
+    const ask: Ask<Answer> = (host, send) => this.#ask(host, send, endAt);
+    const limited = atMost(hostsAtOnce);
+    return this.#serialize(() => Promise.all(hosts.map((host) => limited(() => work(host, ask)))));
+  }
+
+  received(host: PeerKey, answer: Answer): void {
+    this.#waiting.get(host)?.(answer);
+  }
+
+  async #ask(host: PeerKey, send: () => void, endAt: Millis): Promise<Answer | undefined> {
+    const { clock } = this.#deps;
+    for (let tries = 0; tries < triesMax && this.#deps.present().has(host) && clock.now() < endAt; tries++) {
+      const { promise, resolve } = Promise.withResolvers<Answer | undefined>();
+      const cancel = clock.after(this.#patienceMs, () => resolve(undefined));
+      this.#waiting.set(host, resolve);
+      send();
+      const answer = await promise;
+      cancel();
+      this.#waiting.delete(host);
+      if (answer !== undefined) return answer;
+    }
+    return undefined;
+  }
+}
