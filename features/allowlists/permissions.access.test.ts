@@ -1,4 +1,4 @@
-/** What an allowlist permits, and which queries it answers. Each case differs from a permitted one in one field. */
+/** Tests the connections and DNS queries that an allowlist permits. Each case differs from a permitted one in one field. */
 import { expect, test } from "vitest";
 import type { Ip } from "../../base/ip.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
@@ -109,7 +109,7 @@ test("refused names are reported as a user would add them", () => {
   expect(state.refused).toEqual(["web", "example.net", "example.net.example.com"]);
 });
 
-test("the query of a container that has ended is nobody's, also if it ended before the launch", () => {
+test("the query of a container that has ended belongs to no container, also if it ended before the launch", () => {
   const [first, later] = [screenOf(), screenOf(true)];
   expect(["10.32.0.9", "10.32.0.8"].map((client) => first.screen.isUnattributable(client))).toEqual([true, false]);
   later.state.now = 9_000;

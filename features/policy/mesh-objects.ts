@@ -236,10 +236,10 @@ export function sharedValuesOf(manifests: readonly unknown[]) {
       throw apiError("POLICY_INVALID", `${object}: ${(error as Error).message}`, { object, manifest: at, field });
     }
   });
-  const values = read.map((one) =>
-    one.kind === "Namespace"
-      ? sharedValueOf(namespaceLabels.nameOf({ id: one.namespace.name }), one.namespace.labels)
-      : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
+  const values = read.map((manifest) =>
+    manifest.kind === "Namespace"
+      ? sharedValueOf(namespaceLabels.nameOf({ id: manifest.namespace.name }), manifest.namespace.labels)
+      : sharedValueOf(valueNameOf(manifest.policy.metadata), manifest.policy.spec),
   );
   const last = new Map(values);
   const lost = values.findIndex(([name, value]) => !bytesEqual(value, last.get(name) ?? value));

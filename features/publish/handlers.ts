@@ -60,7 +60,7 @@ function viewOf(
     mayMove: boundTo === null,
     target,
     host: boundTo === null ? deps.directory.at(target ?? "")?.hostName : deps.host(boundTo)?.name,
-    // A closed port is no warning of the router, because a runtime with its own kernel, such as gVisor, hides its sockets.
+    // The router does not warn about a closed port, because a runtime with its own kernel, such as gVisor, hides its sockets.
     problem: problem ?? publisher.whyClosed(publication),
     whyIpv4Only: publisher.whyIpv4Only(publication),
     warning: rivalsWarning(deps, publication),

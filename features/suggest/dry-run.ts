@@ -59,7 +59,7 @@ function decide(objects: Cluster, connection: Connection, ends: Ends): Decision 
     { end: connection.to, address: ends.to },
   ];
   const pods = sides.flatMap(({ end, address }) => podOf(end, address) ?? []);
-  // A namespace that nobody applied exists only while it has a container.
+  // Without a Namespace object, a namespace exists only while it has a container.
   const namespaces = pods
     .filter(({ namespace }) => namespace !== noNamespace)
     .map(({ namespace }) => [namespace, objects.namespaces.get(namespace) ?? namespaceOf(namespace).labels] as const);

@@ -61,7 +61,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
     (await attempt("h1", inside(`/usr/bin/curl -sg --noproxy "*" -m ${seconds} ${url}`, container))).stdout ===
     "hello\n";
 
-  /** What an attack from inside gets to the internet, the name server, and the mesh's other containers. */
+  /** Attacks from inside the container. Returns the leaks to the internet, the name server, and the mesh's other containers. */
   async function leaksOf(container: string): Promise<readonly string[]> {
     const targets = [...Object.values(forbidden), ...others.flatMap(({ address, ipv6 }) => [address, ipv6])];
     const before = sniffers.map((program) => program.stdout().length);

@@ -51,7 +51,7 @@ export function networkSteps({ file, mesh, prune }: Planning): readonly (Step | 
   return [...removed, ...added];
 }
 
-/** A namespace without labels of its own is the same as one that nobody applied. */
+/** A Namespace object without labels of its own has no effect. */
 export function isBlankNamespace({ id, content }: { readonly id: string; readonly content: unknown }): boolean {
   return id.startsWith("namespace/") && isFields(content) && Object.keys(content).length <= 1;
 }
