@@ -5,7 +5,7 @@ import { isPublicAddress } from "../../base/public-address.ts";
 import { parseAllowlist } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Service } from "../policy/verdict.ts";
-import { permissionsOf, permits } from "./permissions.ts";
+import { entriesFor, permissionsOf, permits } from "./permissions.ts";
 import { AllowlistScreen } from "./query-screen.ts";
 
 const allowlist = parseAllowlist([
@@ -81,7 +81,6 @@ test.each([
   ...[
     "x.api.example.com",
     "example.org",
-    "badexample.org",
     "a.example.org.example.net",
     "a.example.org.weave.internal",
     "db.example.net",
@@ -117,4 +116,10 @@ test("the query of a container that has ended belongs to no container, also if i
   expect(later.screen.isUnattributable("10.32.0.8")).toBe(true);
   later.state.now += 5_000;
   expect(later.screen.isUnattributable("10.32.0.8")).toBe(false);
+});
+
+test("a wildcard matches whole labels only", () => {
+  const allowlist = parseAllowlist(["*.cdn.example.org"]);
+  expect(entriesFor(allowlist, "a.cdn.example.org", "weave.internal")).toHaveLength(1);
+  expect(entriesFor(allowlist, "badcdn.example.org", "weave.internal")).toEqual([]);
 });
