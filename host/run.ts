@@ -161,8 +161,12 @@ export function runResident(
     rest = lines.pop() ?? "";
     for (const line of lines) onLine(line);
   });
-  child.once("error", (error) => onEnd(error.message));
-  child.once("close", (status, signal) => onEnd(`ended with ${signal ?? `status ${status}`}`));
+  // If the program cannot start, Node emits `error` and then `close`. Only the first event has the reason.
+  let failure: string | undefined;
+  child.once("error", (error) => {
+    failure = error.message;
+  });
+  child.once("close", (status, signal) => onEnd(failure ?? `ended with ${signal ?? `status ${status}`}`));
   child.stdin.on("error", () => ignoreError("exit-status-reports-closed-stdin"));
   // Let this process end while the child runs. Callers that wait for an answer have their own timers.
   child.unref();
