@@ -32,7 +32,7 @@ object = $(out)/objects/$1.o
 flags = -std=c++17 -Wall -Wextra -Werror $(optimize) $(sanitize) -fPIC -fvisibility=hidden -DNAPI_VERSION=9 \
   -isystem node_modules/node-api-headers/include $(flags.$(patsubst %/,%,$(dir $1))) $(flags.$1)
 flags.cni/native := -Os -fno-rtti -ffunction-sections -fdata-sections
-flags.datapath/native/aead_boringssl.cc := -isystem build/boringssl/include
+flags.datapath/native/sessions/aead_boringssl.cc := -isystem build/boringssl/include
 
 # $(call link,FLAGS). Replaces the file by a rename: a router that runs keeps the file that it has loaded.
 link = @echo "link $@" && mkdir -p $(@D) && \
@@ -47,15 +47,16 @@ $(sources:%.cc=$(out)/objects/%.o): $(out)/objects/%.o: %.cc Makefile
 -include $(sources:%.cc=$(out)/objects/%.d)
 
 # The datapath encrypts with BoringSSL if `./weave --install boringssl` has built it, and otherwise with Debian's OpenSSL.
-thread := $(call objects,datapath/native,addon%.cc addon.cc aead_%.cc main.cc)
-openssl := $(call object,datapath/native/aead_openssl)
+parts := $(filter-out %/addon/ %/fuzz/ %/testing/,$(sort $(dir $(wildcard datapath/native/*/*.cc))))
+thread := $(call objects,datapath/native,main.cc) $(foreach part,$(parts:/=),$(call objects,$(part),aead_%.cc))
+openssl := $(call object,datapath/native/sessions/aead_openssl)
 cipher := $(openssl)
 linkage := -lcrypto
 ifneq ($(wildcard build/boringssl),)
-cipher := $(call object,datapath/native/aead_boringssl) build/boringssl/boringssl.o
+cipher := $(call object,datapath/native/sessions/aead_boringssl) build/boringssl/boringssl.o
 # Static: it takes less memory, and makes the same system calls on every distribution.
 linkage := $(if $(sanitize),,-static-pie)
-$(call object,datapath/native/aead_boringssl): build/boringssl/boringssl.o
+$(call object,datapath/native/sessions/aead_boringssl): build/boringssl/boringssl.o
 build/boringssl/boringssl.o: datapath/native/boringssl.sh
 	sh $< && touch $@
 else
@@ -66,17 +67,18 @@ $(out)/objects/cipher: always
 	@mkdir -p $(@D) && { echo '$(cipher)' | cmp -s - $@ || echo '$(cipher)' >$@; }
 
 main := $(call object,datapath/native/main)
-values := $(call object,datapath/native/addon_values)
+values := $(call object,datapath/native/addon/addon_values)
 hooks := $(out)/testing/hooks.node $(out)/testing/hooks-openssl.node
 datapath: $(addprefix $(out)/,weave-datapath testing/weave-datapath-openssl testing/confine testing/thread-bench \
   testing/path-histories) $(hooks) ; @:
 $(out)/weave-datapath: $(main) $(thread) $(cipher) $(out)/objects/cipher
 	$(call link,-l:libsodium.a $(linkage))
-$(out)/datapath.node: $(foreach name,addon descriptors socket_holder tap_handover tap_device,$(call object,datapath/native/$(name))) $(values)
+$(out)/datapath.node: $(foreach name,addon/addon process/descriptors process/socket_holder io/tap_handover io/tap_device,\
+  $(call object,datapath/native/$(name))) $(values)
 	$(call link,-shared)
 $(out)/testing/weave-datapath-openssl: $(main) $(thread) $(openssl)
 	$(call link,-l:libsodium.a -lcrypto)
-$(out)/testing/confine: $(call object,datapath/native/testing/confine) $(call object,datapath/native/sandbox)
+$(out)/testing/confine: $(call object,datapath/native/testing/confine) $(call object,datapath/native/process/sandbox)
 	$(call link)
 bench := $(call object,datapath/native/testing/thread_bench) $(thread) $(openssl)
 $(out)/testing/thread-bench: $(bench)

@@ -1,9 +1,9 @@
 #!/bin/sh
-# prepare-clone.sh NODE FLAGS [dev|npm|map|boringssl]: brings what weave needs and this machine lacks: Debian packages (as root, through
+# prepare-clone.sh NODE FLAGS [dev|npm|check|map|boringssl]: brings what weave needs and this machine lacks: Debian packages (as root, through
 # apt-get), npm packages by lock file with the pinned Node among them, the native parts, and what Node (run with FLAGS) keeps
 # of our sources. Idempotent; `dev` adds what tests need, `map` builds the page that `weave map` serves, and nothing else.
 # `boringssl` adds the faster encryption that packages have; the clone keeps it until you remove build/boringssl.
-# `npm` installs only the npm packages of `dev`, which needs no root.
+# `npm` installs only the npm packages of `dev`, which needs no root. `check` adds the tools that check format, lint and types.
 set -eu
 
 cd "$(dirname "$0")"
@@ -55,6 +55,11 @@ nlohmann-json3-dev /usr/include/nlohmann/json.hpp
 libsodium-dev /usr/include/sodium.h
 libssl-dev /usr/include/openssl/evp.h'
 
+check_packages='git git
+make make
+clang-format clang-format
+cppcheck cppcheck'
+
 test_packages='iperf3 iperf3
 nginx-light nginx
 curl curl
@@ -66,12 +71,9 @@ dnsmasq-base dnsmasq
 dbus-daemon dbus-daemon
 cyclonedds-tools ddsperf
 musl-tools musl-gcc
-clang-format clang-format
-cppcheck cppcheck
 groff-base groff
 strace strace
 ansible-core ansible-playbook
-git git
 openssl openssl
 iptables iptables
 podman podman
@@ -87,10 +89,9 @@ python3-dbus /usr/lib/python3/dist-packages/dbus
 python3-gi /usr/lib/python3/dist-packages/gi
 python3-pip pip3'
 
+# install_debian LIST...
 install_debian() {
-  wanted=$product_packages
-  [ "$kind" = dev ] && wanted=$(printf '%s\n%s' "$product_packages" "$test_packages")
-  missing=$(printf '%s\n' "$wanted" | missing_packages | sort -u | tr '\n' ' ')
+  missing=$(printf '%s\n' "$@" | missing_packages | sort -u | tr '\n' ' ')
   [ -n "$missing" ] || return 0
   if ! command -v apt-get >/dev/null 2>&1; then
     stop "these are missing: $missing" "there is no apt-get here: install what provides them, then run this again"
@@ -164,14 +165,17 @@ is_map_built() {
     [ -z "$(find router/map/page -name node_modules -prune -o -type f -newer build/map/index.html -print)" ]
 }
 
+install_map_packages() {
+  [ router/map/page/node_modules/.package-lock.json -nt router/map/page/package-lock.json ] && return 0
+  command -v npm >/dev/null 2>&1 || stop "npm is missing" "run as root, once: apt-get install npm"
+  quietly npm install --prefix router/map/page --no-save --ignore-scripts --no-audit --no-fund
+}
+
 # Bundles the page from `router/map/page/` into `build/map`, by packages of its own, which only developers keep.
 build_map() {
   is_map_built && return 0
   say "building the map"
-  if ! [ router/map/page/node_modules/.package-lock.json -nt router/map/page/package-lock.json ]; then
-    command -v npm >/dev/null 2>&1 || stop "npm is missing" "run as root, once: apt-get install npm"
-    quietly npm install --prefix router/map/page --no-save --ignore-scripts --no-audit --no-fund
-  fi
+  install_map_packages
   # With another NODE_ENV the page would differ, and packages would not be reproducible.
   quietly env NODE_ENV=production "$node" router/map/page/node_modules/vite/bin/vite.js build router/map/page --logLevel warn
   grep -qs ' dev$' build/npm || rm -rf router/map/page/node_modules
@@ -182,7 +186,7 @@ build_map() {
 prepare_router() {
   precompile "$flags $("$node" -p 'require("./host/program.ts").routerFlags.join(" ")')" router/main
   # This one may become the router, and then Node never saves its work.
-  precompile "$flags" weave-cli/launch
+  precompile "$flags" weave-cli/launch/launch
 }
 
 # precompile FLAGS MODULE...
@@ -195,8 +199,8 @@ precompile() {
 }
 
 case $kind in
-  '' | dev | npm | map | boringssl) ;;
-  *) stop "cannot install '$kind'" "use ./weave --install alone, or with dev, npm, map or boringssl" ;;
+  '' | dev | npm | check | map | boringssl) ;;
+  *) stop "cannot install '$kind'" "use ./weave --install alone, or with dev, npm, check, map or boringssl" ;;
 esac
 # A user without write access can still use a map that is built.
 if [ "$kind" = map ] && is_map_built; then
@@ -218,11 +222,23 @@ if [ "$kind" = npm ]; then
   install_npm
   exit
 fi
-install_debian
-[ "$kind" != dev ] || unpack_debian
+if [ "$kind" = check ]; then
+  install_debian "$check_packages"
+  kind=dev
+  install_npm
+  install_map_packages
+  exit
+fi
+if [ "$kind" = dev ]; then
+  install_debian "$product_packages" "$check_packages" "$test_packages"
+  unpack_debian
+else
+  install_debian "$product_packages"
+fi
 install_npm
 [ "$kind" != boringssl ] || build_boringssl
 build_native
 prepare_router
+[ "$kind" != dev ] || install_map_packages
 [ "$kind" != dev ] || build_map
 mv build/ready.started build/ready

@@ -4,22 +4,25 @@ import { LongestFirst } from "./test/longest-first.ts";
 import { modules } from "./test/modules.ts";
 
 const exclude = ["**/node_modules/**", "build/**"];
-const cluster = "test/cluster/**/*.test.ts";
+const cluster = "test/{cluster,k3s}/**/*.test.ts";
 const conformance = "test/conformance/**/*.test.ts";
 const packages = "test/package/**/*.test.ts";
 const allLabs = "test/lab/**/*.test.ts";
-// A lab file's name says when it runs. Without one of these words it is a part of `./test/run`.
-/** `./test/run --slow`. */
+// The suffix of a lab test's file name says when it runs. A file without one of these suffixes runs in `./test/run`.
+/** Lab tests that run in `./test/run --slow`. */
 const labsSlow = "test/lab/*.slow.test.ts";
-/** The same, but with nothing beside them: they count every packet or byte of memory, or keep all processors busy. */
+/**
+ * Lab tests of `./test/run --slow` that run while no other test does, because they count every packet or byte of
+ * memory, or keep all processors busy.
+ */
 const labsAlone = "test/lab/*.alone.test.ts";
-/** Only `./test/run --full`: soaks and rarer setups. */
+/** Lab tests that run only in `./test/run --full`: soak tests and rarer setups. */
 const labsNightly = "test/lab/*.nightly.test.ts";
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
-/** Only `./test/run --slow`. Each takes many seconds. */
+/** Unit tests that run only in `./test/run --slow`, because each takes many seconds. */
 const unitSlow = [
   "datapath/flood-filter/flood-filter.test.ts",
-  "datapath/native/path-histories.test.ts",
+  "datapath/native/paths/path-histories.test.ts",
   "host/kernel/{reconciler,watch}.test.ts",
   "ipam-crdt/{crowded-ring,history}.test.ts",
   "mesh/connections/mixed-limits.test.ts",
@@ -27,7 +30,7 @@ const unitSlow = [
   "test/map/page.test.ts",
   "test/simulation/{bad-days,large-mesh,mixed-seeds,mutants,server-off}.test.ts",
   "test/scale/scale.test.ts",
-  "weave-cli/shells.test.ts",
+  "weave-cli/installation/shells.test.ts",
 ];
 /** `./test/run --quick`: the tests of pure modules, and the simulator. They need neither root nor the native parts. */
 const pure = globSync("**/*.test.ts", { exclude: [...exclude, "datapath/native/**"] }).filter((file) => {
@@ -38,19 +41,21 @@ const pure = globSync("**/*.test.ts", { exclude: [...exclude, "datapath/native/*
 });
 // The limits end a test that hangs. A busy machine may take ten times as long as an idle one.
 const unit = { setupFiles: ["test/fast-check.ts"], testTimeout: 120_000, hookTimeout: 120_000 };
-// A process for each file would cost more than most of these tests, and Vite's modules make each call of an import slower.
+// These tests share a process, because a process for each file would cost more than most of them. They use Node's own
+// module loader, because Vite's module runner slows down each call of an imported function.
 const computing = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } };
 // The reports have no diffs, so an assertion's message must have room for what a command printed.
 const lab = { testTimeout: 300_000, hookTimeout: 300_000, chaiConfig: { truncateThreshold: 800 } };
-/** Projects in one call of vitest share their workers if they have as many, and otherwise take turns. */
+/** Sets a project's number of workers. Projects with equal numbers share their workers; the others run in sequence. */
 const workers = (count: number) => ({ maxWorkers: count, sequence: { groupOrder: count } });
 
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     projects: [
-      // `./test/run` gives these two projects the same four workers. The tests of the first keep a processor busy, while those
-      // of the second wait for the kernel, a program or a timer. In the full run the first has threads of its own, and runs alone.
+      // `./test/run` gives the projects `pure` and `unit` the same four workers. Pure tests keep a processor busy,
+      // while unit tests wait for the kernel, a program or a timer. In the full run, `pure` has threads of its own,
+      // and runs alone.
       { test: { ...unit, ...computing, name: "pure", include: pure, exclude: unitSlow, ...workers(isFull ? 2 : 4) } },
       {
         test: {
@@ -62,7 +67,8 @@ export default defineConfig({
         },
       },
       { test: { ...unit, ...computing, name: "unit-slow", include: unitSlow, ...workers(2) } },
-      // Real namespaces and processes, which mostly wait for each other. More files at a time would only queue for processors.
+      // Labs use real namespaces and processes, which mostly wait for each other. With more workers, they would only
+      // queue for processors.
       {
         test: {
           ...lab,
@@ -72,7 +78,7 @@ export default defineConfig({
           ...workers(isFull ? 3 : 4),
         },
       },
-      // Fewer, because many of these judge how long something takes.
+      // Slow labs get fewer workers, because many of them check how long something takes.
       { test: { ...lab, name: "lab-slow", include: isFull ? [labsSlow, labsNightly] : [labsSlow], ...workers(3) } },
       { test: { ...lab, name: "lab-alone", include: [labsAlone], fileParallelism: false } },
       // The installed package: `./test/run --package`.

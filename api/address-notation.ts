@@ -1,17 +1,17 @@
 /**
- * How users ask for addresses: `10.2.1.3/24` or `ip:10.2.1.3/24` is exactly this address, `net:10.2.1.0/24` one of this subnet, and
- * `net:default` one of the default subnet.
+ * The notation in which users request addresses. `10.2.1.3/24` or `ip:10.2.1.3/24` requests exactly this address,
+ * `net:10.2.1.0/24` any address of this subnet, and `net:default` any address of the default subnet.
  */
 import { type Cidr, parseAddressWithPrefix, parseCidr } from "../base/address.ts";
 
 export type AddressRequest =
   | { readonly kind: "default" }
-  /** `ipRange`: the part of the subnet from which the address comes. It has no notation. */
+  /** `ipRange` restricts the allocation to a part of the subnet. The text notation cannot express it. */
   | { readonly kind: "subnet"; readonly subnet: Cidr; readonly ipRange?: Cidr | undefined }
   | { readonly kind: "exact"; readonly address: Cidr };
 
 /**
- * Undefined: not a valid notation.
+ * Parses a user's request for an address. Returns undefined if the text is not valid.
  * @example parseAddressRequest("net:10.2.1.0/24") // { kind: "subnet", subnet: 10.2.1.0/24 }
  */
 export function parseAddressRequest(text: string): AddressRequest | undefined {

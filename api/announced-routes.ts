@@ -1,13 +1,20 @@
 /** Routes to networks behind hosts in the API: `weave route`. */
 import * as v from "valibot";
+import { listOf } from "../base/json/schema.ts";
 import { about, ChangeView, changed, ipv4, type Json, subnet, withChanged, word } from "./schema.ts";
 
 const network = about(word, "An IPv4 network such as `192.168.5.0/24`, or `default`.");
 
-/** The defaults of kubeadm and of k3s. An offer of other addresses needs an approval. */
+/**
+ * The default Service ranges of kubeadm and k3s. A Kubernetes cluster can offer its Services to the mesh's other hosts.
+ * If its Service range lies outside these ranges, an admin must approve the offer.
+ */
 export const usualServiceRanges: readonly string[] = ["10.96.0.0/12", "10.43.0.0/16"];
 export const serviceRangesMax = 8;
-/** A cluster needs no approval for its domain, so the domain must not be a public one. */
+/**
+ * The DNS domains that a Kubernetes cluster may offer to the mesh, such as `cluster.local`. No admin has to approve the
+ * domain, so it must end in `.local`: otherwise a cluster could take over a public domain.
+ */
 export const clusterDomainPattern = /^[a-z0-9-]{1,63}\.local$/;
 export const clusterDomain = v.pipe(v.string(), v.regex(clusterDomainPattern));
 
@@ -23,13 +30,16 @@ const OfferRequest = v.object({
 const RouteRequest = v.object({ network });
 const AnnounceRequest = v.object({
   network,
-  twoWay: v.optional(about(v.boolean(), "Do not masquerade, and let the network connect to containers."), false),
+  twoWay: v.optional(
+    about(v.boolean(), "Do not masquerade, and let the network's machines connect to containers."),
+    false,
+  ),
 });
 const ApprovalRequest = v.object({
   network,
-  host: about(word, "Its name, id or key."),
+  host: about(word, "The name, id or key of the host that the approval is for."),
   use: v.optional(
-    about(v.boolean(), "The approval lets a confined host use the routes to the network, and not be their gateway."),
+    about(v.boolean(), "The approval lets a confined host use the routes to the network, but not be their gateway."),
     false,
   ),
 });
@@ -37,15 +47,15 @@ const ApprovalRequest = v.object({
 export const routeNamesMax = 256;
 export type RouteName = Json<typeof RouteName>;
 const RouteName = v.object({
-  name: about(word, "`printer`. A request may add the mesh's domain, and an answer never does."),
+  name: about(word, "Such as `printer`. A request may append the mesh's domain; a response never includes it."),
   address: about(word, "An IPv4 address of the route's network."),
 });
 const ApproveRequest = v.object({
   ...ApprovalRequest.entries,
   names: v.optional(
     about(
-      v.pipe(v.array(RouteName), v.maxLength(routeNamesMax, `a list of at most ${routeNamesMax} names`)),
-      "DNS names of machines in the network. They replace the approval's names. Absent: the names stay. Not with `use`.",
+      listOf(RouteName, routeNamesMax),
+      "DNS names of machines in the network. They replace the approval's current names, which stay if the field is absent. Not allowed together with `use`.",
     ),
   ),
 });
@@ -65,35 +75,38 @@ export const RouteView = v.object({
   names,
   conflict: about(
     v.nullable(v.string()),
-    "A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to Services.",
+    "A network of this host that overlaps the route. If there is one, only containers with `--route` use the route, unless the route leads to Services.",
   ),
   unaccepted: about(
     v.nullable(v.picklist(["public", "name-server", "limit"])),
-    "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: it has public addresses. `name-server`: it has a name server of this host. `limit`: this host joined for some networks only.",
+    "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: the route contains public addresses. `name-server`: it contains a name server of this host. `limit`: this host joined for some networks only.",
   ),
   services: about(
     v.nullable(v.object({ cluster: v.string(), domain: v.string(), refusal: v.nullable(v.string()) })),
-    "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the domain.",
+    "Not null if the route leads to the Services of a Kubernetes cluster. `refusal` says why hosts do not use the Service range or, if they use the range, why they do not use the domain.",
   ),
 });
 
 export type RoutesView = Json<typeof RoutesView>;
 export const RoutesView = v.object({
-  mode: about(v.nullable(v.picklist(["bridged", "routed"])), "Null: the mesh has no ring yet."),
+  mode: about(v.nullable(v.picklist(["bridged", "routed"])), "Null if the mesh has no address ring yet."),
   routes: v.array(RouteView),
   approvals: about(
     v.array(v.object({ network, host, names })),
     "The hosts that may be gateways, also for networks that they do not announce.",
   ),
-  uses: about(v.array(v.object({ network, host })), "The addresses behind routes that confined hosts may use."),
-  accepted: about(v.array(v.string()), "The networks within which this host's root has accepted routes."),
+  uses: about(v.array(v.object({ network, host })), "The networks whose routes confined hosts are approved to use."),
+  accepted: about(
+    v.array(v.string()),
+    "The networks whose routes this host's programs may use, as set by `PUT /v1/routes/accepted`.",
+  ),
   exported: about(
     v.array(v.string()),
     "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed mesh the host's blocks.",
   ),
 });
 
-/** Part of the table in `routes.ts`. */
+/** The API's operations for announced routes. `routes.ts` includes them in its table. */
 export const announcedRoutes = {
   "GET /v1/routes": {
     summary: "List the routes that hosts announce to networks outside the mesh",
@@ -114,7 +127,9 @@ export const announcedRoutes = {
   "PUT /v1/routes/services": {
     summary: "Offer the Services of this node's cluster. A request without an offer withdraws it",
     request: OfferRequest,
-    answer: v.object({ client: about(v.nullable(v.string()), "The address with which pods see other hosts.") }),
+    answer: v.object({
+      client: about(v.nullable(v.string()), "The source address that pods see on connections from other hosts."),
+    }),
     errors: ["ROUTE_INVALID", "ROUTE_REFUSED"],
   },
   "PUT /v1/routes/accepted": {

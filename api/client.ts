@@ -1,30 +1,31 @@
 /**
- * The client of the router's API: JSON over HTTP on its unix socket. Every call has a time limit. Every failure is a `WeaveError`,
- * with the code and the message of the router if it answered.
+ * The client of the router's API: JSON over HTTP on its unix socket. Every call has a time limit. Every failure is a
+ * `WeaveError`, with the code and the message of the router if it answered.
  */
 
 import type { IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { WeaveError } from "../base/error.ts";
-import { parseJson } from "../base/fields.ts";
+import { parseJson } from "../base/json/values.ts";
 import { wholeText } from "../base/streams.ts";
 import { apiError, isProblem, unreachableError } from "./error.ts";
 import type { EventView } from "./mesh-map.ts";
 import { runPaths } from "./paths.ts";
 import type { AnswerOf, RequestOf, RouteName } from "./routes.ts";
 
-// Not `import`, which would eagerly load all the module's dependencies: 13 MB and 50 ms (decision 0007).
+// An `import` of node:http would eagerly load all its dependencies, which costs 13 MB and 50 ms (decision 0007).
 const { request } = process.getBuiltinModule("node:http");
 
 export interface ClientOptions {
   /** The socket's path; default: the socket of this host's router. */
   readonly socket?: string;
-  /** Limit of GET; default: 10 s. Other requests may wait for other hosts, up to `changeMs`. */
+  /** The timeout of GET requests; default: 10 s. Requests that may wait for other hosts use `changeMs` instead. */
   readonly timeoutMs?: number;
 }
 
+/** The timeout of requests that may wait for other hosts. */
 const changeMs = 60_000;
-/** These also wait for other hosts, and longer on slow links. */
+/** GET requests that wait for other hosts, which takes longer on slow links. They get the timeout `changeMs`. */
 const probingReads: ReadonlySet<RouteName> = new Set([
   "GET /v1/hosts",
   "GET /v1/hosts/containers",
@@ -50,6 +51,7 @@ export class WeaveClient {
   }
 
   /**
+   * Sends a request to the router, and returns its answer.
    * @example await client.call("DELETE /v1/containers/{container}", { container: "web" })
    * @throws API_UNREACHABLE, API_FORBIDDEN, API_TIMEOUT, API_ANSWER_INVALID, and the codes of the router
    */
@@ -85,11 +87,14 @@ function callOf(name: RouteName, fields: object, timeoutMs: number): Call {
   });
   if (method !== "GET" && method !== "DELETE") return { method, path, body: Object.fromEntries(rest), timeoutMs };
   const query = new URLSearchParams();
-  for (const [key, value] of rest) for (const one of [value].flat()) query.append(key, String(one));
+  for (const [key, value] of rest) for (const item of [value].flat()) query.append(key, String(item));
   return { method, path: query.size === 0 ? path : `${path}?${query.toString()}`, body: undefined, timeoutMs };
 }
 
-/** Calls `take` with each event. Returns when the router ends. @throws API_UNREACHABLE, API_FORBIDDEN, API_ANSWER_INVALID */
+/**
+ * Calls `take` with each event. Returns when the router ends.
+ * @throws API_UNREACHABLE, API_FORBIDDEN, API_ANSWER_INVALID
+ */
 export async function watchEvents(take: (event: EventView) => void): Promise<void> {
   const { socket } = runPaths(process.env);
   const response = await send(socket, { method: "GET", path: "/v1/events", body: undefined }).catch((cause: Error) =>
@@ -101,7 +106,9 @@ export async function watchEvents(take: (event: EventView) => void): Promise<voi
     throw apiError("API_ANSWER_INVALID", text);
   }
   const lines = process.getBuiltinModule("node:readline").createInterface({ input: response });
-  lines.on("line", (line) => line.startsWith("data: ") && take(JSON.parse(line.slice(6)) as EventView));
+  lines.on("line", (line) => {
+    if (line.startsWith("data: ")) take(JSON.parse(line.slice(6)) as EventView);
+  });
   await new Promise((ended) => lines.on("close", ended).on("error", ended));
 }
 
@@ -128,7 +135,8 @@ async function exchange(socket: string, call: Call): Promise<{ readonly status: 
 function send(socket: string, { method, path, body }: Omit<Call, "timeoutMs">, signal?: AbortSignal) {
   return new Promise<IncomingMessage>((resolve, reject) => {
     const headers = { host: "weave", ...(body !== undefined && { "content-type": "application/json" }) };
-    // Without an agent, which takes milliseconds to find that the host's name is not an IPv6 address.
+    // `createConnection` bypasses Node's HTTP agent, which takes milliseconds to check whether the host name is an
+    // IPv6 address.
     const options = { createConnection: () => connect({ path: socket }), method, path, headers, signal };
     const sent = request(options, (response) => resolve(response.setEncoding("utf8")));
     sent.on("error", reject).end(JSON.stringify(body));

@@ -1,11 +1,11 @@
 /**
- * Reads `/etc/weave/weave.conf`: lines of `name = value` with the names of `weave launch`'s flags, `peers = HOST...`, and comments after
- * `#`. `router/config/` checks the values.
+ * Reads `/etc/weave/weave.conf`: lines of `name = value` with the names of `weave launch`'s flags, `peers = HOST...`,
+ * and comments after `#`. `router/config/` checks the values.
  */
 import { WeaveError } from "../base/error.ts";
 import { launchOptions } from "./launch-options.ts";
 
-/** A value, and where it came from, for messages. */
+/** The value of a setting. `source` says where the value came from, for error messages. */
 export interface Setting {
   readonly value: string;
   readonly source: string;
@@ -16,7 +16,7 @@ export interface ConfigFile {
   readonly targets: readonly string[];
 }
 
-/** `path` is for messages. @throws CONFIG_INVALID with the number of the line that is wrong */
+/** Parses the text of weave.conf. `path` appears only in messages. @throws CONFIG_INVALID with the line's number */
 export function parseConfigFile(text: string, path: string): ConfigFile {
   const settings = new Map<string, Setting>();
   let targets: readonly string[] = [];
@@ -35,7 +35,10 @@ export function parseConfigFile(text: string, path: string): ConfigFile {
   return { settings, targets };
 }
 
-/** `name` and `value` are undefined unless the line is a setting. `comment` includes the blanks before it. */
+/**
+ * Splits a line of weave.conf into its parts. `name` and `value` are undefined unless the line is a setting.
+ * `comment` includes the blanks before the `#`.
+ */
 export function splitLine(
   line: string,
 ): Record<"content" | "comment", string> & Record<"name" | "value", string | undefined> {
@@ -45,7 +48,7 @@ export function splitLine(
   return { content, comment, name, value };
 }
 
-/** @throws CONFIG_INVALID */
+/** Returns the launch option with this name. @throws CONFIG_INVALID if there is none */
 export function optionNamed(name: string, source: string): { readonly value: string | undefined } {
   if (name === "password")
     throw invalidSetting(source, "write the password into a file, and name that with password-file");
@@ -54,7 +57,7 @@ export function optionNamed(name: string, source: string): { readonly value: str
   return option;
 }
 
-/** CONFIG_INVALID. */
+/** Returns a CONFIG_INVALID error. `source` is the flag, or the line of the file, that is wrong. */
 export function invalidSetting(source: string, why: string, file?: string): WeaveError {
   return new WeaveError("CONFIG_INVALID", `${source}: ${why}`, { option: source, file });
 }

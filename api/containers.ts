@@ -1,11 +1,14 @@
-/** Containers and their addresses in the API: attach, detach, expose, address management, and the CNI plugins' requests. */
+/**
+ * Containers and their addresses in the API: attach, detach, expose, address management, and the CNI plugins' requests.
+ */
 import * as v from "valibot";
-import { about, integer, ipv4, type Json, labels, listOf, wholeNumber, word } from "./schema.ts";
+import { wholeNumber } from "../base/json/schema.ts";
+import { about, integer, ipv4, type Json, labels, requestListOf, word } from "./schema.ts";
 
-/** Checked by `address-notation.ts`. */
+/** A list of address requests. `address-notation.ts` checks their syntax. */
 const addresses = about(
-  listOf(word),
-  "`10.2.1.3/24`: exactly this address; `net:10.2.1.0/24`: one of this subnet; `net:default`: one of the network's subnet.",
+  requestListOf(word),
+  "`10.2.1.3/24` requests exactly this address, `net:10.2.1.0/24` any address of this subnet, and `net:default` any address of the network's subnet.",
 );
 
 const network = v.optional(about(word, "The name of a network; default: `weave`."));
@@ -19,39 +22,47 @@ export const AttachRequest = v.object({
   addresses: v.optional(addresses, []),
   network,
   interface: v.optional(
-    about(word, "The name inside the container; default: `ethwe`, and in a separate network its number after that."),
+    about(
+      word,
+      "The interface's name inside the container. The default is `ethwe`; in a separate network, the network's number is appended.",
+    ),
   ),
   mtu: v.optional(wholeNumber(576, 9_000)),
   allowedAddresses: v.optional(
     about(
-      listOf(word),
+      requestListOf(word),
       "Further source addresses that the container may use: `10.2.9.1`, `10.2.9.0/24`, `fd00::/64` or a MAC address. Absent: no change.",
     ),
   ),
   routes: v.optional(
     about(
-      listOf(word),
+      requestListOf(word),
       "Networks that the container reaches by announced routes: `192.168.5.0/24` or `default`. Absent: no change.",
     ),
   ),
-  namespace: v.optional(about(word, "The namespace for policies. Absent: no change, or `default`.")),
+  namespace: v.optional(about(word, "The namespace for policies. If absent, it stays as it is, initially `default`.")),
   labels: v.optional(
     about(
       labels,
-      "Labels for policies, beside those in Docker or podman. Policies ignore other containers that have none. Absent: no change.",
+      "Labels for policies, in addition to those in Docker or podman. Policies ignore a container of another runtime if it has no labels. If absent, the labels do not change.",
     ),
   ),
-  names: v.optional(about(listOf(word), "DNS names. Absent: the name that its runtime gives it; empty: none.")),
+  names: v.optional(
+    about(
+      requestListOf(word),
+      "DNS names. If absent, the container's name in its runtime is used. If empty, it gets none.",
+    ),
+  ),
 });
 
 export type ContainerView = Json<typeof ContainerView>;
 /** An attached container, or a container that is gone and still has addresses. */
 export const ContainerView = v.object({
   id: v.string(),
-  name: v.optional(about(v.string(), "Its name in Docker or podman.")),
+  name: v.optional(about(v.string(), "The container's name in Docker or podman.")),
   interface: v.string(),
-  network: v.optional(about(v.string(), "The name of its separate network. Absent: the default network.")),
-  hostInterface: about(v.nullable(v.string()), "Null: the interface is gone."),
+  network: v.optional(about(v.string(), "The name of the container's network. Absent for the default network.")),
+  hostInterface: about(v.nullable(v.string()), "The host's end of the interface. Null if the interface is gone."),
   closed: v.optional(about(v.boolean(), "No packet passes until the container's labels are known.")),
   mac: v.nullable(v.string()),
   addresses: about(v.array(v.string()), "With the prefix length: `10.32.0.1/13`."),
@@ -62,7 +73,7 @@ export type AttachedView = Json<typeof AttachedView>;
 export const AttachedView = v.object({ ...ContainerView.entries, warnings: v.array(v.string()) });
 
 export const DetachRequest = v.object({
-  container: about(word, "As for attach, or the beginning of the recorded id."),
+  container: about(word, "The container, as in `POST /v1/containers`, or a prefix of its recorded id."),
   interface: v.optional(about(word, "Only this interface.")),
   network: v.optional(about(word, "Only the interfaces on this network.")),
 });
@@ -77,11 +88,13 @@ export const DetachedView = v.object({
 export const HideRequest = v.object({ addresses: v.optional(addresses, []), network });
 export const ExposeRequest = v.object({
   ...HideRequest.entries,
-  name: v.optional(about(word, "The DNS name of the addresses. Absent: the name that they have, or else the host's.")),
+  name: v.optional(
+    about(word, "The DNS name of the addresses. If absent, they keep their name, or else get the host's name."),
+  ),
   from: v.optional(
     about(
-      listOf(word),
-      "Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this host. On the default network, those behind an interface also use its routes. Absent: no change.",
+      requestListOf(word),
+      "Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this host. On the default network, machines behind a listed interface also use this host's routes. If absent, the list does not change.",
     ),
   ),
 });
@@ -96,7 +109,7 @@ export const ExposureView = v.object({
   warnings: v.array(v.string()),
 });
 
-/** Addresses belong to an interface of a container. */
+/** The request fields that name the owner of addresses, which is one interface of one container. */
 const owner = { container: word, interface: word };
 export const OwnerRequest = v.object(owner);
 export const ReleaseRequest = v.object({ ...owner, address: v.optional(about(ipv4, "Absent: all addresses.")) });
@@ -112,11 +125,14 @@ const openNamespace = {
   namespace: v.optional(
     about(
       v.string(),
-      "The container's network namespace below /proc, where the plugin holds it open, for a router that does not see the runtime's files.",
+      "A path below /proc at which the plugin holds the container's network namespace open. A router that cannot see the runtime's files uses it.",
     ),
   ),
   namespaceIdentity: v.optional(
-    about(v.string(), "Its device and inode: the same process id may be another process for the router."),
+    about(
+      v.string(),
+      "The namespace's device and inode numbers. The router checks them, because the process id in the path may denote another process in its PID namespace.",
+    ),
   ),
 };
 
@@ -138,7 +154,7 @@ export const CniRequest = v.object({
       "The result of the plugin that the last answer (202) asked to run.",
     ),
   ),
-  carried: v.optional(about(v.string(), "`weave-carried` of the last answer.")),
+  carried: v.optional(about(v.string(), "The value of the header `weave-carried` in the last answer.")),
 });
 
 const named = (key: string) => v.array(v.looseObject({ [key]: v.string() }));

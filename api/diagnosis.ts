@@ -10,10 +10,10 @@ export const TraceRequest = v.object({ to: about(word, "A host by name, id, or t
 export type TraceView = Json<typeof TraceView>;
 export const TraceView = v.object({
   to: v.object(host),
-  reachable: about(v.boolean(), "The routers' probes arrive."),
+  reachable: about(v.boolean(), "Whether probes between the two hosts arrive."),
   path: about(
     v.picklist(["local", "fast", "sleeve", "relay", "none"]),
-    "local: it is this host; the rest as in `PathView`.",
+    "`local` means that the target is this host. `PathView` explains the other values.",
   ),
   via: about(v.nullable(v.string()), "The relay."),
   sentence: about(v.string(), "The answer in a sentence."),
@@ -22,7 +22,7 @@ export const TraceView = v.object({
     "All paths between this host and the other: the fast one, the direct ones, and those through relays.",
   ),
   rttMicros: v.nullable(v.number()),
-  notes: about(v.array(v.string()), "Without a path: why the control connections fail."),
+  notes: about(v.array(v.string()), "If there is no path, the reasons why the control connections fail."),
 });
 
 export const ExplainRequest = v.object({
@@ -30,35 +30,35 @@ export const ExplainRequest = v.object({
 });
 
 export type ClaimView = Json<typeof ClaimView>;
-/** A host that owns a range, and how the range came to it. */
+/** A host that owns an address range, and how the host got that range. */
 const ClaimView = v.object({
   ...host,
   self: v.boolean(),
-  range: about(v.string(), "`10.32.0.0-10.35.255.255`."),
-  origin: about(v.string(), "How the host got it, as a sentence."),
+  range: about(v.string(), "Such as `10.32.0.0-10.35.255.255`."),
+  origin: about(v.string(), "How the host got the range, as a sentence."),
 });
 
 const AddressExplainView = v.object({
   address: v.string(),
-  inRange: about(v.boolean(), "False as well while there is no ring."),
+  inRange: about(v.boolean(), "Whether the address is in the mesh's range. False while the mesh has no ring."),
   state: v.picklist(["here", "elsewhere", "withheld", "quarantined", "free"]),
   container: about(
     v.nullable(v.object({ id: v.string(), interface: v.string() })),
-    "The container of this host that has it.",
+    "The container of this host that has the address.",
   ),
   saidUsedBy: about(v.array(v.object(host)), "Hosts that report a container with the address."),
-  claims: about(v.array(ClaimView), "With more than one, no host allocates the address."),
+  claims: about(v.array(ClaimView), "The hosts that claim to own the address. If several do, no host allocates it."),
 });
 
 const PeerExplainView = v.object({
   ...host,
   key: v.string(),
-  ranges: about(v.array(v.string()), "Without disputed ones."),
+  ranges: about(v.array(v.string()), "The ranges that the host owns, except disputed ranges."),
   addresses: integer,
 });
 
 export type ExplainView = Json<typeof ExplainView>;
-/** Either `address` or `peer` is null. */
+/** The answer of `GET /v1/ipam/explain`. It explains either an address or a peer, and the other field is null. */
 export const ExplainView = v.object({
   sentence: about(v.string(), "The answer in a sentence."),
   todo: about(v.array(v.string()), "What an operator should do, a sentence each."),

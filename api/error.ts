@@ -1,5 +1,6 @@
 /**
- * Errors of the API: RFC 9457 problem details with stable codes. Codes of other modules (`IPAM_...`, `HOST_...`) pass unchanged.
+ * Errors of the API: RFC 9457 problem details with stable codes. Codes of other modules (`IPAM_...`, `HOST_...`) pass
+ * unchanged.
  */
 import { type ErrorKinds, type Facts, WeaveError } from "../base/error.ts";
 
@@ -10,11 +11,11 @@ export const apiErrors = {
   API_FORBIDDEN: "forbidden",
   /** No answer in time; the request may have been carried out. Facts: method, path, timeoutMs. */
   API_TIMEOUT: "timeout",
-  /** The answer does not match this version of the API. Facts: method, path. */
+  /** The router's answer does not match this version of the API. Facts: method, path. */
   API_ANSWER_INVALID: "failed",
   /** The request is not valid. Facts: field. */
   API_REQUEST_INVALID: "usage",
-  /** No such resource. Facts: path. */
+  /** The API has no resource at the request's path. Facts: path. */
   API_NOT_FOUND: "failed",
   /** The resource has no such method. Facts: method, allowed. */
   API_METHOD_NOT_ALLOWED: "failed",
@@ -24,7 +25,7 @@ export const apiErrors = {
   API_ROUTER_ENDING: "unreachable",
   /** An internal error of the router; its log has more. */
   API_INTERNAL: "fault",
-  // The router's launch and requests.
+  // The following errors come from the router's launch, and from the handlers of requests.
   /** A flag, or a line of the configuration file, that is unknown or out of bounds. Facts: option, file. */
   CONFIG_INVALID: "usage",
   /** A file cannot be read. Facts: file. */
@@ -35,21 +36,27 @@ export const apiErrors = {
   STATE_CORRUPT: "unavailable",
   /** A policy or a container's labels are not valid in Kubernetes, or too long. Facts: object, manifest; or file. */
   POLICY_INVALID: "usage",
-  /** A container or a DNS name exceeds a limit of the host's record, so other hosts would not learn all of it. Facts: object. */
+  /**
+   * A container or a DNS name exceeds a limit of the record that this host publishes to the mesh, so other hosts would
+   * ignore all or part of its entry. Facts: object.
+   */
   RECORD_ENTRY_REFUSED: "refused",
-  /** No container of this namespace runs or was recorded. Facts: namespace. */
+  /** No container of this policy namespace is running or was recorded. Facts: namespace. */
   POLICY_NAMESPACE_UNKNOWN: "unknown",
   /** The policy belongs to Kubernetes, so only kubectl can delete it. */
   POLICY_OF_KUBERNETES: "refused",
   /** No policy of this name was applied. Facts: namespace, name. */
   POLICY_UNKNOWN: "unknown",
-  /** Neither an address nor the name of exactly one pod. Facts: pod. */
+  /** The argument is neither an address nor the name of exactly one pod. Facts: pod. */
   POLICY_POD_NOT_FOUND: "unknown",
   /** The labels of a pod did not arrive in time. Facts: pod. */
   POLICY_POD_UNKNOWN: "timeout",
   /** Not a valid DNS name for a container. Facts: name. */
   NAME_INVALID: "usage",
-  /** DNS servers would ignore the name: it needs an approval, or its address is another host's. Facts: name. */
+  /**
+   * The mesh's DNS servers would ignore the name, because it needs an admin's approval or because its address belongs
+   * to another host. Facts: name.
+   */
   NAME_REFUSED: "refused",
   /** The name has no address, or was never approved for the host. Facts: name. */
   NAME_UNKNOWN: "unknown",
@@ -63,23 +70,23 @@ export const apiErrors = {
   ROUTER_ALREADY_RUNNING: "running",
   /** The mesh's range overlaps a route of this host. Facts: range, routes. */
   ROUTE_OVERLAP: "refused",
-  /** Not a network to which a route can lead. Facts: network. */
+  /** The given network is not valid as the destination of a route. Facts: network. */
   ROUTE_INVALID: "usage",
   /** This host or this mesh cannot have the route. Facts: network. */
   ROUTE_REFUSED: "refused",
   /** The route is not announced, or not approved. Facts: network. */
   ROUTE_UNKNOWN: "unknown",
-  /** The host has no such approval of published ports, or no container has the name. */
+  /** No admin has approved these published ports for the host, or no container has the given name. */
   PUBLISH_UNKNOWN: "unknown",
   /** Not a port or a range of ports. Facts: ports. */
   PUBLISH_INVALID: "usage",
-  /** This host uses the port, a host cannot publish ports, or another approval covers them. */
+  /** This host uses the port itself, the chosen host cannot publish ports, or another approval covers the ports. */
   PUBLISH_REFUSED: "refused",
   /** The datapath process does not start. */
   DATAPATH_NOT_STARTED: "unavailable",
-  /** It hangs in the kernel, or in another PID namespace. Facts: socket. */
+  /** The datapath process does not end: it hangs in the kernel, or runs in another PID namespace. Facts: socket. */
   DATAPATH_NOT_STOPPED: "unavailable",
-  /** This host has as many separate networks as it can. Facts: limit. */
+  /** This host has reached its maximum number of separate networks. Facts: limit. */
   NETWORK_LIMIT_REACHED: "refused",
   /** The datapath does not carry the frames of a separate network. Facts: bridge. */
   NETWORK_NOT_CARRIED: "unavailable",
@@ -87,7 +94,7 @@ export const apiErrors = {
   PEER_UNKNOWN: "unknown",
   /** Several hosts have this name. Facts: peer, matches. */
   PEER_AMBIGUOUS: "refused",
-  /** The request is for meshes with invitations. This one has a password, or is open. */
+  /** The request works only in a mesh with invitations, but this mesh has a password or is open. */
   MESH_HAS_PASSWORD: "refused",
   /** Only an admin can do this. */
   NOT_AN_ADMIN: "refused",
@@ -95,7 +102,7 @@ export const apiErrors = {
   SHARED_VALUES_FULL: "refused",
   /** Other hosts would refuse a name, label, policy or route. */
   SHARED_VALUE_REFUSED: "refused",
-  /** Admins are dismissed first, with the recovery phrase. */
+  /** The request is not allowed for an admin. Dismiss the admin first, which needs the recovery phrase. */
   HOST_IS_ADMIN: "refused",
   /** Another member has this name, in upper or lower case. */
   HOST_NAME_TAKEN: "refused",
@@ -107,15 +114,25 @@ export const apiErrors = {
   ADMIN_UNREACHABLE: "unavailable",
   /** Another cluster has this name. */
   CLUSTER_NAME_TAKEN: "refused",
-  /** Each admin undoes its own ejection. */
+  /** No invitation and no node has this cluster's name. Facts: cluster. */
+  CLUSTER_UNKNOWN: "unknown",
+  /**
+   * The host cannot be a Kubernetes node, has not asked to become one (the node role), or refuses pods because it is
+   * not a node.
+   */
+  NODE_ROLE_REFUSED: "refused",
+  /** Another admin has ejected the host too, and only that admin can undo its ejection. */
   EJECTED_BY_ANOTHER: "refused",
-  /** The admin has not received the host's admission, so it cannot repeat the host's networks and cluster. */
+  /**
+   * The admin cannot admit an ejected host again. It has not received the host's earlier admission, so it does not know
+   * which networks and which cluster the host had.
+   */
   ADMISSION_UNKNOWN: "refused",
   /** No connected host has this recovery key. */
   RECOVERY_KEY_UNKNOWN: "unknown",
-  /** No such invitation is open. Facts: id. */
+  /** No open invitation has this id. Facts: id. */
   INVITATION_UNKNOWN: "unknown",
-  /** Not the recovery phrase of this mesh. */
+  /** The given phrase is not the recovery phrase of this mesh. */
   RECOVERY_PHRASE_WRONG: "refused",
   /** An admin ejected this host, or its invitation is not valid. */
   NOT_A_MEMBER: "refused",
@@ -129,7 +146,10 @@ export const apiErrors = {
   DETACH_REFUSED: "refused",
   /** Another container of this host has the same MAC address. Facts: container, mac. */
   MAC_TAKEN: "refused",
-  /** The host cannot take or give up an address on the mesh: the mesh is routed, or the address would draw the host's other traffic. */
+  /**
+   * The host cannot take or give up an address on the mesh, because the mesh is routed or because the address would
+   * divert the host's other traffic.
+   */
   EXPOSE_REFUSED: "refused",
   /** Not a valid name or subnet for a network. Facts: network. */
   NETWORK_INVALID: "usage",
@@ -137,7 +157,10 @@ export const apiErrors = {
   NETWORK_UNKNOWN: "unknown",
   /** A host has containers or other ports on the network. Facts: network. */
   NETWORK_IN_USE: "refused",
-  /** The network conflicts with another one, the mesh is routed, or this host is confined to other networks. Facts: network. */
+  /**
+   * The network conflicts with another one, the mesh is routed, or this host is confined to other networks. Facts:
+   * network.
+   */
   NETWORK_REFUSED: "refused",
   /** The host has no such interface. Facts: port. */
   LAN_PORT_UNKNOWN: "unknown",
@@ -168,7 +191,7 @@ export function apiError(code: ApiErrorCode, message: string, facts: Facts = {},
   return new WeaveError(code, message, facts, cause);
 }
 
-/** API_REQUEST_INVALID. `field`: of the request, or the command's argument. */
+/** Returns an API_REQUEST_INVALID error. `field` names the request's field or the command's argument that is wrong. */
 export function invalidField(field: string, message: string): WeaveError {
   return new WeaveError("API_REQUEST_INVALID", message, { field });
 }

@@ -126,7 +126,7 @@ export function openApi(): string {
     },
     { aliasDuplicateObjects: false },
   );
-  // Short parts on one line.
+  // Write short collections and lists of scalars in YAML's flow style, on one line.
   visit(document, {
     Collection: (_key, node) => {
       node.flow = JSON.stringify(node).length < 100 || (isSeq(node) && node.items.every(isScalar));

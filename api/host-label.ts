@@ -1,25 +1,31 @@
-/** How texts name a host. Members have different names, except after two admins gave one name during a partition. */
+/**
+ * Names a host in messages and commands. Members normally have unique names, but two admins can give the same name to
+ * different hosts during a network partition.
+ */
 
 interface Named {
   readonly id: string | null;
   readonly name: string | null;
 }
 
-/** Returns a function that gives `office`, or `office (ba:98:27:f0:18:5c)` if another of the hosts has that name too. */
+/**
+ * Returns a function that labels a host for users. The label is the host's name, such as `office`. If another of the
+ * `hosts` has that name too, the id is added: `office (ba:98:27:f0:18:5c)`.
+ */
 export function hostLabels(hosts: Iterable<Named>): (host: Named) => string {
   const byName = Map.groupBy(hosts, ({ name }) => name?.toLowerCase());
   return ({ id, name }) => {
     if (!name) return id ?? "?";
-    return byName.get(name.toLowerCase())?.some((other) => other.id !== id) ? `${name} (${id})` : name;
+    return byName.get(name.toLowerCase())?.some((namesake) => namesake.id !== id) ? `${name} (${id})` : name;
   };
 }
 
-/** One host by itself. */
+/** Returns a host's name, or its id if it has no name, without checking whether another host has the same name. */
 export const hostLabel = hostLabels([]);
 
 /**
- * The host in a command that root pastes into a shell: its id if its name is unusual, or if another of the `hosts` has it too. An
- * ejected host's name is free.
+ * Returns the argument that names the host in a command that root pastes into a shell. This is the host's name, or its
+ * id if the name has unusual characters or another of the `hosts` has it too. Names of ejected hosts do not count.
  */
 export function hostArgument(host: Named, hosts: Iterable<Named & { readonly state?: string }>): string | null {
   const label = hostLabels([...hosts].filter(({ state }) => state !== "ejected"))(host);

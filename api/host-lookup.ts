@@ -1,20 +1,20 @@
 /** Finds the host that a user names. Pure; O(hosts). */
 import { apiError } from "./error.ts";
 
-/** A shorter beginning of a key is a name. */
+/** The minimum length of a key prefix that identifies a host. Shorter text is matched only against ids and names. */
 export const keyDigitsMin = 12;
 
 interface Candidate {
   readonly key: string;
   readonly id: string;
-  /** Empty: unknown. */
+  /** The host's name, or an empty string if the name is unknown. */
   readonly name: string;
   readonly reachable: boolean;
 }
 
 /**
- * By id, by the beginning of a key, or by name in upper or lower case. Of several hosts with the name, only the preferred ones count,
- * if there are any. Undefined: no host is called so.
+ * Finds a host by id, by a prefix of its key, or by name, ignoring case. If several hosts have the name and
+ * `isPreferred` accepts some of them, only those count. Returns undefined if no host matches.
  * @throws PEER_AMBIGUOUS
  */
 export function findHost<Host extends Candidate>(

@@ -4,10 +4,13 @@ import type { DatapathPeerView, PathView } from "./status.ts";
 
 export type HostPath = Pick<HostView, "path" | "via" | "rttMicros" | "endpoint" | "interface" | "loss">;
 
-/** For a host to which no path is in use. */
+/** The fields of a `HostPath` for a host to which no path is in use. */
 export const unmeasured = { via: null, rttMicros: null, endpoint: null, interface: null, loss: null } as const;
 
-/** The path that the next packet takes. `DatapathPeerView.path` is that of the last packet, which may be long ago. */
+/**
+ * Returns the path that the next packet to the peer will take. In contrast, `DatapathPeerView.path` is the path of the
+ * last packet, which may have been sent long ago.
+ */
 export function pathTo({ candidates, rttMicros, fast }: DatapathPeerView): HostPath {
   const used = candidates.find(({ state }) => state === "in-use");
   const direct = candidates.find(({ path }) => path === "sleeve");
@@ -32,13 +35,13 @@ function factsOf(path: PathView): Omit<HostPath, "path"> {
   };
 }
 
-/** Where the datagrams of a path go. @example "172.31.0.12:6783 on eth1" */
+/** Formats the endpoint and local interface that a path's datagrams use. @example "172.31.0.12:6783 on eth1" */
 export function underlayText(path: Pick<HostPath, "endpoint" | "interface">): string {
   if (path.endpoint === null) return "-";
   return path.interface === null ? path.endpoint : `${path.endpoint} on ${path.interface}`;
 }
 
-/** @example "relayed via h2" */
+/** Describes a path in a few words for users. @example "relayed via h2" */
 export function pathText({ path, via }: Pick<HostPath, "path" | "via">): string {
   if (path === "relayed") return `relayed via ${via}`;
   if (path === "tcp") return "TCP fallback";

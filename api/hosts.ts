@@ -12,34 +12,37 @@ export const HostView = v.object({
     "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router runs, but no packets arrive; down: nothing answers.",
   ),
   via: about(v.nullable(v.string()), "The relay."),
-  encrypted: about(v.nullable(v.boolean()), "Null: there is no path."),
+  encrypted: about(v.nullable(v.boolean()), "Whether the path is encrypted. Null if there is no path."),
   rttMicros: v.nullable(v.number()),
   endpoint: PathView.entries.endpoint,
   interface: PathView.entries.interface,
   loss: PathView.entries.loss,
   connected: about(v.boolean(), "This router reaches the host's router, directly or through others."),
-  address: about(v.nullable(v.string()), "On the default network. Null: it has none, or has not answered."),
-  exposed: about(v.nullable(v.boolean()), "The address accepts connections. Null: the host has not answered."),
-  ready: about(v.nullable(v.boolean()), "Null: the host has not answered."),
-  version: about(v.nullable(v.string()), "The router's. Null: the host has not answered."),
+  address: about(
+    v.nullable(v.string()),
+    "The host's address on the default network. Null if the host has none, or has not answered.",
+  ),
+  exposed: about(v.nullable(v.boolean()), "Whether `address` accepts connections. Null if the host has not answered."),
+  ready: about(v.nullable(v.boolean()), "Whether the host's router is ready. Null if the host has not answered."),
+  version: about(v.nullable(v.string()), "The version of the host's router. Null if the host has not answered."),
   containers: integer,
   dependents: about(
-    v.object({ count: integer, pairs: about(v.array(v.array(v.string())), "The ids of the first 16.") }),
-    "The pairs of other hosts that lose each other if this host fails. At most 8 hosts have some.",
+    v.object({ count: integer, pairs: about(v.array(v.array(v.string())), "The host ids of the first 16 pairs.") }),
+    "The pairs of other hosts that can no longer reach each other if this host fails. They are reported for at most 8 hosts.",
   ),
 });
 
 export type HostContainersView = Json<typeof HostContainersView>;
 export const HostContainersView = v.object({
   ...ListedHostView.entries,
-  containers: about(v.array(MapContainerView), "Of a host that is down: those that it published last."),
+  containers: about(v.array(MapContainerView), "The host's containers. If the host is down, those it published last."),
   published: about(
     v.array(MapPortView),
     "The host's ports that lead to containers of any host. Empty if it did not answer.",
   ),
 });
 
-/** Checks the version that another host reports, which could be any text. */
+/** Returns the version that another host reports, or "invalid" if it looks like none: the host could send any text. */
 export function shownVersion(reported: string | undefined): string | null {
   if (reported === undefined) return null;
   return /^\d[\w.+~-]{0,31}$/.test(reported) ? reported : "invalid";

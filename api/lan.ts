@@ -20,7 +20,7 @@ export const LanPortView = v.object({
 
 const BridgeRequest = v.object({
   port: about(word, "The name of an Ethernet interface of this host."),
-  network: v.optional(about(word, "Absent: the network `weave`.")),
+  network: v.optional(about(word, "The network to connect the LAN to; default: `weave`.")),
   shareDhcp: v.optional(LanPortView.entries.shareDhcp, false),
 });
 

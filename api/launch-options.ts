@@ -1,7 +1,7 @@
 /**
- * The flags of `weave launch`, which are also the names in `/etc/weave/weave.conf`, and their defaults. The command's help and the
- * router's configuration both come from this table. A password is never a flag: it comes from a file, or in the foreground
- * from `WEAVE_PASSWORD`.
+ * The flags of `weave launch`, which are also the names in `/etc/weave/weave.conf`, and their defaults. The command's
+ * help and the router's configuration both come from this table. A password is never a flag: it comes from a file, or
+ * in the foreground from `WEAVE_PASSWORD`.
  */
 import {
   defaultLogFile,
@@ -12,7 +12,10 @@ import {
   defaultStateDirectory,
 } from "./defaults.ts";
 
-/** A row without `value` is a switch. Any other row has a `default`, or describes in `unset` what happens without a value. */
+/**
+ * A row without `value` is a switch. Any other row has a `default`, or describes in `unset` what happens without a
+ * value.
+ */
 interface Row {
   readonly value?: string;
   readonly default?: string | number;
@@ -24,16 +27,16 @@ interface Row {
 export interface LaunchOption {
   /** `port`, for `--port 6783` and `port = 6783`. */
   readonly name: string;
-  /** The value's placeholder in help; undefined: a switch without a value. */
+  /** The placeholder for the value in the help text. Undefined for a switch, which takes no value. */
   readonly value: string | undefined;
   /** The default, as the help shows it. */
   readonly fallback: string;
-  /** Only for tests: help and lists omit it. */
+  /** Whether the option exists only for tests. Help texts and lists of options omit it. */
   readonly isHidden: boolean;
   readonly help: string;
 }
 
-/** The limits of a routed mesh, for users. */
+/** The limitations of a routed mesh, as a phrase for help texts and messages. */
 export const routedLimits =
   "there is no broadcast, multicast or IPv6 between hosts, and an address cannot move to another host";
 
@@ -104,7 +107,7 @@ const table = {
     help: "domains, addresses and networks, separated by commas, that are never dialled through the proxy",
   },
   "no-discovery": { help: "connect only to the given PEERS, not to hosts that they know or that are on the LAN" },
-  // Enough to keep a mesh connected, at a few hundred kilobytes and a few datagrams a second.
+  // 100 connections are enough to keep a mesh connected, and cost a few hundred kilobytes and a few datagrams a second.
   "conn-limit": {
     value: "N",
     default: 100,
@@ -134,7 +137,7 @@ const table = {
   "dns-listen-address": {
     value: "ADDRESS",
     unset: "none",
-    help: "further addresses of the DNS server, for other machines; containers ask 169.254.67.83",
+    help: "further addresses of the DNS server, for other machines; containers query 169.254.67.83",
   },
   "flood-filter": {
     value: "HOW",
@@ -146,7 +149,7 @@ const table = {
     default: "on",
     help: "count the connections of containers, and keep a week of them on disk, for weave flows, weave policy and the map: on, or off, which deletes the record",
   },
-  // Local only, because metrics name every host of the mesh.
+  // By default the metrics are served on loopback only, because they name every host of the mesh.
   "metrics-addr": {
     value: "ADDR",
     default: `127.0.0.1:${defaultMetricsPort}`,
@@ -155,7 +158,7 @@ const table = {
   "metrics-scope": {
     value: "SCOPE",
     default: "host",
-    help: "host: the metrics report the version, containers, published ports and warnings of this host; mesh: those of all hosts, which each scrape then asks",
+    help: "host: the metrics report the version, containers, published ports and warnings of this host; mesh: those of all hosts, which the router queries at each scrape",
   },
   "state-dir": {
     value: "DIR",
@@ -171,7 +174,7 @@ const table = {
   identity: {
     value: "CHOICE",
     unset: "refuse to start",
-    help: "new: delete the stored identity, as a copied disk must; keep: use it although the hardware changed",
+    help: "new: delete the stored identity, which is necessary on a copied disk; keep: use it although the hardware changed",
   },
 } satisfies Record<string, Row>;
 

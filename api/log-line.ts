@@ -1,17 +1,20 @@
 /**
- * A line of the router's log: JSON on disk, text for display. `time` is wall time in milliseconds, `level` as pino
- * counts, `msg` the event's name or a sentence; the other fields are facts.
+ * Formats the router's log for display. On disk each line is JSON: `time` is wall time in milliseconds, `level` is
+ * pino's number for the level, and `msg` is the event's name or a sentence. The other fields are the event's facts.
  */
 import { escapeControls } from "../base/printable.ts";
 
 export const logLevels: Readonly<Record<string, number>> = { debug: 20, info: 30, warn: 40, error: 50 };
 
-/** `2026-05-01 12:00:00.123 warn  dial-failed target=h2 reason="no route"`, as one line that a terminal only shows. */
+/**
+ * Formats a JSON line of the log as one line of text. Control characters are escaped, so a terminal cannot obey them.
+ * @example `2026-05-01 12:00:00.123 warn  dial-failed target=h2 reason="no route"`
+ */
 export function formatLogLine(line: string): string {
   return escapeControls(textOf(line));
 }
 
-/** A line that is not a record of ours stays as it is. */
+/** Formats a JSON log record as text. Any other line is returned unchanged. */
 function textOf(line: string): string {
   let record: Record<string, unknown>;
   try {

@@ -1,8 +1,9 @@
 /** The API's schemas for members of a mesh. */
 
 import * as v from "valibot";
+import { listOf, wholeNumber } from "../base/json/schema.ts";
 import { defaultInvitation, neverExpires, usesMax } from "./defaults.ts";
-import { about, integer, type Json, listOf, wholeNumber, word } from "./schema.ts";
+import { about, integer, type Json, requestListOf, word } from "./schema.ts";
 
 const time = about(integer, "Seconds since 1970.");
 const expiry = about(integer, `Seconds since 1970; ${neverExpires}: never.`);
@@ -12,36 +13,47 @@ const networks = () =>
   v.nullable(
     v.array(v.object({ name: v.string(), subnet: about(v.nullable(v.string()), "Null for the default network.") })),
   );
-/** Null: all networks. */
+/** The networks that a host may use. Null means all networks. */
 export type NetworksView = Json<ReturnType<typeof networks>>;
 
 const terms = {
   networks: about(networks(), "The only networks that an admin lets a host use. Null: all."),
-  ephemeralSeconds: about(v.nullable(integer), "A host is ejected after it has been gone for so long. Null: never."),
-  cluster: about(v.nullable(v.string()), "The Kubernetes cluster of which a host is a node. Null: none."),
+  ephemeralSeconds: about(
+    v.nullable(integer),
+    "A host is ejected after it has been gone for this many seconds. Null if it is never ejected automatically.",
+  ),
+  cluster: about(
+    v.nullable(v.string()),
+    "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none.",
+  ),
 };
+
+const nodeRole = () =>
+  v.nullable(v.object({ cluster: v.string(), state: v.picklist(["requested", "approved", "ended"]) }));
+export type NodeRoleView = Json<ReturnType<typeof nodeRole>>;
 
 const MemberView = v.object({
   key: v.string(),
   id: v.string(),
   name: v.string(),
   state: v.picklist(["admin", "member", "ejected"]),
-  by: about(v.nullable(v.string()), "The admin that admitted or ejected it."),
+  by: about(v.nullable(v.string()), "The admin that admitted or ejected the host."),
   at: time,
   reachable: v.boolean(),
-  invitation: about(v.nullable(v.string()), "The id of the invitation by which it came."),
+  invitation: about(v.nullable(v.string()), "The id of the invitation with which the host joined."),
   ...terms,
   limit: about(
     networks(),
-    "The networks for which the host joined, and those that its root has accepted since. It uses no others, whatever `networks` grants. Null: no limit.",
+    "The networks for which the host joined, and those that its root user has accepted since. The host uses no others, whatever `networks` grants. Null if it has no limit.",
   ),
+  nodeRole: about(nodeRole(), "The host's latest request to be a node of a cluster too. Null: it has made none."),
 });
 export type MemberView = Json<typeof MemberView>;
 
 export const InvitationView = v.object({
   id: v.string(),
-  by: about(v.string(), "The admin that made it."),
-  uses: about(integer, "The number of hosts that it admits."),
+  by: about(v.string(), "The admin that created the invitation."),
+  uses: about(integer, "The number of hosts that the invitation admits."),
   used: integer,
   expires: expiry,
   ...terms,
@@ -67,31 +79,43 @@ export const MembersView = v.object({
 });
 export type MembersView = Json<typeof MembersView>;
 
-const fewAddresses = "a list of at most 4 addresses";
 const yearSeconds = 31_622_400;
 
 export const InviteRequest = v.object({
   uses: v.optional(
     about(
       wholeNumber(1, usesMax),
-      `The number of hosts that it admits. Absent: ${defaultInvitation.uses}; for a cluster ${usesMax}.`,
+      `The number of hosts that the invitation admits. The default is ${defaultInvitation.uses}, or ${usesMax} for a cluster.`,
     ),
   ),
-  networks: v.optional(about(listOf(word), "Confines its hosts to these networks; empty: they may use all."), []),
-  ephemeralSeconds: v.optional(
-    about(wholeNumber(60, yearSeconds), "Its hosts are ejected after they have been gone for so long. Absent: never."),
+  networks: v.optional(
+    about(requestListOf(word), "Confines the invited hosts to these networks. If empty, they may use all networks."),
+    [],
   ),
-  cluster: v.optional(about(word, "Its hosts are the nodes of the Kubernetes cluster with this name.")),
+  ephemeralSeconds: v.optional(
+    about(
+      wholeNumber(60, yearSeconds),
+      "An invited host is ejected after it has been gone for this many seconds. If absent, it stays a member.",
+    ),
+  ),
+  cluster: v.optional(about(word, "The invited hosts are the nodes of the Kubernetes cluster with this name.")),
+  replace: v.optional(
+    about(
+      v.boolean(),
+      "Cancel the current invitation of `cluster`. Its terms, uses and expiry become the defaults of the new invitation.",
+    ),
+    false,
+  ),
   seconds: v.optional(
     about(
       wholeNumber(60, yearSeconds),
-      `Until it expires. Absent: ${defaultInvitation.hours * 3_600}; for a cluster never.`,
+      `Seconds until the invitation expires. The default is ${defaultInvitation.hours * 3_600}; for a cluster, it never expires.`,
     ),
   ),
   addresses: v.optional(
     about(
-      v.pipe(v.array(word, fewAddresses), v.maxLength(4, fewAddresses)),
-      "Where new hosts reach this one, with or without `:PORT`; empty: an address in each of its networks and, behind a NAT, of the members that it dials.",
+      listOf(word, 4),
+      "The addresses at which new hosts reach this host, with or without `:PORT`. If empty, the router chooses an address in each of this host's networks and, behind a NAT, addresses of the members that it dials.",
     ),
     [],
   ),
@@ -104,7 +128,7 @@ export const InvitedView = v.object({
   token: about(v.string(), "For `weave join TOKEN`."),
   addresses: about(v.array(v.string()), "The addresses in the token."),
   omitted: about(v.array(v.string()), "Further addresses of this host, for which the token has no room."),
-  privateOnly: about(v.boolean(), "The router chose them, and hosts in other networks probably reach none."),
+  privateOnly: about(v.boolean(), "The router chose the addresses, and hosts in other networks probably reach none."),
   id: v.string(),
   expires: expiry,
   ...terms,
@@ -115,14 +139,14 @@ export const EjectRequest = v.object({
   releaseSeconds: v.optional(
     about(
       wholeNumber(0, yearSeconds),
-      "Until other hosts may use its addresses. Before that you can take the ejection back.",
+      "Seconds until other hosts may use the ejected host's addresses. Before that you can undo the ejection.",
     ),
     86_400,
   ),
   keepToken: v.optional(
     about(
       v.boolean(),
-      "Keep its invitation valid, if that is for several hosts. The token then admits a host in its place.",
+      "Keep the host's invitation valid, if it is for several hosts. The token then admits another host in its place.",
     ),
     false,
   ),
@@ -134,11 +158,14 @@ export const RenameRequest = v.object({ peer, name: about(word, "1 to 63 letters
 
 export const ConfineRequest = v.object({
   peer,
-  networks: about(v.nullable(listOf(word)), "The only networks that the host may use from now on. Null: all."),
+  networks: about(v.nullable(requestListOf(word)), "The only networks that the host may use from now on. Null: all."),
 });
 
 export const AcceptRequest = v.object({
-  networks: about(v.nullable(listOf(word)), "Further networks that this host uses if an admin grants them. Null: all."),
+  networks: about(
+    v.nullable(requestListOf(word)),
+    "Further networks that this host uses if an admin grants them. Null: all.",
+  ),
 });
 
 export const RecoverRequest = v.object({
@@ -148,11 +175,14 @@ export const RecoverRequest = v.object({
       "The 12 words of the recovery phrase, or the Secret of the cluster that founded the mesh. A host with the password needs none.",
     ),
   ),
-  dismiss: v.optional(about(listOf(peer), "Admins to dismiss. Their admissions, ejections and policies stay."), []),
+  dismiss: v.optional(
+    about(requestListOf(peer), "Admins to dismiss. Their admissions, ejections and policies stay."),
+    [],
+  ),
 });
 
 const hexDigits = "64 hexadecimal digits";
-const publicKey = v.pipe(v.string(hexDigits), v.regex(/^[0-9a-f]{64}$/, hexDigits));
+export const publicKey = v.pipe(v.string(hexDigits), v.regex(/^[0-9a-f]{64}$/, hexDigits));
 export const RecoveryKey = v.object({ fingerprint: about(publicKey, "The public half of the key.") });
 
 const node = { key: about(publicKey, "The key of the node's router."), name: about(word, "The name of its Node.") };

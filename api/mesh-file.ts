@@ -1,18 +1,24 @@
-/** The settings that `weave apply`, `weave diff` and `weave export` read. They change them with the operations of the other commands. */
+/**
+ * The settings that `weave apply`, `weave diff` and `weave export` read. To change a setting, `weave apply` calls the
+ * same operation as the command for that setting.
+ */
 import * as v from "valibot";
-import { about, ChangeView, type Json, listOf, word } from "./schema.ts";
+import { about, ChangeView, type Json, requestListOf, word } from "./schema.ts";
 
 const key = v.pipe(v.string("64 hexadecimal digits"), v.regex(/^[0-9a-f]{64}$/, "64 hexadecimal digits"));
-const by = about(v.nullable(v.string()), "The key of the admin that wrote it last.");
+const by = about(v.nullable(v.string()), "The key of the admin that last changed the setting.");
 
 export type HostSettings = Json<typeof HostSettings>;
-/** The settings that a host's root has made. Another host may have sent them, so the schema has limits. */
+/** The settings that a host's root user has made. They may come from another host, so the schema limits their size. */
 export const HostSettings = v.object({
-  exposed: listOf(v.object({ network: word, from: listOf(word), names: listOf(word) })),
-  routes: listOf(v.object({ network: word, twoWay: v.boolean() })),
-  acceptedRoutes: listOf(word),
-  names: about(listOf(v.object({ name: word, addresses: listOf(word) })), "Names of addresses outside the mesh."),
-  published: listOf(
+  exposed: requestListOf(v.object({ network: word, from: requestListOf(word), names: requestListOf(word) })),
+  routes: requestListOf(v.object({ network: word, twoWay: v.boolean() })),
+  acceptedRoutes: requestListOf(word),
+  names: about(
+    requestListOf(v.object({ name: word, addresses: requestListOf(word) })),
+    "Names of addresses outside the mesh.",
+  ),
+  published: requestListOf(
     v.object({
       name: word,
       network: word,
@@ -27,10 +33,10 @@ export type GrantView = Json<typeof GrantView>;
 const GrantView = v.object({
   kind: v.picklist(["route", "route-use", "name", "publish"]),
   host: about(v.string(), "The key of the host that has the approval."),
-  id: about(v.string(), "A route's network, a whole DNS name, or `NETWORK/CONTAINER/PORTS/PROTOCOL`."),
+  id: about(v.string(), "A route's network, a fully qualified DNS name, or `NETWORK/CONTAINER/PORTS/PROTOCOL`."),
   names: about(
     v.array(v.object({ name: v.string(), address: v.string() })),
-    "The whole DNS names in a route's approval.",
+    "The fully qualified DNS names in a route's approval.",
   ),
   by,
 });
@@ -63,29 +69,32 @@ const SettingsView = v.object({
     ),
     "Empty unless this host is an admin.",
   ),
-  grants: about(v.array(GrantView), "The approvals of all hosts on an admin, and elsewhere those of this host."),
-  confinements: about(v.array(v.object({ host: v.string(), by })), "Who set the networks of each member."),
-  accepted: about(v.array(v.object({ key: v.string(), name: v.string() })), "From `PUT /v1/settings/accepted`."),
+  grants: about(v.array(GrantView), "An admin lists the approvals of all hosts. Any other host lists only its own."),
+  confinements: about(v.array(v.object({ host: v.string(), by })), "For each member, the admin that set its networks."),
+  accepted: about(
+    v.array(v.object({ key: v.string(), name: v.string() })),
+    "The members that were accepted with `PUT /v1/settings/accepted`.",
+  ),
 });
 
-/** A part of `routes.ts`. */
+/** The API's operations for the settings of a mesh file. `routes.ts` includes them in its table. */
 export const settingsRoutes = {
   "GET /v1/settings": {
     summary: "Get the settings that a mesh file describes, as this host has them. Waits until the mesh has a ring",
     answer: SettingsView,
   },
   "GET /v1/settings/hosts": {
-    summary: "Ask other members for their own settings. A silent host takes 9 s",
+    summary: "Ask other members for their own settings. Waits 9 s for a host that does not answer",
     answer: v.array(
       v.object({
         key: v.string(),
-        settings: about(v.nullable(HostSettings), "As the host claims them. Null: it gave no valid answer."),
+        settings: about(v.nullable(HostSettings), "The settings that the host reports. Null without a valid answer."),
       }),
     ),
     errors: ["NOT_AN_ADMIN"],
   },
   "PUT /v1/settings/accepted": {
-    summary: "Accept that a member is the host that mesh files mean by its present name",
+    summary: "Confirm that a member is the host to which mesh files refer by its current name",
     request: v.object({ key, name: word }),
     answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN"],

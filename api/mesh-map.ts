@@ -1,9 +1,10 @@
 /**
- * The whole mesh as one router sees it, with its flows. Other hosts describe themselves while a client asks for the map.
- * Hosts are identified by their `id`.
+ * The whole mesh as one router sees it, with its flows. Other hosts describe themselves while a client asks for the
+ * map. Hosts are identified by their `id`.
  */
 import * as v from "valibot";
-import { about, integer, ip, type Json, labels, listOf, wholeNumber } from "./schema.ts";
+import { wholeNumber } from "../base/json/schema.ts";
+import { about, integer, ip, type Json, labels, requestListOf } from "./schema.ts";
 
 const texts = v.array(v.string());
 
@@ -11,7 +12,7 @@ export type EventView = Json<typeof EventView>;
 export const EventView = v.object({
   time: about(integer, "Milliseconds since 1970."),
   level: v.picklist(["debug", "info", "warn", "error"]),
-  name: about(v.string(), "As in the log: `connection-up`."),
+  name: about(v.string(), "The event's name as in the log, such as `connection-up`."),
   facts: v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])),
 });
 
@@ -21,12 +22,15 @@ export const MapContainerView = v.object({
   name: v.nullable(v.string()),
   addresses: texts,
   networks: about(texts, "The names of its networks."),
-  names: about(texts, "In the mesh's DNS."),
+  names: about(texts, "The container's names in the mesh's DNS."),
   health: about(
     v.picklist(["ok", "unhealthy", "cut-off", "address-lost", "unknown"]),
     "unhealthy: its health check fails or has not passed yet; cut-off: its host drops its packets; address-lost: another host owns one of its addresses; unknown: its host is down.",
   ),
-  bytesIn: about(v.nullable(integer), "Received on the mesh since it was attached. Null: its host did not report it."),
+  bytesIn: about(
+    v.nullable(integer),
+    "Bytes that the container has received on the mesh since it was attached. Null if its host did not report them.",
+  ),
   bytesOut: v.nullable(integer),
 });
 
@@ -36,10 +40,10 @@ export const ListedHostView = v.object({
   name: v.string(),
   downSince: about(
     v.nullable(integer),
-    "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does.",
+    "When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is reachable.",
   ),
   ephemeral: v.boolean(),
-  confined: about(v.boolean(), "It may use only some networks."),
+  confined: about(v.boolean(), "Whether the host may use only some networks."),
 });
 
 export type MapPathView = Json<typeof MapPathView>;
@@ -49,7 +53,7 @@ export const MapPathView = v.object({
   via: about(v.nullable(v.string()), "The relay."),
   why: about(v.string(), "The reason for the path."),
   rttMicros: v.nullable(v.number()),
-  loss: about(v.nullable(v.number()), "0 to 1, of the last probes; null: there were none."),
+  loss: about(v.nullable(v.number()), "The share of recent probes that were lost, 0 to 1. Null without probes."),
   endpoint: about(v.nullable(v.string()), "The address and UDP port of the peer, or of the relay."),
   interface: about(v.nullable(v.string()), "The reporting host's interface on the path."),
   encrypted: v.boolean(),
@@ -59,8 +63,8 @@ export type MapPortView = Json<typeof MapPortView>;
 export const MapPortView = v.object({
   address: about(v.nullable(v.string()), "The host's address at which the port is open. Null: all of them."),
   hostPorts: about(v.string(), "Such as `443/tcp` or `27015-27020/udp`."),
-  ports: about(v.string(), "The container's."),
-  name: about(v.string(), "The container's."),
+  ports: about(v.string(), "The container's ports."),
+  name: about(v.string(), "The container's name."),
   target: about(
     v.nullable(v.string()),
     "The container's address in the mesh. Null: no container gets the connections.",
@@ -78,7 +82,7 @@ export const MapHostView = v.object({
   underlay: v.nullable(v.string()),
   describedMs: about(
     v.nullable(integer),
-    "Since the host last described itself; null: never. Then `version` and the fields after `containers` are empty.",
+    "Milliseconds since the host last described itself. Null if it never did; then `version` and the fields after `containers` are empty.",
   ),
   version: v.nullable(v.string()),
   containers: about(v.array(MapContainerView), "As the host last published them, also if it is away."),
@@ -89,15 +93,15 @@ export const MapHostView = v.object({
   paths: v.array(MapPathView),
   published: about(v.array(MapPortView), "Up to 64 ports of Docker's `-p` and of `weave publish`, the lowest first."),
   warnings: texts,
-  address: about(v.nullable(v.string()), "Its own, on the default network."),
-  exposed: about(v.boolean(), "That address accepts connections."),
-  behindNat: about(v.boolean(), "Other hosts see it at an address that is not its own."),
+  address: about(v.nullable(v.string()), "The host's own address on the default network."),
+  exposed: about(v.boolean(), "Whether `address` accepts connections."),
+  behindNat: about(v.boolean(), "Whether other hosts see this host at an address that is not its own."),
 });
 
 export type MapLinkView = Json<typeof MapLinkView>;
 export const MapLinkView = v.object({
-  url: about(v.string(), "For a browser on this host. It works once."),
-  seconds: about(integer, "How long it works."),
+  url: about(v.string(), "The link to the map, for a browser on this host. It works only once."),
+  seconds: about(integer, "Seconds until the link expires."),
 });
 
 export type FlowEndView = Json<typeof FlowEndView>;
@@ -108,18 +112,18 @@ export const FlowEndView = v.object({
   ),
   address: about(
     v.nullable(v.string()),
-    "The latest one, if the end had several. Null: the visitors of a published port, or a refused name.",
+    "The address of this end of the flow; the latest one, if it had several. Null for the visitors of a published port, and for a refused name.",
   ),
   name: about(v.nullable(v.string()), "The name of the container or host when the flow began, or the DNS name."),
   host: about(v.nullable(v.string()), "The id of the host, or of the container's host."),
-  ended: v.optional(about(v.boolean(), "That container no longer has the address.")),
+  ended: v.optional(about(v.boolean(), "Whether the container has lost the address since the flow began.")),
   namespace: v.optional(
     about(
       v.string(),
       "This and the following fields describe a container as policies saw it when the flow began. They are absent if policies could not select it, and on the map.",
     ),
   ),
-  labels: v.optional(about(labels, "With `weave.host` or `weave.cluster`.")),
+  labels: v.optional(about(labels, "The container's labels, including `weave.host` or `weave.cluster`.")),
   resolvers: v.optional(about(texts, "The container's DNS servers, which policies always let it query.")),
   cluster: v.optional(about(v.string(), "The cluster of a pod.")),
   namespaceLabels: v.optional(about(labels, "The labels of a pod's namespace.")),
@@ -139,12 +143,12 @@ export const FlowView = v.object({
     v.string(),
     "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label `weave.egress` refused.",
   ),
-  port: about(v.nullable(integer), "Of `to`."),
-  bytesOut: about(integer, "From `from` to `to`."),
+  port: about(v.nullable(integer), "The destination port, at the end `to`."),
+  bytesOut: about(integer, "Bytes sent from the end `from` to the end `to`."),
   bytesIn: integer,
   packetsOut: integer,
   packetsIn: integer,
-  firstMs: about(v.number(), "Since the first packet, rounded to a minute."),
+  firstMs: about(v.number(), "Milliseconds since the flow's first packet, rounded to a minute."),
   lastMs: v.number(),
   verdict: about(
     v.picklist(["allowed", "denied", "unjudged"]),
@@ -168,7 +172,7 @@ export const FlowsView = v.object({
   missed: about(integer, "Packets that were not counted, because there were too many flows."),
   countedMs: about(
     integer,
-    "For how long the router has counted. A restart clears the list, and it covers at most an hour.",
+    "For how many milliseconds the router has counted flows. A restart clears the list, which covers at most an hour.",
   ),
 });
 
@@ -177,7 +181,7 @@ const RecordedFlowView = v.omit(FlowView, ["bytesOut", "bytesIn", "packetsOut", 
 
 export type FlowRecordView = Json<typeof FlowRecordView>;
 export const FlowRecordView = v.object({
-  id: about(v.string(), "The host's."),
+  id: about(v.string(), "The id of the host that recorded the flows."),
   name: v.string(),
   state: about(
     v.picklist(["answered", "silent", "off", "refused"]),
@@ -187,7 +191,7 @@ export const FlowRecordView = v.object({
     integer,
     "The time that the record covers, at most a week. Times in which the router did not count are not part of it.",
   ),
-  incomplete: about(texts, "Why connections of that time may be missing, a sentence for each reason. Empty: none is."),
+  incomplete: about(texts, "Why connections may be missing, a sentence for each reason. Empty if none is missing."),
   flows: about(
     v.array(RecordedFlowView),
     "The distinct connections of the host's containers. A connection between two hosts is in the records of both.",
@@ -196,7 +200,7 @@ export const FlowRecordView = v.object({
 
 export type ProbesRequest = Json<typeof ProbesRequest>;
 export const ProbesRequest = v.object({
-  probes: listOf(
+  probes: requestListOf(
     v.object({
       from: ip,
       to: ip,
@@ -212,11 +216,11 @@ export const ProbesRequest = v.object({
 
 export const FlowRecordsRequest = v.object({
   ...FlowsRequest.entries,
-  hosts: about(v.optional(v.picklist(["self", "all"], "self or all")), "Whose records. Default: self."),
+  hosts: about(v.optional(v.picklist(["self", "all"], "self or all")), "Whose flow records to list; default: self."),
 });
 
 export type FlowRecordsView = Json<typeof FlowRecordsView>;
-export const FlowRecordsView = v.object({ hosts: about(v.array(FlowRecordView), "This host first.") });
+export const FlowRecordsView = v.object({ hosts: about(v.array(FlowRecordView), "This host's record comes first.") });
 
 export type MapFlowView = Json<typeof MapFlowView>;
 const MapFlowView = v.omit(FlowView, ["packetsOut", "packetsIn", "firstMs", "answered"]);
@@ -228,6 +232,6 @@ export const MapView = v.object({
   hosts: v.array(MapHostView),
   flows: about(
     v.array(MapFlowView),
-    "Of the last hour, up to 64 of each host: refused ones, and the busiest. A flow with the protocol `any` sums up those with outside ends for which there was no room. Other hosts report them only to an admin.",
+    "Flows of the last hour, up to 64 for each host: the refused flows and the busiest ones. A flow with the protocol `any` sums up the flows with an end outside the mesh for which there was no room. Other hosts report their flows only to an admin.",
   ),
 });

@@ -11,13 +11,13 @@ export const MulticastView = v.object({
       v.object({
         network: about(v.string(), "The network's name."),
         group: about(v.string(), "`239.1.2.3` or `ff05::2`."),
-        hosts: about(v.array(Host), "The hosts that have listeners, also this one."),
+        hosts: about(v.array(Host), "The hosts that have listeners, including this host."),
         local: about(
           v.array(v.string()),
           "The listeners on this host: ids of containers, names of other ports, or the bridge's name for the host itself.",
         ),
-        sentBytesPerSecond: about(integer, "From this host to others, in the last second. A frame counts once."),
-        receivedBytesPerSecond: about(integer, "From other hosts, in the last second."),
+        sentBytesPerSecond: about(integer, "Bytes sent to other hosts in the last second. Each frame counts once."),
+        receivedBytesPerSecond: about(integer, "Bytes received from other hosts in the last second."),
       }),
     ),
     "Groups with listeners in the mesh, or with traffic on this host. Link-local control groups are not listed.",

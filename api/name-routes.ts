@@ -1,7 +1,7 @@
 /** The routes of the API for DNS names. */
 import * as v from "valibot";
 import { AddedName, NameApprovalRequest, NameRequest, NamesView, RemoveNamesRequest } from "./names.ts";
-import { about, ChangeView, listOf, withChanged, word } from "./schema.ts";
+import { about, ChangeView, requestListOf, withChanged, word } from "./schema.ts";
 
 export const namesRoutes = {
   "GET /v1/names": {
@@ -19,7 +19,7 @@ export const namesRoutes = {
     request: v.object({
       name: word,
       from: v.optional(about(word, "An address of the container.")),
-      networks: about(listOf(word), "The client's networks, unless `from` is a known container."),
+      networks: about(requestListOf(word), "The client's networks, unless `from` is a known container."),
     }),
     answer: v.object({ addresses: v.array(v.string()) }),
   },

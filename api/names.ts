@@ -1,18 +1,22 @@
 /** DNS names of containers in the API. */
 import * as v from "valibot";
-import { about, integer, type Json, listOf, wholeNumber, word } from "./schema.ts";
+import { wholeNumber } from "../base/json/schema.ts";
+import { about, integer, type Json, requestListOf, word } from "./schema.ts";
 
 export type RegisteredName = Json<typeof RegisteredName>;
 export const RegisteredName = v.object({
-  name: about(v.string(), "`db.weave.internal`."),
+  name: about(v.string(), "Such as `db.weave.internal`."),
   network: v.optional(
     about(v.string(), "The separate network whose containers find the name. Absent: the default network."),
   ),
-  addresses: about(v.array(v.string()), "Empty: the container is stopped."),
-  services: about(v.record(v.string(), integer), "Ports by service: `_http._tcp`."),
-  alias: v.optional(about(v.boolean(), "Not the container's own name. Reverse look-ups leave it out.")),
+  addresses: about(v.array(v.string()), "The name's addresses. Empty if the container is stopped."),
+  services: about(v.record(v.string(), integer), "The port of each service. Keys have the form `_http._tcp`."),
+  alias: v.optional(about(v.boolean(), "The name is an alias of the container. Reverse look-ups leave it out.")),
   unhealthy: v.optional(
-    about(v.boolean(), "The container's health check has not passed. It is only used if no healthy one has the name."),
+    about(
+      v.boolean(),
+      "The container's health check has not passed. Its addresses are used only if no healthy container has the name.",
+    ),
   ),
   owner: about(
     v.string(),
@@ -25,14 +29,14 @@ export const AddedName = v.object({ ...RegisteredName.entries, warnings: v.array
 
 export type NamesView = Json<typeof NamesView>;
 export const NamesView = v.object({
-  domain: about(v.string(), "`weave.internal`."),
-  ttl: about(integer, "Seconds."),
+  domain: about(v.string(), "The mesh's DNS domain, such as `weave.internal`."),
+  ttl: about(integer, "The TTL of DNS responses, in seconds."),
   listening: about(v.array(v.string()), "The addresses at which this host's DNS server answers, on port 53."),
   failures: about(v.record(v.string(), v.string()), "By address, why the server does not answer there."),
   upstream: about(v.array(v.string()), "The DNS servers for all other names."),
   queries: about(
     v.object({ answered: integer, unknown: integer, forwarded: integer, failed: integer }),
-    "Since the server started: answered from the mesh's names, for names that do not exist, forwarded, and not answered.",
+    "The numbers of queries since the server started: answered from the mesh's names, for names that do not exist, forwarded, and not answered.",
   ),
   names: v.array(
     v.object({
@@ -46,7 +50,7 @@ export const NamesView = v.object({
         v.boolean(),
         "That host is not reachable. Its addresses are only used if no other host has the name.",
       ),
-      overridden: v.optional(about(v.boolean(), "It does not count, because the name belongs to another owner.")),
+      overridden: v.optional(about(v.boolean(), "The record is ignored, because the name belongs to another owner.")),
     }),
   ),
   approvals: about(
@@ -57,19 +61,19 @@ export const NamesView = v.object({
 
 export type NameRequest = Json<typeof NameRequest>;
 export const NameRequest = v.object({
-  container: v.optional(about(word, "As for attach. Absent: the name does not belong to a container.")),
+  container: v.optional(about(word, "As in `POST /v1/containers`. If absent, the name belongs to no container.")),
   name: v.optional(about(word, "`db` or `db.weave.internal`. Absent: the container's name.")),
-  addresses: v.optional(about(listOf(word), "Absent: all addresses of the container."), []),
+  addresses: v.optional(about(requestListOf(word), "Absent: all addresses of the container."), []),
   services: v.optional(v.record(v.string(), wholeNumber(0, 65_535)), {}),
 });
 
 export const RemoveNamesRequest = v.object({
   container: NameRequest.entries.container,
   name: v.optional(word),
-  addresses: v.optional(about(listOf(word), "Only these addresses of the names."), []),
+  addresses: v.optional(about(requestListOf(word), "Only these addresses of the names."), []),
 });
 
 export const NameApprovalRequest = v.object({
   name: about(word, "`printer`, `*.apps` or `printer.weave.internal`."),
-  host: about(word, "Its name or id."),
+  host: about(word, "The name or id of the host that may publish the name."),
 });

@@ -1,26 +1,29 @@
-/** Compares the networks that an admin grants a host with the limit that the host's root has set (decision 0160). */
+/**
+ * Compares the networks that an admin grants a host with the host's limit: the list of networks that the host's own
+ * root user has agreed to (mesh/members/README.md#limits-set-by-root).
+ */
 import type { MemberView, NetworksView } from "./members.ts";
 
 type Networks = Pick<MemberView, "networks" | "limit">;
 type Network = NonNullable<NetworksView>[number];
 
 const isAmong = (networks: readonly Network[], { name, subnet }: Network) =>
-  networks.some((other) => other.name === name && other.subnet === subnet);
+  networks.some((network) => network.name === name && network.subnet === subnet);
 
-/** The names of the networks that the host uses; undefined: all. */
+/** Returns the names of the networks that the host uses, or undefined if it uses all networks. */
 export function usableNetworks({ networks, limit }: Networks): readonly string[] | undefined {
   const usable = limit?.filter((network) => networks === null || isAmong(networks, network)) ?? networks;
   return usable?.map(({ name }) => name);
 }
 
 export interface UnacceptedGrant {
-  /** `all networks`, or their names. */
+  /** The text `all networks`, or the names of the granted networks, separated by commas. */
   readonly networks: string;
-  /** The command by which the host's root agrees. */
+  /** The command with which the host's root user accepts the grant. */
   readonly command: string;
 }
 
-/** The part of the grant that is beyond the host's limit; undefined: there is none. */
+/** Returns the networks that an admin has granted beyond the host's own limit, or undefined if there are none. */
 export function unacceptedGrant({ networks, limit }: Networks): UnacceptedGrant | undefined {
   if (limit === null) return undefined;
   if (networks === null) return { networks: "all networks", command: "weave host accept --all" };
@@ -31,8 +34,9 @@ export function unacceptedGrant({ networks, limit }: Networks): UnacceptedGrant 
 }
 
 /**
- * Tells a host's root which networks the host uses, and who can add others. An admin can end a confinement and cannot raise a limit,
- * so the two must never read alike. Undefined: the host uses all networks.
+ * Tells a host's root user which networks the host uses, and who can add others. Undefined if it uses all networks.
+ * An admin can lift a restriction that an admin has set, but only root can raise the host's own limit. So the texts for
+ * these two cases must differ clearly.
  */
 export function ownNetworksText(own: Networks): string | undefined {
   const usable = usableNetworks(own);
@@ -46,6 +50,9 @@ export function ownNetworksText(own: Networks): string | undefined {
   return `${text}. An admin has granted ${waiting.networks}, which this host uses only if you agree: ${waiting.command}`;
 }
 
-/** An admin chose the name. It must not pass for a part of our sentence, and root pastes commands with it into a shell. */
+/**
+ * Replaces a network name that has unusual characters with a placeholder. An admin chose the name, so it must neither
+ * read as part of our sentence nor be unsafe in a command that root pastes into a shell.
+ */
 const asWord = (name: string) => (/^[A-Za-z0-9][\w.-]*$/.test(name) ? name : "NETWORK");
 const listed = (names: readonly string[]) => names.map(asWord).join(", ") || "none";

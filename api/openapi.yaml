@@ -30,7 +30,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/ready:
     get:
-      summary: Check whether packets pass
+      summary: Check whether this host is ready to forward containers' packets
       responses:
         "200":
           description: Success
@@ -141,7 +141,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/found:
     post:
-      summary: Found a mesh with a password without its missing hosts, or a mesh that lost its address records
+      summary: Found a password mesh without waiting for its missing hosts, or found a mesh again that lost its address records
       responses:
         "200":
           description: Success
@@ -187,12 +187,12 @@ paths:
                         state: {enum: [admin, member, ejected], type: string}
                         by:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: The admin that admitted or ejected it.
+                          description: The admin that admitted or ejected the host.
                         at: {type: integer, description: Seconds since 1970.}
                         reachable: {type: boolean}
                         invitation:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: The id of the invitation by which it came.
+                          description: The id of the invitation with which the host joined.
                         networks:
                           anyOf:
                             - type: array
@@ -206,10 +206,10 @@ paths:
                           description: "The only networks that an admin lets a host use. Null: all."
                         ephemeralSeconds:
                           anyOf: [{type: integer}, {type: "null"}]
-                          description: "A host is ejected after it has been gone for so long. Null: never."
+                          description: A host is ejected after it has been gone for this many seconds. Null if it is never ejected automatically.
                         cluster:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: "The Kubernetes cluster of which a host is a node. Null: none."
+                          description: "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none."
                         limit:
                           anyOf:
                             - type: array
@@ -220,17 +220,39 @@ paths:
                                   subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
                                 required: [name, subnet]
                             - {type: "null"}
-                          description: "The networks for which the host joined, and those that its root has accepted since. It uses no others,
-                            whatever `networks` grants. Null: no limit."
-                      required: [key, id, name, state, by, at, reachable, invitation, networks, ephemeralSeconds, cluster, limit]
+                          description: The networks for which the host joined, and those that its root user has accepted since. The host uses no
+                            others, whatever `networks` grants. Null if it has no limit.
+                        nodeRole:
+                          anyOf:
+                            - type: object
+                              properties: {cluster: {type: string}, state: {enum: [requested, approved, ended], type: string}}
+                              required: [cluster, state]
+                            - {type: "null"}
+                          description: "The host's latest request to be a node of a cluster too. Null: it has made none."
+                      required:
+                        [
+                          key,
+                          id,
+                          name,
+                          state,
+                          by,
+                          at,
+                          reachable,
+                          invitation,
+                          networks,
+                          ephemeralSeconds,
+                          cluster,
+                          limit,
+                          nodeRole
+                        ]
                   invitations:
                     type: array
                     items:
                       type: object
                       properties:
                         id: {type: string}
-                        by: {type: string, description: The admin that made it.}
-                        uses: {type: integer, description: The number of hosts that it admits.}
+                        by: {type: string, description: The admin that created the invitation.}
+                        uses: {type: integer, description: The number of hosts that the invitation admits.}
                         used: {type: integer}
                         expires: {type: integer, description: "Seconds since 1970; 4294967295: never."}
                         networks:
@@ -246,10 +268,10 @@ paths:
                           description: "The only networks that an admin lets a host use. Null: all."
                         ephemeralSeconds:
                           anyOf: [{type: integer}, {type: "null"}]
-                          description: "A host is ejected after it has been gone for so long. Null: never."
+                          description: A host is ejected after it has been gone for this many seconds. Null if it is never ejected automatically.
                         cluster:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: "The Kubernetes cluster of which a host is a node. Null: none."
+                          description: "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none."
                       required: [id, by, uses, used, expires, networks, ephemeralSeconds, cluster]
                 required: [admission, fingerprint, admin, adminHeardMs, members, invitations]
         default:
@@ -269,34 +291,39 @@ paths:
                   type: integer
                   minimum: 1
                   maximum: 4096
-                  description: "The number of hosts that it admits. Absent: 1; for a cluster 4096."
+                  description: The number of hosts that the invitation admits. The default is 1, or 4096 for a cluster.
                 networks:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
                   maxItems: 1000
-                  description: "Confines its hosts to these networks; empty: they may use all."
+                  description: Confines the invited hosts to these networks. If empty, they may use all networks.
                   default: []
                 ephemeralSeconds:
                   type: integer
                   minimum: 60
                   maximum: 31622400
-                  description: "Its hosts are ejected after they have been gone for so long. Absent: never."
+                  description: An invited host is ejected after it has been gone for this many seconds. If absent, it stays a member.
                 cluster:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: Its hosts are the nodes of the Kubernetes cluster with this name.
+                  description: The invited hosts are the nodes of the Kubernetes cluster with this name.
+                replace:
+                  type: boolean
+                  description: Cancel the current invitation of `cluster`. Its terms, uses and expiry become the defaults of the new
+                    invitation.
+                  default: false
                 seconds:
                   type: integer
                   minimum: 60
                   maximum: 31622400
-                  description: "Until it expires. Absent: 3600; for a cluster never."
+                  description: Seconds until the invitation expires. The default is 3600; for a cluster, it never expires.
                 addresses:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
                   maxItems: 4
-                  description: "Where new hosts reach this one, with or without `:PORT`; empty: an address in each of its networks and,
-                    behind a NAT, of the members that it dials."
+                  description: The addresses at which new hosts reach this host, with or without `:PORT`. If empty, the router chooses an
+                    address in each of this host's networks and, behind a NAT, addresses of the members that it dials.
                   default: []
                 connect:
                   type: string
@@ -320,7 +347,7 @@ paths:
                     description: Further addresses of this host, for which the token has no room.
                   privateOnly:
                     type: boolean
-                    description: The router chose them, and hosts in other networks probably reach none.
+                    description: The router chose the addresses, and hosts in other networks probably reach none.
                   id: {type: string}
                   expires: {type: integer, description: "Seconds since 1970; 4294967295: never."}
                   networks:
@@ -336,10 +363,10 @@ paths:
                     description: "The only networks that an admin lets a host use. Null: all."
                   ephemeralSeconds:
                     anyOf: [{type: integer}, {type: "null"}]
-                    description: "A host is ejected after it has been gone for so long. Null: never."
+                    description: A host is ejected after it has been gone for this many seconds. Null if it is never ejected automatically.
                   cluster:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: "The Kubernetes cluster of which a host is a node. Null: none."
+                    description: "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none."
                 required: [token, addresses, omitted, privateOnly, id, expires, networks, ephemeralSeconds, cluster]
         default:
           description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, ADMIN_FULL, NETWORK_UNKNOWN, CLUSTER_NAME_TAKEN, NOT_A_MEMBER
@@ -387,7 +414,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/nodes:
     post:
-      summary: Admit a new key as a node of a Kubernetes cluster, or make this admin one
+      summary: Admit a new key as a node of a Kubernetes cluster, or make this admin a node
       requestBody:
         required: true
         content:
@@ -405,7 +432,7 @@ paths:
           content:
             application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
         default:
-          description: Failure, NOT_AN_ADMIN, ADMIN_FULL
+          description: Failure, NOT_AN_ADMIN, ADMIN_FULL, NODE_ROLE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/vouch:
     post:
@@ -536,11 +563,12 @@ paths:
                   type: integer
                   minimum: 0
                   maximum: 31622400
-                  description: Until other hosts may use its addresses. Before that you can take the ejection back.
+                  description: Seconds until other hosts may use the ejected host's addresses. Before that you can undo the ejection.
                   default: 86400
                 keepToken:
                   type: boolean
-                  description: Keep its invitation valid, if that is for several hosts. The token then admits a host in its place.
+                  description: Keep the host's invitation valid, if it is for several hosts. The token then admits another host in its
+                    place.
                   default: false
               required: [peer]
       responses:
@@ -696,17 +724,19 @@ paths:
                     name: {type: string}
                     downSince:
                       anyOf: [{type: integer}, {type: "null"}]
-                      description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it
-                        does."
+                      description: When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is
+                        reachable.
                     ephemeral: {type: boolean}
-                    confined: {type: boolean, description: It may use only some networks.}
+                    confined: {type: boolean, description: Whether the host may use only some networks.}
                     path:
                       enum: [self, direct, relayed, tcp, idle, unreachable, down]
                       type: string
                       description: "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router runs,
                         but no packets arrive; down: nothing answers."
                     via: {anyOf: [{type: string}, {type: "null"}], description: The relay.}
-                    encrypted: {anyOf: [{type: boolean}, {type: "null"}], description: "Null: there is no path."}
+                    encrypted:
+                      anyOf: [{type: boolean}, {type: "null"}]
+                      description: Whether the path is encrypted. Null if there is no path.
                     rttMicros: {anyOf: [{type: number}, {type: "null"}]}
                     endpoint:
                       anyOf: [{type: string}, {type: "null"}]
@@ -714,20 +744,23 @@ paths:
                     interface: {anyOf: [{type: string}, {type: "null"}], description: This host's interface on the path.}
                     loss:
                       anyOf: [{type: number}, {type: "null"}]
-                      description: "Towards the peer in the last minute, 0 to 1; null: not measured, as without traffic."
+                      description: The packet loss towards the peer in the last minute, from 0 to 1. Null if it was not measured, as without
+                        traffic.
                     connected:
                       type: boolean
                       description: This router reaches the host's router, directly or through others.
                     address:
                       anyOf: [{type: string}, {type: "null"}]
-                      description: "On the default network. Null: it has none, or has not answered."
+                      description: The host's address on the default network. Null if the host has none, or has not answered.
                     exposed:
                       anyOf: [{type: boolean}, {type: "null"}]
-                      description: "The address accepts connections. Null: the host has not answered."
-                    ready: {anyOf: [{type: boolean}, {type: "null"}], description: "Null: the host has not answered."}
+                      description: Whether `address` accepts connections. Null if the host has not answered.
+                    ready:
+                      anyOf: [{type: boolean}, {type: "null"}]
+                      description: Whether the host's router is ready. Null if the host has not answered.
                     version:
                       anyOf: [{type: string}, {type: "null"}]
-                      description: "The router's. Null: the host has not answered."
+                      description: The version of the host's router. Null if the host has not answered.
                     containers: {type: integer}
                     dependents:
                       type: object
@@ -736,9 +769,10 @@ paths:
                         pairs:
                           type: array
                           items: {type: array, items: {type: string}}
-                          description: The ids of the first 16.
+                          description: The host ids of the first 16 pairs.
                       required: [count, pairs]
-                      description: The pairs of other hosts that lose each other if this host fails. At most 8 hosts have some.
+                      description: The pairs of other hosts that can no longer reach each other if this host fails. They are reported for at
+                        most 8 hosts.
                   required:
                     [
                       id,
@@ -781,14 +815,14 @@ paths:
                     name: {type: string}
                     downSince:
                       anyOf: [{type: integer}, {type: "null"}]
-                      description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it
-                        does."
+                      description: When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is
+                        reachable.
                     ephemeral: {type: boolean}
-                    confined: {type: boolean, description: It may use only some networks.}
+                    confined: {type: boolean, description: Whether the host may use only some networks.}
                     containers:
                       type: array
                       items: {$ref: "#/components/schemas/MapContainerView"}
-                      description: "Of a host that is down: those that it published last."
+                      description: The host's containers. If the host is down, those it published last.
                     published:
                       type: array
                       items: {$ref: "#/components/schemas/MapPortView"}
@@ -799,7 +833,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/map:
     get:
-      summary: Get the whole mesh. For 30 s the router asks other hosts for their part
+      summary: Get the map of the whole mesh. For the next 30 s the router asks other hosts to describe themselves
       responses:
         "200":
           description: Success
@@ -845,7 +879,7 @@ paths:
         - name: hosts
           in: query
           required: false
-          description: "Whose records. Default: self."
+          description: "Whose flow records to list; default: self."
           schema: {enum: [self, all], type: string}
       responses:
         "200":
@@ -892,7 +926,7 @@ paths:
                             type: object
                             properties: {id: {type: string}, name: {type: string}}
                             required: [id, name]
-                          description: The hosts that have listeners, also this one.
+                          description: The hosts that have listeners, including this host.
                         local:
                           type: array
                           items: {type: string}
@@ -900,8 +934,8 @@ paths:
                             itself."
                         sentBytesPerSecond:
                           type: integer
-                          description: From this host to others, in the last second. A frame counts once.
-                        receivedBytesPerSecond: {type: integer, description: "From other hosts, in the last second."}
+                          description: Bytes sent to other hosts in the last second. Each frame counts once.
+                        receivedBytesPerSecond: {type: integer, description: Bytes received from other hosts in the last second.}
                       required: [network, group, hosts, local, sentBytesPerSecond, receivedBytesPerSecond]
                     description: Groups with listeners in the mesh, or with traffic on this host. Link-local control groups are not listed.
                   unfiltered:
@@ -922,7 +956,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/events:
     get:
-      summary: "Follow events: connections, paths, hosts, addresses, names, drops. A comment arrives every 15 s"
+      summary: "Follow events: connections, paths, hosts, addresses, names, drops. A keep-alive comment arrives every 15 s"
       responses:
         "200":
           description: Success
@@ -955,10 +989,14 @@ paths:
                 type: object
                 properties:
                   id: {type: string}
-                  name: {type: string, description: Its name in Docker or podman.}
+                  name: {type: string, description: The container's name in Docker or podman.}
                   interface: {type: string}
-                  network: {type: string, description: "The name of its separate network. Absent: the default network."}
-                  hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
+                  network:
+                    type: string
+                    description: The name of the container's network. Absent for the default network.
+                  hostInterface:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The host's end of the interface. Null if the interface is gone.
                   closed: {type: boolean, description: No packet passes until the container's labels are known.}
                   mac: {anyOf: [{type: string}, {type: "null"}]}
                   addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
@@ -976,7 +1014,7 @@ paths:
         - name: container
           in: path
           required: true
-          description: As for attach, or the beginning of the recorded id.
+          description: The container, as in `POST /v1/containers`, or a prefix of its recorded id.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: interface
           in: query
@@ -1032,7 +1070,7 @@ paths:
                 subnet: {type: string, minLength: 1, maxLength: 4096}
                 ipv6:
                   type: boolean
-                  description: "True: its containers get IPv6 addresses too, also if the network exists."
+                  description: Give containers IPv6 addresses too. This also applies to an existing network.
               required: [name]
       responses:
         "200":
@@ -1043,7 +1081,9 @@ paths:
                 type: object
                 properties:
                   name: {type: string}
-                  number: {type: integer, description: Travels in each frame; 0 for the default network `weave`.}
+                  number:
+                    type: integer
+                    description: The number that identifies the network in each frame; 0 for the default network `weave`.
                   subnet: {type: string}
                   ipv6:
                     type: boolean
@@ -1162,7 +1202,7 @@ paths:
                   description: An IPv4 network such as `192.168.5.0/24`, or `default`.
                 twoWay:
                   type: boolean
-                  description: Do not masquerade, and let the network connect to containers.
+                  description: Do not masquerade, and let the network's machines connect to containers.
                   default: false
               required: [network]
       responses:
@@ -1198,7 +1238,7 @@ paths:
                           type: string
                           minLength: 1
                           maxLength: 4096
-                          description: "`printer`. A request may add the mesh's domain, and an answer never does."
+                          description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
                         address:
                           type: string
                           minLength: 1
@@ -1208,13 +1248,13 @@ paths:
                     description: The DNS names in the approval, sorted.
                   conflict:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to
-                      Services.
+                    description: A network of this host that overlaps the route. If there is one, only containers with `--route` use the
+                      route, unless the route leads to Services.
                   unaccepted:
                     anyOf: [{enum: [public, name-server, limit], type: string}, {type: "null"}]
-                    description: "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: it has public
-                      addresses. `name-server`: it has a name server of this host. `limit`: this host joined for some
-                      networks only."
+                    description: "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: the route contains
+                      public addresses. `name-server`: it contains a name server of this host. `limit`: this host joined
+                      for some networks only."
                   services:
                     anyOf:
                       - type: object
@@ -1224,8 +1264,8 @@ paths:
                           refusal: {anyOf: [{type: string}, {type: "null"}]}
                         required: [cluster, domain, refusal]
                       - {type: "null"}
-                    description: "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the
-                      domain."
+                    description: Not null if the route leads to the Services of a Kubernetes cluster. `refusal` says why hosts do not use
+                      the Service range or, if they use the range, why they do not use the domain.
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [network, host, state, twoWay, names, conflict, unaccepted, services, changed]
         default:
@@ -1279,7 +1319,7 @@ paths:
                 properties:
                   client:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The address with which pods see other hosts.
+                    description: The source address that pods see on connections from other hosts.
                 required: [client]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_REFUSED
@@ -1347,10 +1387,14 @@ paths:
                   minLength: 1
                   maxLength: 4096
                   description: An IPv4 network such as `192.168.5.0/24`, or `default`.
-                host: {type: string, minLength: 1, maxLength: 4096, description: "Its name, id or key."}
+                host:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: The name, id or key of the host that the approval is for.
                 use:
                   type: boolean
-                  description: The approval lets a confined host use the routes to the network, and not be their gateway.
+                  description: The approval lets a confined host use the routes to the network, but not be their gateway.
                   default: false
                 names:
                   type: array
@@ -1361,7 +1405,7 @@ paths:
                         type: string
                         minLength: 1
                         maxLength: 4096
-                        description: "`printer`. A request may add the mesh's domain, and an answer never does."
+                        description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
                       address:
                         type: string
                         minLength: 1
@@ -1369,8 +1413,8 @@ paths:
                         description: An IPv4 address of the route's network.
                     required: [name, address]
                   maxItems: 256
-                  description: "DNS names of machines in the network. They replace the approval's names. Absent: the names stay. Not with
-                    `use`."
+                  description: DNS names of machines in the network. They replace the approval's current names, which stay if the field is
+                    absent. Not allowed together with `use`.
               required: [network, host]
       responses:
         "200":
@@ -1390,7 +1434,7 @@ paths:
                           type: string
                           minLength: 1
                           maxLength: 4096
-                          description: "`printer`. A request may add the mesh's domain, and an answer never does."
+                          description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
                         address:
                           type: string
                           minLength: 1
@@ -1418,12 +1462,12 @@ paths:
         - name: host
           in: query
           required: true
-          description: Its name, id or key.
+          description: The name, id or key of the host that the approval is for.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: use
           in: query
           required: false
-          description: The approval lets a confined host use the routes to the network, and not be their gateway.
+          description: The approval lets a confined host use the routes to the network, but not be their gateway.
           schema: {type: boolean, default: false}
       responses:
         "200":
@@ -1455,13 +1499,15 @@ paths:
                       properties:
                         name: {type: string}
                         network: {type: string}
-                        ports: {type: string, description: The container's.}
+                        ports: {type: string, description: The container's ports.}
                         hostPorts: {type: string}
                         masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
                         mayMove: {type: boolean, description: The port follows the container's name to any host.}
                         target: {type: string, description: The address of the container that gets the connections.}
                         host: {type: string, description: The name of the container's host.}
-                        problem: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
+                        problem:
+                          type: string
+                          description: Why the port does not work, as the end of the sentence "the port ...". Absent if it works.
                         whyIpv4Only:
                           type: string
                           description: "Why the port refuses IPv6 clients. Absent: it serves them, or has no container."
@@ -1476,7 +1522,7 @@ paths:
                       properties:
                         name: {type: string}
                         network: {type: string}
-                        ports: {type: string, description: The container's.}
+                        ports: {type: string, description: The container's ports.}
                         host: {type: string}
                       required: [name, network, ports, host]
                 required: [published, approvals]
@@ -1507,8 +1553,8 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: "The name, id or key of the host with which the port stays. Absent: its present host, or the only one that
-                    has the container."
+                  description: The name, id or key of the container's host, to which the port is pinned. If absent, the port keeps its
+                    current host, or uses the only host that has the container.
                 mayMove:
                   type: boolean
                   description: The port follows the container's name to any host.
@@ -1528,13 +1574,15 @@ paths:
                 properties:
                   name: {type: string}
                   network: {type: string}
-                  ports: {type: string, description: The container's.}
+                  ports: {type: string, description: The container's ports.}
                   hostPorts: {type: string}
                   masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
                   mayMove: {type: boolean, description: The port follows the container's name to any host.}
                   target: {type: string, description: The address of the container that gets the connections.}
                   host: {type: string, description: The name of the container's host.}
-                  problem: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
+                  problem:
+                    type: string
+                    description: Why the port does not work, as the end of the sentence "the port ...". Absent if it works.
                   whyIpv4Only:
                     type: string
                     description: "Why the port refuses IPv6 clients. Absent: it serves them, or has no container."
@@ -1691,7 +1739,11 @@ paths:
               type: object
               required: []
               properties:
-                network: {type: string, minLength: 1, maxLength: 4096, description: "Absent: the network `weave`."}
+                network:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: "The network to connect the LAN to; default: `weave`."
                 shareDhcp: {type: boolean, description: DHCP and router advertisements pass the port., default: false}
       responses:
         "200":
@@ -1743,6 +1795,149 @@ paths:
                 required: [changed]
         default:
           description: Failure, LAN_PORT_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/cluster/role:
+    put:
+      summary: Request that this host becomes a node of a cluster. On an admin, the request is approved at once
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                cluster: {type: string, minLength: 1, maxLength: 4096, description: The cluster's name in the mesh.}
+              required: [cluster]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  isApproved: {type: boolean}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [isApproved, changed]
+        default:
+          description: Failure, CLUSTER_UNKNOWN, NODE_ROLE_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: End this host's node role, and disconnect its pods. The host stays a member
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, NODE_ROLE_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/cluster/approvals/{host}:
+    put:
+      summary: Approve a host's request to be a node of a cluster
+      parameters:
+        - name: host
+          in: path
+          required: true
+          description: A name, id or key of a host.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [cluster]
+              properties:
+                cluster: {type: string, minLength: 1, maxLength: 4096, description: The cluster's name in the mesh.}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, NODE_ROLE_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Withdraw the approval of a host's node role
+      parameters:
+        - name: host
+          in: path
+          required: true
+          description: A name, id or key of a host.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/cluster/agent:
+    post:
+      summary: Report that a Kubernetes agent runs beside this router, and ask whether it may work
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                fingerprint:
+                  type: string
+                  pattern: ^[0-9a-f]{64}$
+                  description: The public recovery key of the mesh that the cluster belongs to.
+                cluster: {type: string, minLength: 1, maxLength: 4096, description: The cluster's name in the mesh.}
+              required: []
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  refusal:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: Why this host accepts no pods, and what to do. Null if it accepts pods.
+                  session:
+                    type: string
+                    description: Changes when the router restarts or the role begins again. The agent must then send all its objects again.
+                required: [refusal, session]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/cluster/intruders:
+    put:
+      summary: Tell all hosts which members joined with the token of this node's cluster although no Node named them
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties: {keys: {type: array, items: {type: string, pattern: "^[0-9a-f]{64}$"}, maxItems: 32}}
+              required: [keys]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/settings:
     get:
@@ -1830,7 +2025,7 @@ paths:
                         content: {description: "The spec of a policy, or the labels of a namespace."}
                         by:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: The key of the admin that wrote it last.
+                          description: The key of the admin that last changed the setting.
                       required: [id, content, by]
                     description: Empty unless this host is an admin.
                   grants:
@@ -1842,19 +2037,19 @@ paths:
                         host: {type: string, description: The key of the host that has the approval.}
                         id:
                           type: string
-                          description: A route's network, a whole DNS name, or `NETWORK/CONTAINER/PORTS/PROTOCOL`.
+                          description: A route's network, a fully qualified DNS name, or `NETWORK/CONTAINER/PORTS/PROTOCOL`.
                         names:
                           type: array
                           items:
                             type: object
                             properties: {name: {type: string}, address: {type: string}}
                             required: [name, address]
-                          description: The whole DNS names in a route's approval.
+                          description: The fully qualified DNS names in a route's approval.
                         by:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: The key of the admin that wrote it last.
+                          description: The key of the admin that last changed the setting.
                       required: [kind, host, id, names, by]
-                    description: The approvals of all hosts on an admin, and elsewhere those of this host.
+                    description: An admin lists the approvals of all hosts. Any other host lists only its own.
                   confinements:
                     type: array
                     items:
@@ -1863,23 +2058,23 @@ paths:
                         host: {type: string}
                         by:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: The key of the admin that wrote it last.
+                          description: The key of the admin that last changed the setting.
                       required: [host, by]
-                    description: Who set the networks of each member.
+                    description: For each member, the admin that set its networks.
                   accepted:
                     type: array
                     items:
                       type: object
                       properties: {key: {type: string}, name: {type: string}}
                       required: [key, name]
-                    description: From `PUT /v1/settings/accepted`.
+                    description: The members that were accepted with `PUT /v1/settings/accepted`.
                 required: [self, range, domain, own, networks, policies, grants, confinements, accepted]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/settings/hosts:
     get:
-      summary: Ask other members for their own settings. A silent host takes 9 s
+      summary: Ask other members for their own settings. Waits 9 s for a host that does not answer
       responses:
         "200":
           description: Success
@@ -1939,14 +2134,14 @@ paths:
                               maxItems: 1000
                           required: [exposed, routes, acceptedRoutes, names, published]
                         - {type: "null"}
-                      description: "As the host claims them. Null: it gave no valid answer."
+                      description: The settings that the host reports. Null without a valid answer.
                   required: [key, settings]
         default:
           description: Failure, NOT_AN_ADMIN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/settings/accepted:
     put:
-      summary: Accept that a member is the host that mesh files mean by its present name
+      summary: Confirm that a member is the host to which mesh files refer by its current name
       requestBody:
         required: true
         content:
@@ -2064,20 +2259,26 @@ paths:
               schema:
                 type: object
                 properties:
-                  name: {type: string, description: "`db.weave.internal`."}
+                  name: {type: string, description: Such as `db.weave.internal`.}
                   network:
                     type: string
                     description: "The separate network whose containers find the name. Absent: the default network."
-                  addresses: {type: array, items: {type: string}, description: "Empty: the container is stopped."}
+                  addresses:
+                    type: array
+                    items: {type: string}
+                    description: The name's addresses. Empty if the container is stopped.
                   services:
                     type: object
                     propertyNames: {type: string}
                     additionalProperties: {type: integer}
-                    description: "Ports by service: `_http._tcp`."
-                  alias: {type: boolean, description: Not the container's own name. Reverse look-ups leave it out.}
+                    description: The port of each service. Keys have the form `_http._tcp`.
+                  alias:
+                    type: boolean
+                    description: The name is an alias of the container. Reverse look-ups leave it out.
                   unhealthy:
                     type: boolean
-                    description: The container's health check has not passed. It is only used if no healthy one has the name.
+                    description: The container's health check has not passed. Its addresses are used only if no healthy container has the
+                      name.
                   owner:
                     type: string
                     description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
@@ -2094,7 +2295,7 @@ paths:
         - name: container
           in: query
           required: false
-          description: "As for attach. Absent: the name does not belong to a container."
+          description: As in `POST /v1/containers`. If absent, the name belongs to no container.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: name
           in: query
@@ -2180,7 +2381,7 @@ paths:
         - name: host
           in: query
           required: true
-          description: Its name or id.
+          description: The name or id of the host that may publish the name.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -2288,7 +2489,7 @@ paths:
                         labels:
                           type: array
                           items: {type: string}
-                          description: "Labels with which it would select a container, as `key=value`; `VALUE`: any."
+                          description: Labels with which the policy would select a container, as `key=value`. `VALUE` stands for any value.
                       required: [namespace, name, selected, labels]
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [applied, changed]
@@ -2319,7 +2520,7 @@ paths:
                     items:
                       type: object
                       properties:
-                        id: {type: string, description: The host's.}
+                        id: {type: string, description: The id of the host that recorded the flows.}
                         name: {type: string}
                         state:
                           enum: [answered, silent, off, refused]
@@ -2333,7 +2534,7 @@ paths:
                         incomplete:
                           type: array
                           items: {type: string}
-                          description: "Why connections of that time may be missing, a sentence for each reason. Empty: none is."
+                          description: Why connections may be missing, a sentence for each reason. Empty if none is missing.
                       required: [id, name, state, watchedMs, incomplete]
                     description: The hosts that were asked for their records, this host first.
                   policies:
@@ -2361,11 +2562,12 @@ paths:
                                 of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                                published port, and for a refused name.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
-                            ended: {type: boolean, description: That container no longer has the address.}
+                            ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
                           required: [type, address, name]
                         to:
                           type: object
@@ -2379,22 +2581,24 @@ paths:
                                 of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                                published port, and for a refused name.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
-                            ended: {type: boolean, description: That container no longer has the address.}
+                            ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
                           required: [type, address, name]
-                        protocol: {type: string, description: As in a flow.}
+                        protocol: {type: string, description: "The protocol, as in `FlowView`."}
                         port: {anyOf: [{type: integer}, {type: "null"}]}
-                        lastMs: {type: number, description: Since its last packet.}
-                        policies: {type: array, items: {type: string}, description: The policies that refuse it.}
+                        lastMs: {type: number, description: Milliseconds since the connection's last packet.}
+                        policies: {type: array, items: {type: string}, description: The policies that refuse the connection.}
                         partly:
                           type: boolean
-                          description: The client stands for all visitors, and only some of their possible addresses are refused.
+                          description: The client stands for all visitors of a published port, and only some of their possible addresses are
+                            refused.
                         already: {type: boolean, description: The policies that were in force before refuse it too.}
                       required: [from, to, protocol, port, lastMs, policies, partly, already]
-                    description: Those that are refused once the manifests are applied.
+                    description: The connections that are refused once the manifests are applied.
                 required: [hosts, policies, judged, refused]
         default:
           description: Failure, POLICY_INVALID
@@ -2421,7 +2625,7 @@ paths:
                     items:
                       type: object
                       properties:
-                        id: {type: string, description: The host's.}
+                        id: {type: string, description: The id of the host that recorded the flows.}
                         name: {type: string}
                         state:
                           enum: [answered, silent, off, refused]
@@ -2435,7 +2639,7 @@ paths:
                         incomplete:
                           type: array
                           items: {type: string}
-                          description: "Why connections of that time may be missing, a sentence for each reason. Empty: none is."
+                          description: Why connections may be missing, a sentence for each reason. Empty if none is missing.
                       required: [id, name, state, watchedMs, incomplete]
                     description: The hosts that were asked for their records, this host first.
                   cluster:
@@ -2448,7 +2652,7 @@ paths:
                       type: object
                       properties:
                         namespace: {type: string}
-                        name: {type: string, description: From its labels.}
+                        name: {type: string, description: "The service's name, derived from the labels of its containers."}
                         hosts:
                           type: array
                           items: {type: string}
@@ -2456,8 +2660,8 @@ paths:
                         manifests:
                           type: array
                           items: {}
-                          description: A NetworkPolicy. If containers of the service used DNS names, ClusterNetworkPolicies that accept these
-                            follow.
+                          description: A NetworkPolicy. If the service's containers used DNS names, it is followed by ClusterNetworkPolicies that
+                            accept these names.
                         blocks:
                           type: object
                           propertyNames: {type: string}
@@ -2469,16 +2673,16 @@ paths:
                           description: The outside DNS names to which it connected.
                         egressLabel:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: "The value for the label `weave.egress`. Null: it used no name, is a pod, or has peers that the label
-                            cannot list."
+                          description: The suggested value of the label `weave.egress`. Null if the service used no DNS name, is a pod, or has
+                            peers that the label cannot list.
                         omitted:
                           type: array
                           items:
                             type: object
                             properties:
                               direction: {enum: [ingress, egress], type: string}
-                              peer: {type: string, description: "The other end, for people."}
-                              protocol: {type: string, description: As in a flow.}
+                              peer: {type: string, description: "A description of the connection's other end, for people."}
+                              protocol: {type: string, description: "The protocol, as in `FlowView`."}
                               port: {anyOf: [{type: integer}, {type: "null"}]}
                               reason:
                                 enum: [denied, unanswered, no-port, no-label, no-identity, too-many]
@@ -2646,20 +2850,26 @@ components:
     AddedName:
       type: object
       properties:
-        name: {type: string, description: "`db.weave.internal`."}
+        name: {type: string, description: Such as `db.weave.internal`.}
         network:
           type: string
           description: "The separate network whose containers find the name. Absent: the default network."
-        addresses: {type: array, items: {type: string}, description: "Empty: the container is stopped."}
+        addresses:
+          type: array
+          items: {type: string}
+          description: The name's addresses. Empty if the container is stopped.
         services:
           type: object
           propertyNames: {type: string}
           additionalProperties: {type: integer}
-          description: "Ports by service: `_http._tcp`."
-        alias: {type: boolean, description: Not the container's own name. Reverse look-ups leave it out.}
+          description: The port of each service. Keys have the form `_http._tcp`.
+        alias:
+          type: boolean
+          description: The name is an alias of the container. Reverse look-ups leave it out.
         unhealthy:
           type: boolean
-          description: The container's health check has not passed. It is only used if no healthy one has the name.
+          description: The container's health check has not passed. Its addresses are used only if no healthy container has the
+            name.
         owner:
           type: string
           description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
@@ -2685,8 +2895,8 @@ components:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: "`10.2.1.3/24`: exactly this address; `net:10.2.1.0/24`: one of this subnet; `net:default`: one of the
-            network's subnet."
+          description: "`10.2.1.3/24` requests exactly this address, `net:10.2.1.0/24` any address of this subnet, and
+            `net:default` any address of the network's subnet."
           default: []
         network:
           type: string
@@ -2697,7 +2907,8 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: "The name inside the container; default: `ethwe`, and in a separate network its number after that."
+          description: The interface's name inside the container. The default is `ethwe`; in a separate network, the network's
+            number is appended.
         mtu: {type: integer, minimum: 576, maximum: 9000}
         allowedAddresses:
           type: array
@@ -2714,26 +2925,30 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: "The namespace for policies. Absent: no change, or `default`."
+          description: The namespace for policies. If absent, it stays as it is, initially `default`.
         labels:
           type: object
           additionalProperties: {type: string}
-          description: "Labels for policies, beside those in Docker or podman. Policies ignore other containers that have none.
-            Absent: no change."
+          description: Labels for policies, in addition to those in Docker or podman. Policies ignore a container of another
+            runtime if it has no labels. If absent, the labels do not change.
         names:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: "DNS names. Absent: the name that its runtime gives it; empty: none."
+          description: DNS names. If absent, the container's name in its runtime is used. If empty, it gets none.
       required: [container]
     AttachedView:
       type: object
       properties:
         id: {type: string}
-        name: {type: string, description: Its name in Docker or podman.}
+        name: {type: string, description: The container's name in Docker or podman.}
         interface: {type: string}
-        network: {type: string, description: "The name of its separate network. Absent: the default network."}
-        hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
+        network:
+          type: string
+          description: The name of the container's network. Absent for the default network.
+        hostInterface:
+          anyOf: [{type: string}, {type: "null"}]
+          description: The host's end of the interface. Null if the interface is gone.
         closed: {type: boolean, description: No packet passes until the container's labels are known.}
         mac: {anyOf: [{type: string}, {type: "null"}]}
         addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
@@ -2761,17 +2976,18 @@ components:
         config: {type: string, description: The network configuration from standard input.}
         namespace:
           type: string
-          description: The container's network namespace below /proc, where the plugin holds it open, for a router that does not
-            see the runtime's files.
+          description: A path below /proc at which the plugin holds the container's network namespace open. A router that cannot
+            see the runtime's files uses it.
         namespaceIdentity:
           type: string
-          description: "Its device and inode: the same process id may be another process for the router."
+          description: The namespace's device and inode numbers. The router checks them, because the process id in the path may
+            denote another process in its PID namespace.
         delegated:
           type: object
           properties: {command: {type: string}, status: {type: integer}, output: {type: string}}
           required: [command, status, output]
           description: The result of the plugin that the last answer (202) asked to run.
-        carried: {type: string, description: "`weave-carried` of the last answer."}
+        carried: {type: string, description: The value of the header `weave-carried` in the last answer.}
       required: [plugin, command, containerId, netns, interface, arguments, path, config]
     CniResult:
       type: object
@@ -2803,7 +3019,8 @@ components:
         name: {anyOf: [{type: string}, {type: "null"}]}
         oneWay:
           type: boolean
-          description: "Only the host that dialled can dial the other: this host, if `outbound`."
+          description: "Connections can be opened in one direction only: from this host if `outbound` is true, and else from the
+            peer."
         translated: {type: boolean, description: "The host that dialled is behind a NAT, which explains `oneWay`."}
         clockAheadMs: {anyOf: [{type: integer}, {type: "null"}], description: The peer's clock minus this host's.}
         reason: {type: string, description: "Why the connection failed or was refused; empty: no reason known."}
@@ -2835,10 +3052,14 @@ components:
       type: object
       properties:
         id: {type: string}
-        name: {type: string, description: Its name in Docker or podman.}
+        name: {type: string, description: The container's name in Docker or podman.}
         interface: {type: string}
-        network: {type: string, description: "The name of its separate network. Absent: the default network."}
-        hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
+        network:
+          type: string
+          description: The name of the container's network. Absent for the default network.
+        hostInterface:
+          anyOf: [{type: string}, {type: "null"}]
+          description: The host's end of the interface. Null if the interface is gone.
         closed: {type: boolean, description: No packet passes until the container's labels are known.}
         mac: {anyOf: [{type: string}, {type: "null"}]}
         addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
@@ -2866,11 +3087,11 @@ components:
           description: Bytes of the largest datagram to the peer or its relay, with its IP header.
         mtuState:
           anyOf: [{type: string}, {type: "null"}]
-          description: "base: not probed yet (1,280 bytes); searching; complete."
+          description: "The state of path MTU discovery: `base` (not probed yet, 1,280 bytes), `searching` or `complete`."
         rttMicros: {anyOf: [{type: number}, {type: "null"}]}
         echoMs:
           anyOf: [{type: number}, {type: "null"}]
-          description: Since the peer last answered a direct probe.
+          description: Milliseconds since the peer last answered a direct probe.
         candidates:
           type: array
           items: {$ref: "#/components/schemas/PathView"}
@@ -2891,7 +3112,8 @@ components:
           description: Dropped packets from or to the peer, by reason.
         fast:
           anyOf: [{$ref: "#/components/schemas/FastTrafficView"}, {type: "null"}]
-          description: "What the kernel carries, which the other counters leave out; null: the kernel carries nothing."
+          description: The traffic on the kernel's fast path, which the other counters leave out. Null if the kernel carries
+            nothing.
       required:
         [
           id,
@@ -2964,7 +3186,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: As for attach, or the beginning of the recorded id.
+          description: The container, as in `POST /v1/containers`, or a prefix of its recorded id.
         interface: {type: string, minLength: 1, maxLength: 4096, description: Only this interface.}
         network:
           type: string
@@ -2984,7 +3206,7 @@ components:
       properties:
         time: {type: integer, description: Milliseconds since 1970.}
         level: {enum: [debug, info, warn, error], type: string}
-        name: {type: string, description: "As in the log: `connection-up`."}
+        name: {type: string, description: "The event's name as in the log, such as `connection-up`."}
         facts:
           type: object
           propertyNames: {type: string}
@@ -3012,7 +3234,9 @@ components:
             - type: object
               properties:
                 address: {type: string}
-                inRange: {type: boolean, description: False as well while there is no ring.}
+                inRange:
+                  type: boolean
+                  description: Whether the address is in the mesh's range. False while the mesh has no ring.
                 state: {enum: [here, elsewhere, withheld, quarantined, free], type: string}
                 container:
                   anyOf:
@@ -3020,7 +3244,7 @@ components:
                       properties: {id: {type: string}, interface: {type: string}}
                       required: [id, interface]
                     - {type: "null"}
-                  description: The container of this host that has it.
+                  description: The container of this host that has the address.
                 saidUsedBy:
                   type: array
                   items:
@@ -3036,10 +3260,10 @@ components:
                       id: {type: string}
                       name: {type: string}
                       self: {type: boolean}
-                      range: {type: string, description: "`10.32.0.0-10.35.255.255`."}
-                      origin: {type: string, description: "How the host got it, as a sentence."}
+                      range: {type: string, description: Such as `10.32.0.0-10.35.255.255`.}
+                      origin: {type: string, description: "How the host got the range, as a sentence."}
                     required: [id, name, self, range, origin]
-                  description: With more than one, no host allocates the address.
+                  description: The hosts that claim to own the address. If several do, no host allocates it.
               required: [address, inRange, state, container, saidUsedBy, claims]
             - {type: "null"}
         peer:
@@ -3049,7 +3273,10 @@ components:
                 id: {type: string}
                 name: {type: string}
                 key: {type: string}
-                ranges: {type: array, items: {type: string}, description: Without disputed ones.}
+                ranges:
+                  type: array
+                  items: {type: string}
+                  description: The ranges that the host owns, except disputed ranges.
                 addresses: {type: integer}
               required: [id, name, key, ranges, addresses]
             - {type: "null"}
@@ -3061,8 +3288,8 @@ components:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: "`10.2.1.3/24`: exactly this address; `net:10.2.1.0/24`: one of this subnet; `net:default`: one of the
-            network's subnet."
+          description: "`10.2.1.3/24` requests exactly this address, `net:10.2.1.0/24` any address of this subnet, and
+            `net:default` any address of the network's subnet."
           default: []
         network:
           type: string
@@ -3073,13 +3300,14 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: "The DNS name of the addresses. Absent: the name that they have, or else the host's."
+          description: The DNS name of the addresses. If absent, they keep their name, or else get the host's name.
         from:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: "Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this
-            host. On the default network, those behind an interface also use its routes. Absent: no change."
+          description: Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this
+            host. On the default network, machines behind a listed interface also use this host's routes. If absent, the
+            list does not change.
       required: []
     ExposedView:
       type: object
@@ -3101,7 +3329,7 @@ components:
       properties:
         bytesIn:
           anyOf: [{type: integer}, {type: "null"}]
-          description: Since the hosts last agreed on the fast path.
+          description: Bytes received since the two hosts last agreed on the fast path.
         bytesOut: {anyOf: [{type: integer}, {type: "null"}]}
         probes: {type: integer}
         probesLost: {type: integer}
@@ -3118,14 +3346,15 @@ components:
             refused; internet: a public address without a name, or all visitors of a published port."
         address:
           anyOf: [{type: string}, {type: "null"}]
-          description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+          description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+            published port, and for a refused name.
         name:
           anyOf: [{type: string}, {type: "null"}]
           description: The name of the container or host when the flow began, or the DNS name.
         host:
           anyOf: [{type: string}, {type: "null"}]
           description: The id of the host, or of the container's host.
-        ended: {type: boolean, description: That container no longer has the address.}
+        ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
         namespace:
           type: string
           description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -3133,7 +3362,7 @@ components:
         labels:
           type: object
           additionalProperties: {type: string}
-          description: With `weave.host` or `weave.cluster`.
+          description: The container's labels, including `weave.host` or `weave.cluster`.
         resolvers:
           type: array
           items: {type: string}
@@ -3157,7 +3386,7 @@ components:
     FlowRecordView:
       type: object
       properties:
-        id: {type: string, description: The host's.}
+        id: {type: string, description: The id of the host that recorded the flows.}
         name: {type: string}
         state:
           enum: [answered, silent, off, refused]
@@ -3170,7 +3399,7 @@ components:
         incomplete:
           type: array
           items: {type: string}
-          description: "Why connections of that time may be missing, a sentence for each reason. Empty: none is."
+          description: Why connections may be missing, a sentence for each reason. Empty if none is missing.
         flows:
           type: array
           items:
@@ -3188,14 +3417,15 @@ components:
                       port."
                   address:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+                    description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                      published port, and for a refused name.
                   name:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The name of the container or host when the flow began, or the DNS name.
                   host:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The id of the host, or of the container's host.
-                  ended: {type: boolean, description: That container no longer has the address.}
+                  ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
                   namespace:
                     type: string
                     description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -3203,7 +3433,7 @@ components:
                   labels:
                     type: object
                     additionalProperties: {type: string}
-                    description: With `weave.host` or `weave.cluster`.
+                    description: The container's labels, including `weave.host` or `weave.cluster`.
                   resolvers:
                     type: array
                     items: {type: string}
@@ -3230,8 +3460,10 @@ components:
                 type: string
                 description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
                   `weave.egress` refused."
-              port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
-              firstMs: {type: number, description: "Since the first packet, rounded to a minute."}
+              port:
+                anyOf: [{type: integer}, {type: "null"}]
+                description: The destination port, at the end `to`.
+              firstMs: {type: number, description: "Milliseconds since the flow's first packet, rounded to a minute."}
               lastMs: {type: number}
               verdict:
                 enum: [allowed, denied, unjudged]
@@ -3255,7 +3487,7 @@ components:
           type: array
           items: {type: string}
           description: Only flows with one of these texts in the name or address of an end.
-        hosts: {enum: [self, all], type: string, description: "Whose records. Default: self."}
+        hosts: {enum: [self, all], type: string, description: "Whose flow records to list; default: self."}
       required: []
     FlowRecordsView:
       type: object
@@ -3263,7 +3495,7 @@ components:
         hosts:
           type: array
           items: {$ref: "#/components/schemas/FlowRecordView"}
-          description: This host first.
+          description: This host's record comes first.
       required: [hosts]
     FlowView:
       type: object
@@ -3279,14 +3511,15 @@ components:
                 was refused; internet: a public address without a name, or all visitors of a published port."
             address:
               anyOf: [{type: string}, {type: "null"}]
-              description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                published port, and for a refused name.
             name:
               anyOf: [{type: string}, {type: "null"}]
               description: The name of the container or host when the flow began, or the DNS name.
             host:
               anyOf: [{type: string}, {type: "null"}]
               description: The id of the host, or of the container's host.
-            ended: {type: boolean, description: That container no longer has the address.}
+            ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
             namespace:
               type: string
               description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -3294,7 +3527,7 @@ components:
             labels:
               type: object
               additionalProperties: {type: string}
-              description: With `weave.host` or `weave.cluster`.
+              description: The container's labels, including `weave.host` or `weave.cluster`.
             resolvers:
               type: array
               items: {type: string}
@@ -3321,12 +3554,14 @@ components:
           type: string
           description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
             `weave.egress` refused."
-        port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
-        bytesOut: {type: integer, description: From `from` to `to`.}
+        port:
+          anyOf: [{type: integer}, {type: "null"}]
+          description: The destination port, at the end `to`.
+        bytesOut: {type: integer, description: Bytes sent from the end `from` to the end `to`.}
         bytesIn: {type: integer}
         packetsOut: {type: integer}
         packetsIn: {type: integer}
-        firstMs: {type: number, description: "Since the first packet, rounded to a minute."}
+        firstMs: {type: number, description: "Milliseconds since the flow's first packet, rounded to a minute."}
         lastMs: {type: number}
         verdict:
           enum: [allowed, denied, unjudged]
@@ -3374,7 +3609,8 @@ components:
           description: Packets that were not counted, because there were too many flows.
         countedMs:
           type: integer
-          description: For how long the router has counted. A restart clears the list, and it covers at most an hour.
+          description: For how many milliseconds the router has counted flows. A restart clears the list, which covers at most an
+            hour.
       required: [flows, omitted, missed, countedMs]
     GossipView:
       type: object
@@ -3400,8 +3636,8 @@ components:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: "`10.2.1.3/24`: exactly this address; `net:10.2.1.0/24`: one of this subnet; `net:default`: one of the
-            network's subnet."
+          description: "`10.2.1.3/24` requests exactly this address, `net:10.2.1.0/24` any address of this subnet, and
+            `net:default` any address of the network's subnet."
           default: []
         network:
           type: string
@@ -3427,7 +3663,7 @@ components:
             yet."
         defaultSubnet:
           anyOf: [{type: string}, {type: "null"}]
-          description: The subnet of containers that ask for none.
+          description: The subnet of containers that do not request a subnet.
         ipv6Prefix: {anyOf: [{type: string}, {type: "null"}]}
         meshId: {anyOf: [{type: string}, {type: "null"}]}
         allocated: {type: integer, description: The number of addresses that this host allocated.}
@@ -3466,12 +3702,14 @@ components:
               name: {type: string}
               self: {type: boolean}
               addresses: {type: integer}
-              used: {type: integer, description: According to the ring's records.}
-              share: {type: number, description: "0 to 1, of the mesh's range."}
+              used:
+                type: integer
+                description: The number of the host's addresses that are in use, according to the ring's records.
+              share: {type: number, description: "The host's share of the mesh's range, from 0 to 1."}
               reachable: {type: boolean}
               ejected:
                 type: boolean
-                description: An admin takes its addresses at the time that the ejection names.
+                description: The host is ejected. An admin takes its addresses at the time set in the ejection.
             required: [id, name, self, addresses, used, share, reachable, ejected]
       required:
         [
@@ -3497,9 +3735,10 @@ components:
         name: {type: string}
         downSince:
           anyOf: [{type: integer}, {type: "null"}]
-          description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does."
+          description: When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is
+            reachable.
         ephemeral: {type: boolean}
-        confined: {type: boolean, description: It may use only some networks.}
+        confined: {type: boolean, description: Whether the host may use only some networks.}
       required: [id, name, downSince, ephemeral, confined]
     MapContainerView:
       type: object
@@ -3508,7 +3747,7 @@ components:
         name: {anyOf: [{type: string}, {type: "null"}]}
         addresses: {type: array, items: {type: string}}
         networks: {type: array, items: {type: string}, description: The names of its networks.}
-        names: {type: array, items: {type: string}, description: In the mesh's DNS.}
+        names: {type: array, items: {type: string}, description: The container's names in the mesh's DNS.}
         health:
           enum: [ok, unhealthy, cut-off, address-lost, unknown]
           type: string
@@ -3516,7 +3755,8 @@ components:
             address-lost: another host owns one of its addresses; unknown: its host is down."
         bytesIn:
           anyOf: [{type: integer}, {type: "null"}]
-          description: "Received on the mesh since it was attached. Null: its host did not report it."
+          description: Bytes that the container has received on the mesh since it was attached. Null if its host did not report
+            them.
         bytesOut: {anyOf: [{type: integer}, {type: "null"}]}
       required: [id, name, addresses, networks, names, health, bytesIn, bytesOut]
     MapHostView:
@@ -3526,9 +3766,10 @@ components:
         name: {type: string}
         downSince:
           anyOf: [{type: integer}, {type: "null"}]
-          description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does."
+          description: When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is
+            reachable.
         ephemeral: {type: boolean}
-        confined: {type: boolean, description: It may use only some networks.}
+        confined: {type: boolean, description: Whether the host may use only some networks.}
         state:
           enum: [self, reachable, stale, away]
           type: string
@@ -3536,8 +3777,8 @@ components:
         underlay: {anyOf: [{type: string}, {type: "null"}]}
         describedMs:
           anyOf: [{type: integer}, {type: "null"}]
-          description: "Since the host last described itself; null: never. Then `version` and the fields after `containers` are
-            empty."
+          description: Milliseconds since the host last described itself. Null if it never did; then `version` and the fields
+            after `containers` are empty.
         version: {anyOf: [{type: string}, {type: "null"}]}
         containers:
           type: array
@@ -3556,9 +3797,13 @@ components:
           items: {$ref: "#/components/schemas/MapPortView"}
           description: Up to 64 ports of Docker's `-p` and of `weave publish`, the lowest first.
         warnings: {type: array, items: {type: string}}
-        address: {anyOf: [{type: string}, {type: "null"}], description: "Its own, on the default network."}
-        exposed: {type: boolean, description: That address accepts connections.}
-        behindNat: {type: boolean, description: Other hosts see it at an address that is not its own.}
+        address:
+          anyOf: [{type: string}, {type: "null"}]
+          description: The host's own address on the default network.
+        exposed: {type: boolean, description: Whether `address` accepts connections.}
+        behindNat:
+          type: boolean
+          description: Whether other hosts see this host at an address that is not its own.
       required:
         [
           id,
@@ -3582,8 +3827,10 @@ components:
     MapLinkView:
       type: object
       properties:
-        url: {type: string, description: For a browser on this host. It works once.}
-        seconds: {type: integer, description: How long it works.}
+        url:
+          type: string
+          description: The link to the map, for a browser on this host. It works only once.
+        seconds: {type: integer, description: Seconds until the link expires.}
       required: [url, seconds]
     MapPathView:
       type: object
@@ -3597,7 +3844,7 @@ components:
         rttMicros: {anyOf: [{type: number}, {type: "null"}]}
         loss:
           anyOf: [{type: number}, {type: "null"}]
-          description: "0 to 1, of the last probes; null: there were none."
+          description: The share of recent probes that were lost, 0 to 1. Null without probes.
         endpoint:
           anyOf: [{type: string}, {type: "null"}]
           description: The address and UDP port of the peer, or of the relay.
@@ -3613,8 +3860,8 @@ components:
           anyOf: [{type: string}, {type: "null"}]
           description: "The host's address at which the port is open. Null: all of them."
         hostPorts: {type: string, description: Such as `443/tcp` or `27015-27020/udp`.}
-        ports: {type: string, description: The container's.}
-        name: {type: string, description: The container's.}
+        ports: {type: string, description: The container's ports.}
+        name: {type: string, description: The container's name.}
         target:
           anyOf: [{type: string}, {type: "null"}]
           description: "The container's address in the mesh. Null: no container gets the connections."
@@ -3645,14 +3892,15 @@ components:
                       port."
                   address:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+                    description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                      published port, and for a refused name.
                   name:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The name of the container or host when the flow began, or the DNS name.
                   host:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The id of the host, or of the container's host.
-                  ended: {type: boolean, description: That container no longer has the address.}
+                  ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
                   namespace:
                     type: string
                     description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -3660,7 +3908,7 @@ components:
                   labels:
                     type: object
                     additionalProperties: {type: string}
-                    description: With `weave.host` or `weave.cluster`.
+                    description: The container's labels, including `weave.host` or `weave.cluster`.
                   resolvers:
                     type: array
                     items: {type: string}
@@ -3687,8 +3935,10 @@ components:
                 type: string
                 description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
                   `weave.egress` refused."
-              port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
-              bytesOut: {type: integer, description: From `from` to `to`.}
+              port:
+                anyOf: [{type: integer}, {type: "null"}]
+                description: The destination port, at the end `to`.
+              bytesOut: {type: integer, description: Bytes sent from the end `from` to the end `to`.}
               bytesIn: {type: integer}
               lastMs: {type: number}
               verdict:
@@ -3700,8 +3950,9 @@ components:
                 items: {type: string}
                 description: The policies that allowed or denied it, as in `weave policy ls`.
             required: [from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict, policies]
-          description: "Of the last hour, up to 64 of each host: refused ones, and the busiest. A flow with the protocol `any`
-            sums up those with outside ends for which there was no room. Other hosts report them only to an admin."
+          description: "Flows of the last hour, up to 64 for each host: the refused flows and the busiest ones. A flow with the
+            protocol `any` sums up the flows with an end outside the mesh for which there was no room. Other hosts
+            report their flows only to an admin."
       required: [self, time, hosts, flows]
     NameApprovalRequest:
       type: object
@@ -3711,7 +3962,11 @@ components:
           minLength: 1
           maxLength: 4096
           description: "`printer`, `*.apps` or `printer.weave.internal`."
-        host: {type: string, minLength: 1, maxLength: 4096, description: Its name or id.}
+        host:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: The name or id of the host that may publish the name.
       required: [name, host]
     NameRequest:
       type: object
@@ -3720,7 +3975,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: "As for attach. Absent: the name does not belong to a container."
+          description: As in `POST /v1/containers`. If absent, the name belongs to no container.
         name:
           type: string
           minLength: 1
@@ -3741,8 +3996,8 @@ components:
     NamesView:
       type: object
       properties:
-        domain: {type: string, description: "`weave.internal`."}
-        ttl: {type: integer, description: Seconds.}
+        domain: {type: string, description: "The mesh's DNS domain, such as `weave.internal`."}
+        ttl: {type: integer, description: "The TTL of DNS responses, in seconds."}
         listening:
           type: array
           items: {type: string}
@@ -3761,27 +4016,33 @@ components:
             forwarded: {type: integer}
             failed: {type: integer}
           required: [answered, unknown, forwarded, failed]
-          description: "Since the server started: answered from the mesh's names, for names that do not exist, forwarded, and not
-            answered."
+          description: "The numbers of queries since the server started: answered from the mesh's names, for names that do not
+            exist, forwarded, and not answered."
         names:
           type: array
           items:
             type: object
             properties:
-              name: {type: string, description: "`db.weave.internal`."}
+              name: {type: string, description: Such as `db.weave.internal`.}
               network:
                 type: string
                 description: "The separate network whose containers find the name. Absent: the default network."
-              addresses: {type: array, items: {type: string}, description: "Empty: the container is stopped."}
+              addresses:
+                type: array
+                items: {type: string}
+                description: The name's addresses. Empty if the container is stopped.
               services:
                 type: object
                 propertyNames: {type: string}
                 additionalProperties: {type: integer}
-                description: "Ports by service: `_http._tcp`."
-              alias: {type: boolean, description: Not the container's own name. Reverse look-ups leave it out.}
+                description: The port of each service. Keys have the form `_http._tcp`.
+              alias:
+                type: boolean
+                description: The name is an alias of the container. Reverse look-ups leave it out.
               unhealthy:
                 type: boolean
-                description: The container's health check has not passed. It is only used if no healthy one has the name.
+                description: The container's health check has not passed. Its addresses are used only if no healthy container has the
+                  name.
               owner:
                 type: string
                 description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
@@ -3795,7 +4056,9 @@ components:
               away:
                 type: boolean
                 description: That host is not reachable. Its addresses are only used if no other host has the name.
-              overridden: {type: boolean, description: "It does not count, because the name belongs to another owner."}
+              overridden:
+                type: boolean
+                description: The record is ignored, because the name belongs to another owner.
             required: [name, addresses, services, owner, host, away]
         approvals:
           type: array
@@ -3820,17 +4083,20 @@ components:
         input: {type: string, description: The JSON from standard input.}
         namespace:
           type: string
-          description: The container's network namespace below /proc, where the plugin holds it open, for a router that does not
-            see the runtime's files.
+          description: A path below /proc at which the plugin holds the container's network namespace open. A router that cannot
+            see the runtime's files uses it.
         namespaceIdentity:
           type: string
-          description: "Its device and inode: the same process id may be another process for the router."
+          description: The namespace's device and inode numbers. The router checks them, because the process id in the path may
+            denote another process in its PID namespace.
       required: [command, netns, input]
     NetworkView:
       type: object
       properties:
         name: {type: string}
-        number: {type: integer, description: Travels in each frame; 0 for the default network `weave`.}
+        number:
+          type: integer
+          description: The number that identifies the network in each frame; 0 for the default network `weave`.
         subnet: {type: string}
         ipv6:
           type: boolean
@@ -3889,8 +4155,11 @@ components:
           description: "The round trip to the peer; null: not measured."
         loss:
           anyOf: [{type: number}, {type: "null"}]
-          description: "Towards the peer in the last minute, 0 to 1; null: not measured, as without traffic."
-        silent: {type: boolean, description: "Of a relay: the peer does not answer through it."}
+          description: The packet loss towards the peer in the last minute, from 0 to 1. Null if it was not measured, as without
+            traffic.
+        silent:
+          type: boolean
+          description: "Only for a relayed path: the peer does not answer through the relay."
       required: [path, via, state, why, blocked, endpoint, interface, rttMicros, loss]
     PeerView:
       type: object
@@ -3900,7 +4169,9 @@ components:
         key: {type: string}
         self: {type: boolean}
         reachable: {type: boolean}
-        stale: {type: boolean, description: "Its router does not answer, its datapath does."}
+        stale:
+          type: boolean
+          description: The host's router does not answer, but its datapath process does.
         underlay: {anyOf: [{type: string}, {type: "null"}]}
         connections:
           type: array
@@ -3927,7 +4198,7 @@ components:
               labels:
                 type: array
                 items: {type: string}
-                description: "Labels with which it would select a container, as `key=value`; `VALUE`: any."
+                description: Labels with which the policy would select a container, as `key=value`. `VALUE` stands for any value.
             required: [namespace, name, selected, labels]
       required: [applied]
     PolicyChangesRequest:
@@ -3986,8 +4257,9 @@ components:
         source: {enum: [kubernetes, mesh], type: string, description: Where labels and policies come from.}
         exempt:
           anyOf: [{enum: [itself, own-network, own-host], type: string}, {type: "null"}]
-          description: "Allowed whatever policies say: a pod connects to itself, by a network of its runtime's own, or in
-            Kubernetes with its node."
+          description: "Why the connection is allowed whatever policies say. `itself`: a pod connects to itself. `own-network`:
+            the connection uses a network of Docker or podman itself. `own-host`: in Kubernetes, it is between a pod and
+            its node."
         from:
           type: object
           properties:
@@ -3998,42 +4270,44 @@ components:
             isolatedBy:
               type: array
               items: {type: string}
-              description: The NetworkPolicies that isolate it in this direction.
+              description: The NetworkPolicies that isolate the pod in this direction.
             clusterRules:
               type: array
               items:
                 type: object
                 properties:
                   tier: {enum: [Admin, Baseline], type: string}
-                  rule: {type: string, description: "`POLICY ingress 1`."}
+                  rule: {type: string, description: "The rule, in the form `POLICY ingress 1`."}
                   name: {type: string, description: The rule's name in the policy.}
                   action: {enum: [Accept, Deny, Pass], type: string}
                   unknownPeer:
                     type: boolean
-                    description: It matches because no known container or host has the other end's address.
+                    description: The rule matches because no known container or host has the other end's address.
                 required: [tier, rule, action]
-              description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
-                all that match the other end."
+              description: The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If
+                the request has no port, all rules that match the other end are listed.
             otherDomain:
               type: object
               properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
-              description: "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left
-                out. Null: those of the mesh."
+              description: Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies
+                decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.
             hasOtherNames:
               type: boolean
               description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
                 them.
             hasEgressLabel:
               type: boolean
-              description: "Only at the source, on its own host: its label `weave.egress` must permit the connection too."
+              description: The container's label `weave.egress` must permit the connection too. It is reported only for the source,
+                and only on the source's host.
             here:
               type: boolean
-              description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
+              description: The pod is on this host. Outside Kubernetes it is also true for this host's own address.
             ownNetworks:
               type: array
               items: {type: string}
-              description: Its networks of Docker's or podman's own, which policies do not cover.
+              description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
+                them.
             floating:
               type: boolean
               description: Other containers or machines may have the address too. The answer holds while the pod has it.
@@ -4048,42 +4322,44 @@ components:
             isolatedBy:
               type: array
               items: {type: string}
-              description: The NetworkPolicies that isolate it in this direction.
+              description: The NetworkPolicies that isolate the pod in this direction.
             clusterRules:
               type: array
               items:
                 type: object
                 properties:
                   tier: {enum: [Admin, Baseline], type: string}
-                  rule: {type: string, description: "`POLICY ingress 1`."}
+                  rule: {type: string, description: "The rule, in the form `POLICY ingress 1`."}
                   name: {type: string, description: The rule's name in the policy.}
                   action: {enum: [Accept, Deny, Pass], type: string}
                   unknownPeer:
                     type: boolean
-                    description: It matches because no known container or host has the other end's address.
+                    description: The rule matches because no known container or host has the other end's address.
                 required: [tier, rule, action]
-              description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
-                all that match the other end."
+              description: The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If
+                the request has no port, all rules that match the other end are listed.
             otherDomain:
               type: object
               properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
-              description: "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left
-                out. Null: those of the mesh."
+              description: Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies
+                decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.
             hasOtherNames:
               type: boolean
               description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
                 them.
             hasEgressLabel:
               type: boolean
-              description: "Only at the source, on its own host: its label `weave.egress` must permit the connection too."
+              description: The container's label `weave.egress` must permit the connection too. It is reported only for the source,
+                and only on the source's host.
             here:
               type: boolean
-              description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
+              description: The pod is on this host. Outside Kubernetes it is also true for this host's own address.
             ownNetworks:
               type: array
               items: {type: string}
-              description: Its networks of Docker's or podman's own, which policies do not cover.
+              description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
+                them.
             floating:
               type: boolean
               description: Other containers or machines may have the address too. The answer holds while the pod has it.
@@ -4101,7 +4377,7 @@ components:
                 anyOf: [{type: string}, {type: "null"}]
                 description: "The address from which docker-proxy connects; null: it is not involved."
             required: [protocol, hostPort, pod, port, proxy]
-          description: "The ports in question that this host publishes for containers; absent: none."
+          description: The requested ports that this host publishes for containers. Absent if there are none.
         openings:
           type: array
           items:
@@ -4115,7 +4391,7 @@ components:
                 description: The rule that allows it at the destination.
               protocol: {enum: [TCP, UDP, SCTP], type: string}
               firstPort: {type: integer}
-              lastPort: {type: integer, description: Included in the range.}
+              lastPort: {type: integer, description: "The last port of the range, inclusive."}
             required: [egressRule, ingressRule, protocol, firstPort, lastPort]
       required: [state, problem, source, exempt, from, to, openings]
     PolicyRefusalsView:
@@ -4162,7 +4438,8 @@ components:
         meshPolicies:
           type: array
           items: {$ref: "#/components/schemas/PolicyView"}
-          description: "On a node, whose `policies` are its cluster's: the mesh's, which protect all containers that are not pods."
+          description: On a Kubernetes node, `policies` lists the cluster's policies, and this field lists the mesh's policies,
+            which protect all containers that are not pods.
         otherClusters:
           type: array
           items: {type: string}
@@ -4176,7 +4453,8 @@ components:
               ownNetworks:
                 type: array
                 items: {type: string}
-                description: Its networks of Docker's or podman's own, which policies do not cover.
+                description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
+                  them.
             required: [pod, ownNetworks]
           description: "The selected containers of this host that are on other networks too; absent: none."
       required: [state, problem, dropped, policies]
@@ -4208,8 +4486,9 @@ components:
         source: {enum: [kubernetes, mesh], type: string, description: Where labels and policies come from.}
         exempt:
           anyOf: [{enum: [itself, own-network, own-host], type: string}, {type: "null"}]
-          description: "Allowed whatever policies say: a pod connects to itself, by a network of its runtime's own, or in
-            Kubernetes with its node."
+          description: "Why the connection is allowed whatever policies say. `itself`: a pod connects to itself. `own-network`:
+            the connection uses a network of Docker or podman itself. `own-host`: in Kubernetes, it is between a pod and
+            its node."
         from:
           type: object
           properties:
@@ -4220,42 +4499,44 @@ components:
             isolatedBy:
               type: array
               items: {type: string}
-              description: The NetworkPolicies that isolate it in this direction.
+              description: The NetworkPolicies that isolate the pod in this direction.
             clusterRules:
               type: array
               items:
                 type: object
                 properties:
                   tier: {enum: [Admin, Baseline], type: string}
-                  rule: {type: string, description: "`POLICY ingress 1`."}
+                  rule: {type: string, description: "The rule, in the form `POLICY ingress 1`."}
                   name: {type: string, description: The rule's name in the policy.}
                   action: {enum: [Accept, Deny, Pass], type: string}
                   unknownPeer:
                     type: boolean
-                    description: It matches because no known container or host has the other end's address.
+                    description: The rule matches because no known container or host has the other end's address.
                 required: [tier, rule, action]
-              description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
-                all that match the other end."
+              description: The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If
+                the request has no port, all rules that match the other end are listed.
             otherDomain:
               type: object
               properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
-              description: "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left
-                out. Null: those of the mesh."
+              description: Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies
+                decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.
             hasOtherNames:
               type: boolean
               description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
                 them.
             hasEgressLabel:
               type: boolean
-              description: "Only at the source, on its own host: its label `weave.egress` must permit the connection too."
+              description: The container's label `weave.egress` must permit the connection too. It is reported only for the source,
+                and only on the source's host.
             here:
               type: boolean
-              description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
+              description: The pod is on this host. Outside Kubernetes it is also true for this host's own address.
             ownNetworks:
               type: array
               items: {type: string}
-              description: Its networks of Docker's or podman's own, which policies do not cover.
+              description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
+                them.
             floating:
               type: boolean
               description: Other containers or machines may have the address too. The answer holds while the pod has it.
@@ -4270,42 +4551,44 @@ components:
             isolatedBy:
               type: array
               items: {type: string}
-              description: The NetworkPolicies that isolate it in this direction.
+              description: The NetworkPolicies that isolate the pod in this direction.
             clusterRules:
               type: array
               items:
                 type: object
                 properties:
                   tier: {enum: [Admin, Baseline], type: string}
-                  rule: {type: string, description: "`POLICY ingress 1`."}
+                  rule: {type: string, description: "The rule, in the form `POLICY ingress 1`."}
                   name: {type: string, description: The rule's name in the policy.}
                   action: {enum: [Accept, Deny, Pass], type: string}
                   unknownPeer:
                     type: boolean
-                    description: It matches because no known container or host has the other end's address.
+                    description: The rule matches because no known container or host has the other end's address.
                 required: [tier, rule, action]
-              description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
-                all that match the other end."
+              description: The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If
+                the request has no port, all rules that match the other end are listed.
             otherDomain:
               type: object
               properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
-              description: "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left
-                out. Null: those of the mesh."
+              description: Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies
+                decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.
             hasOtherNames:
               type: boolean
               description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
                 them.
             hasEgressLabel:
               type: boolean
-              description: "Only at the source, on its own host: its label `weave.egress` must permit the connection too."
+              description: The container's label `weave.egress` must permit the connection too. It is reported only for the source,
+                and only on the source's host.
             here:
               type: boolean
-              description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
+              description: The pod is on this host. Outside Kubernetes it is also true for this host's own address.
             ownNetworks:
               type: array
               items: {type: string}
-              description: Its networks of Docker's or podman's own, which policies do not cover.
+              description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
+                them.
             floating:
               type: boolean
               description: Other containers or machines may have the address too. The answer holds while the pod has it.
@@ -4323,7 +4606,7 @@ components:
                 anyOf: [{type: string}, {type: "null"}]
                 description: "The address from which docker-proxy connects; null: it is not involved."
             required: [protocol, hostPort, pod, port, proxy]
-          description: "The ports in question that this host publishes for containers; absent: none."
+          description: The requested ports that this host publishes for containers. Absent if there are none.
         egressRule:
           anyOf: [{type: string}, {type: "null"}]
           description: The rule that allows it at the source, as `namespace/name egress 1`.
@@ -4332,7 +4615,7 @@ components:
           description: The rule that allows it at the destination.
         allowed:
           anyOf: [{type: boolean}, {type: "null"}]
-          description: "Null: it depends on the policies of another cluster."
+          description: Null if the verdict depends on the policies of another cluster.
         protocol: {enum: [TCP, UDP, SCTP], type: string}
         port: {type: integer}
       required: [state, problem, source, exempt, from, to, egressRule, ingressRule, allowed, protocol, port]
@@ -4408,20 +4691,26 @@ components:
     RegisteredName:
       type: object
       properties:
-        name: {type: string, description: "`db.weave.internal`."}
+        name: {type: string, description: Such as `db.weave.internal`.}
         network:
           type: string
           description: "The separate network whose containers find the name. Absent: the default network."
-        addresses: {type: array, items: {type: string}, description: "Empty: the container is stopped."}
+        addresses:
+          type: array
+          items: {type: string}
+          description: The name's addresses. Empty if the container is stopped.
         services:
           type: object
           propertyNames: {type: string}
           additionalProperties: {type: integer}
-          description: "Ports by service: `_http._tcp`."
-        alias: {type: boolean, description: Not the container's own name. Reverse look-ups leave it out.}
+          description: The port of each service. Keys have the form `_http._tcp`.
+        alias:
+          type: boolean
+          description: The name is an alias of the container. Reverse look-ups leave it out.
         unhealthy:
           type: boolean
-          description: The container's health check has not passed. It is only used if no healthy one has the name.
+          description: The container's health check has not passed. Its addresses are used only if no healthy container has the
+            name.
         owner:
           type: string
           description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
@@ -4441,7 +4730,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: "As for attach. Absent: the name does not belong to a container."
+          description: As in `POST /v1/containers`. If absent, the name belongs to no container.
         name: {type: string, minLength: 1, maxLength: 4096}
         addresses:
           type: array
@@ -4504,7 +4793,7 @@ components:
                 type: string
                 minLength: 1
                 maxLength: 4096
-                description: "`printer`. A request may add the mesh's domain, and an answer never does."
+                description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
               address:
                 type: string
                 minLength: 1
@@ -4514,13 +4803,13 @@ components:
           description: The DNS names in the approval, sorted.
         conflict:
           anyOf: [{type: string}, {type: "null"}]
-          description: A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to
-            Services.
+          description: A network of this host that overlaps the route. If there is one, only containers with `--route` use the
+            route, unless the route leads to Services.
         unaccepted:
           anyOf: [{enum: [public, name-server, limit], type: string}, {type: "null"}]
-          description: "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: it has public
-            addresses. `name-server`: it has a name server of this host. `limit`: this host joined for some networks
-            only."
+          description: "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: the route contains
+            public addresses. `name-server`: it contains a name server of this host. `limit`: this host joined for some
+            networks only."
         services:
           anyOf:
             - type: object
@@ -4530,8 +4819,8 @@ components:
                 refusal: {anyOf: [{type: string}, {type: "null"}]}
               required: [cluster, domain, refusal]
             - {type: "null"}
-          description: "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the
-            domain."
+          description: Not null if the route leads to the Services of a Kubernetes cluster. `refusal` says why hosts do not use
+            the Service range or, if they use the range, why they do not use the domain.
       required: [network, host, state, twoWay, names, conflict, unaccepted, services]
     RouterView:
       type: object
@@ -4573,10 +4862,11 @@ components:
           type: object
           propertyNames: {type: string}
           additionalProperties: {type: string}
-          description: A line for people from each feature that has one, by its name.
+          description: A status line for people from each feature, by feature name.
         fenced:
           anyOf: [{type: string}, {type: "null"}]
-          description: "Why this router allocates and publishes nothing: another one has the same identity."
+          description: "Why this router allocates and publishes nothing: another router has the same identity. Null if it is not
+            fenced."
         excluded:
           anyOf: [{type: string}, {type: "null"}]
           description: Why the mesh does not accept this host, and what to do.
@@ -4641,7 +4931,7 @@ components:
       properties:
         mode:
           anyOf: [{enum: [bridged, routed], type: string}, {type: "null"}]
-          description: "Null: the mesh has no ring yet."
+          description: Null if the mesh has no address ring yet.
         routes: {type: array, items: {$ref: "#/components/schemas/RouteView"}}
         approvals:
           type: array
@@ -4666,7 +4956,7 @@ components:
                       type: string
                       minLength: 1
                       maxLength: 4096
-                      description: "`printer`. A request may add the mesh's domain, and an answer never does."
+                      description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
                     address:
                       type: string
                       minLength: 1
@@ -4691,11 +4981,11 @@ components:
                 properties: {id: {type: string}, name: {type: string}}
                 required: [id, name]
             required: [network, host]
-          description: The addresses behind routes that confined hosts may use.
+          description: The networks whose routes confined hosts are approved to use.
         accepted:
           type: array
           items: {type: string}
-          description: The networks within which this host's root has accepted routes.
+          description: The networks whose routes this host's programs may use, as set by `PUT /v1/routes/accepted`.
         exported:
           type: array
           items: {type: string}
@@ -4709,7 +4999,7 @@ components:
         host: {type: string}
         sharedBy:
           anyOf: [{type: string}, {type: "null"}]
-          description: "The host on which it was given; null: this host."
+          description: The host on which a user gave the address. Null if that is this host.
       required: [target, host, sharedBy]
     StatusView:
       type: object
@@ -4751,11 +5041,11 @@ components:
           type: object
           properties: {id: {type: string}, name: {type: string}}
           required: [id, name]
-        reachable: {type: boolean, description: The routers' probes arrive.}
+        reachable: {type: boolean, description: Whether probes between the two hosts arrive.}
         path:
           enum: [local, fast, sleeve, relay, none]
           type: string
-          description: "local: it is this host; the rest as in `PathView`."
+          description: "`local` means that the target is this host. `PathView` explains the other values."
         via: {anyOf: [{type: string}, {type: "null"}], description: The relay.}
         sentence: {type: string, description: The answer in a sentence.}
         candidates:
@@ -4766,7 +5056,7 @@ components:
         notes:
           type: array
           items: {type: string}
-          description: "Without a path: why the control connections fail."
+          description: If there is no path, the reasons why the control connections fail.
       required: [to, reachable, path, via, sentence, candidates, rttMicros, notes]
     UplinkView:
       type: object
@@ -4776,8 +5066,8 @@ components:
         state:
           enum: [in-use, unanswered, dead, standby]
           type: string
-          description: "unanswered: it is in use, but no member answers through any uplink; dead: members answer only through a
-            later one; standby: not needed, and not tested."
+          description: "unanswered: the uplink is in use, but no member answers through any uplink; dead: members answer only
+            through a less preferred uplink; standby: not needed, and not tested."
       required: [interface, family, state]
     VersionView:
       type: object

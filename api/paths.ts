@@ -1,6 +1,6 @@
 /**
- * Where router and command meet on a host. Everything that runs lives in one directory, so that a host of a lab has its
- * own by a mount or by the environment variable `WEAVE_RUN_DIR`.
+ * The paths of the runtime files that the router and the command share. All are in one directory, so that each host of
+ * a lab can get its own directory by a mount or by the environment variable `WEAVE_RUN_DIR`.
  */
 
 export interface RunPaths {
@@ -9,30 +9,30 @@ export interface RunPaths {
   readonly socket: string;
   /** Where the datapath process listens for the router. */
   readonly datapathSocket: string;
-  /** The folder of the endpoint table. */
+  /** The folder of the endpoint table, which has one file for each attached interface of a container. */
   readonly endpoints: string;
-  /** The role of the router that set up the host's network, one line (router/role.ts). */
+  /** The file that says whether a host's or a Kubernetes node's router set up the network (router/state/role.ts). */
   readonly role: string;
   /** The interfaces on which the router has turned forwarding on (features/containers/forwarding-interfaces.ts). */
   readonly forwarding: string;
-  /** Copies of the shared values, in a folder for each identity of the host. */
+  /** The folder with copies of the values that all hosts share by gossip, in a subfolder for each host identity. */
   readonly values: string;
-  /** The addresses that containers have got by DNS, in a file for each container. */
+  /** The folder with the addresses that DNS responses have given to containers, in one file for each container. */
   readonly resolved: string;
-  /** Authenticates the sessions of browsers that look at the map. */
+  /** The file with the key that authenticates the browser sessions of the web map. */
   readonly mapKey: string;
   /** The token of `weave join`, until the router has read it. */
   readonly token: string;
-  /** Process ids in decimal, one line. */
+  /** This file and the next each hold a process id, as one line in decimal. */
   readonly routerPid: string;
   readonly supervisorPid: string;
-  /** Locked by a launch until its router is ready. */
+  /** The lock file that `weave launch` holds until its router is ready. */
   readonly launchLock: string;
-  /** Why the last start of a router failed, as a `Problem` in JSON; absent when it did not. */
+  /** The file that says why the router's last start failed, as a `Problem` in JSON. It is absent after a success. */
   readonly failure: string;
-  /** The command's orders for the next start of the router (launch-orders.ts). */
+  /** The file with the settings that a command passes to the next start of the router (launch-orders.ts). */
   readonly orders: string;
-  /** For a service manager that starts the datapath process: `WEAVE_DATAPATH_FLAGS=...`. */
+  /** An environment file with `WEAVE_DATAPATH_FLAGS=...`, for a service manager that starts the datapath process. */
   readonly datapathFlags: string;
 }
 

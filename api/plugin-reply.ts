@@ -1,4 +1,4 @@
-/** Answers to the executable of the plugins for CNI and netavark, which prints their text. */
+/** The router's HTTP replies to the executable of the CNI and netavark plugins. The executable prints their text. */
 import type { HttpReply } from "./routes.ts";
 
 export const done: HttpReply = { status: 200, text: "" };

@@ -10,14 +10,14 @@ const WatchingHostView = v.omit(FlowRecordView, ["flows"]);
 const hosts = about(v.array(WatchingHostView), "The hosts that were asked for their records, this host first.");
 
 const connection = {
-  protocol: about(v.string(), "As in a flow."),
+  protocol: about(v.string(), "The protocol, as in `FlowView`."),
   port: v.nullable(integer),
 };
 
 export type OmittedConnectionView = Json<typeof OmittedConnectionView>;
 const OmittedConnectionView = v.object({
   direction: v.picklist(["ingress", "egress"]),
-  peer: about(v.string(), "The other end, for people."),
+  peer: about(v.string(), "A description of the connection's other end, for people."),
   ...connection,
   reason: about(
     v.picklist(["denied", "unanswered", "no-port", "no-label", "no-identity", "too-many"]),
@@ -28,17 +28,17 @@ const OmittedConnectionView = v.object({
 export type SuggestedServiceView = Json<typeof SuggestedServiceView>;
 const SuggestedServiceView = v.object({
   namespace: v.string(),
-  name: about(v.string(), "From its labels."),
+  name: about(v.string(), "The service's name, derived from the labels of its containers."),
   hosts: about(texts, "The ids of the hosts on which it runs or ran."),
   manifests: about(
     v.array(v.unknown()),
-    "A NetworkPolicy. If containers of the service used DNS names, ClusterNetworkPolicies that accept these follow.",
+    "A NetworkPolicy. If the service's containers used DNS names, it is followed by ClusterNetworkPolicies that accept these names.",
   ),
   blocks: about(v.record(v.string(), v.string()), "For each `cidr` in the manifests, whose addresses these are."),
   names: about(texts, "The outside DNS names to which it connected."),
   egressLabel: about(
     v.nullable(v.string()),
-    "The value for the label `weave.egress`. Null: it used no name, is a pod, or has peers that the label cannot list.",
+    "The suggested value of the label `weave.egress`. Null if the service used no DNS name, is a pod, or has peers that the label cannot list.",
   ),
   omitted: about(v.array(OmittedConnectionView), "Recorded flows that the manifests do not permit."),
 });
@@ -66,11 +66,11 @@ const RefusedConnectionView = v.object({
   from: RefusedEndView,
   to: RefusedEndView,
   ...connection,
-  lastMs: about(v.number(), "Since its last packet."),
-  policies: about(texts, "The policies that refuse it."),
+  lastMs: about(v.number(), "Milliseconds since the connection's last packet."),
+  policies: about(texts, "The policies that refuse the connection."),
   partly: about(
     v.boolean(),
-    "The client stands for all visitors, and only some of their possible addresses are refused.",
+    "The client stands for all visitors of a published port, and only some of their possible addresses are refused.",
   ),
   already: about(v.boolean(), "The policies that were in force before refuse it too."),
 });
@@ -83,5 +83,5 @@ export const PolicyDryRunView = v.object({
     integer,
     "The number of distinct connections of containers in the records, without denied flows and TCP attempts that were never accepted.",
   ),
-  refused: about(v.array(RefusedConnectionView), "Those that are refused once the manifests are applied."),
+  refused: about(v.array(RefusedConnectionView), "The connections that are refused once the manifests are applied."),
 });

@@ -1,6 +1,7 @@
 /**
- * The objects that verdicts depend on: NetworkPolicy (networking.k8s.io/v1) and ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2) as
- * Kubernetes has them, and the fields of pods, namespaces and nodes that policies need.
+ * The objects that decide whether policies allow a connection: NetworkPolicy (networking.k8s.io/v1) and
+ * ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2) as Kubernetes has them, and the fields of pods, namespaces
+ * and nodes that policies need.
  */
 
 export type Labels = Readonly<Record<string, string>>;
@@ -10,35 +11,38 @@ export interface NamespaceObject {
   readonly labels: Labels;
 }
 
-/** A running pod with its own network. */
+/** A running pod that has its own network namespace. */
 export interface PodObject {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
   readonly labels: Labels;
-  /** IPv4 and IPv6, as text; empty until they are known. */
+  /** The pod's IPv4 and IPv6 addresses, as text. The list is empty until they are known. */
   readonly addresses: readonly string[];
-  /** Only the named ports. */
+  /** The pod's ports that have a name. */
   readonly ports: readonly NamedPort[];
   /** The annotation `weave.route`, unchecked, and cut after `routeLengthMax` + 1 characters. */
   readonly route?: string | undefined;
-  /** This and the next two only without Kubernetes. Addresses that it may use and its host does not own, such as floating ones. */
+  /**
+   * Addresses that the container may use although its host does not own them, such as floating addresses.
+   * This field and the next two are set only for containers outside Kubernetes.
+   */
   readonly unprovenAddresses?: readonly string[];
   readonly ownNetworks?: readonly OwnNetwork[];
-  /** The DNS servers that Docker's resolver asks from inside the container. */
+  /** The DNS servers that Docker's resolver queries from inside the container. */
   readonly resolvers?: readonly string[];
 }
 
 export const routeLengthMax = 1_024;
 
-/** A network of Docker's or podman's own that a container is on too. Policies do not cover it. */
+/** A network of Docker or podman itself to which a container is also attached. Policies do not cover it. */
 export interface OwnNetwork {
   readonly name: string;
-  /** The container's packets for addresses outside the mesh can leave by it. */
+  /** Whether the container can send packets to addresses outside the mesh through this network. */
   readonly hasEgress: boolean;
 }
 
-/** An absent field stays as it is. */
+/** A change of a container's policy namespace or labels. An absent field keeps its current value. */
 export interface LabelChange {
   readonly name: string;
   readonly namespace?: string | undefined;
@@ -93,9 +97,9 @@ export interface PeerObject {
 }
 
 export interface PortObject {
-  /** TCP when absent. */
+  /** The protocol to match. The default is TCP. */
   readonly protocol?: Protocol;
-  /** A number, or the name of a port of the pod that is spoken to; every port when absent. */
+  /** A port number, or the name of a port of the destination pod. If it is absent, every port matches. */
   readonly port?: number | string;
   readonly endPort?: number;
 }
@@ -107,7 +111,7 @@ export interface ClusterPolicyObject {
 
 export interface ClusterPolicySpec {
   readonly tier: "Admin" | "Baseline";
-  /** 0 to 1000; the lowest decides first. */
+  /** The priority, from 0 to 1000. The policy with the lowest number is evaluated first. */
   readonly priority: number;
   readonly subject: ClusterPodsObject;
   readonly ingress?: readonly (ClusterRuleObject & { readonly from: readonly ClusterPodsObject[] })[];
@@ -120,19 +124,21 @@ export interface ClusterRuleObject {
   readonly protocols?: readonly ClusterProtocolObject[];
 }
 
-/** Has exactly one field. */
+/** Selects pods for a ClusterNetworkPolicy, by namespace or by pod labels. Exactly one field is set. */
 export interface ClusterPodsObject {
   readonly namespaces?: LabelSelector;
   readonly pods?: { readonly namespaceSelector?: LabelSelector; readonly podSelector: LabelSelector };
 }
 
-/** Has exactly one field. */
+/** The destination of an egress rule: pods, nodes or CIDR blocks. Exactly one field is set. */
 export interface ClusterPeerObject extends ClusterPodsObject {
   readonly nodes?: LabelSelector;
   readonly networks?: readonly string[];
 }
 
-/** Has exactly one field. */
+/**
+ * The ports that a ClusterNetworkPolicy rule matches: a named port, or a protocol's ports. Exactly one field is set.
+ */
 export type ClusterProtocolObject = { readonly destinationNamedPort?: string } & {
   readonly [protocol in Lowercase<Protocol>]?: {
     readonly destinationPort: {
@@ -147,7 +153,7 @@ export interface NodeObject {
   readonly labels: Labels;
   /** The IP addresses in the Node's status. */
   readonly addresses: readonly string[];
-  /** Its addresses on the mesh. A rule that matches the node matches these, too. */
+  /** The node's addresses on the mesh. A rule that matches the node matches these addresses too. */
   readonly meshAddresses: readonly string[];
 }
 
@@ -157,16 +163,16 @@ export interface PolicyObjects {
   readonly namespaces: readonly NamespaceObject[];
   readonly pods: readonly PodObject[];
   readonly policies: readonly PolicyObject[];
-  /** Absent: none. */
+  /** The ClusterNetworkPolicies. An absent field means that there are none. */
   readonly clusterPolicies?: readonly ClusterPolicyObject[];
   readonly nodes?: readonly NodeObject[];
 }
 
-/** `PATCH /v1/policy/kubernetes`. */
+/** The body of `PATCH /v1/policy/kubernetes`. */
 export interface PolicyChanges {
-  /** New or changed. */
+  /** The objects that are new or have changed. */
   readonly set: PolicyObjects;
-  /** Pods and policies as `namespace/name`, the others by name. */
+  /** The deleted objects. Pods and policies are named as `namespace/name`, the other kinds by name alone. */
   readonly removed: {
     readonly namespaces: readonly string[];
     readonly pods: readonly string[];
@@ -178,28 +184,32 @@ export interface PolicyChanges {
 
 export interface RefusedObject {
   readonly kind: keyof PolicyObjects;
-  /** As in `PolicyChanges.removed`. */
+  /** The object's name: `namespace/name` for a pod or a policy, and the name alone for the other kinds. */
   readonly name: string;
   readonly reason: string;
 }
 
-/** A ClusterNetworkPolicy has no namespace. */
+/** Identifies a policy. `namespace` is absent for a ClusterNetworkPolicy. */
 export interface PolicyName {
   readonly namespace?: string;
   readonly name: string;
 }
 
-/** In an `ipBlock` it stands for the anonymous clients of all nodes (decision 0128). No packet has this address. */
+/**
+ * A placeholder for use in an `ipBlock`. No packet has this address. When a host outside the cluster connects to a
+ * Service, the forwarding node replaces the source with an address of its own, the node's "anonymous client". The
+ * placeholder stands for these addresses of all nodes (features/subnet-routes/README.md#routes-to-services).
+ */
 export const anonymousClient = "169.254.67.84";
 
 type End = { readonly otherDomain?: { readonly cluster: string | null } | undefined };
 
-/** The clusters that decide on a connection too, and whose policies the router cannot know. */
+/** Returns the other clusters whose policies also apply to a connection. The router cannot know those policies. */
 export function undecidedBy({ from, to }: { readonly from: End; readonly to: End }): readonly string[] {
   return [...new Set([from, to].flatMap(({ otherDomain }) => otherDomain?.cluster ?? []))];
 }
 
-/** `shop/db`; the name alone for a ClusterNetworkPolicy. */
+/** Returns a policy's id, such as `shop/db`. For a ClusterNetworkPolicy the id is the name alone. */
 export function policyIdOf({ namespace = "", name }: PolicyName): string {
   return namespace === "" ? name : `${namespace}/${name}`;
 }

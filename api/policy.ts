@@ -1,7 +1,8 @@
 /** NetworkPolicy in the API. The objects that policies consist of are in `policy-types.ts`. */
 import * as v from "valibot";
+import { wholeNumber } from "../base/json/schema.ts";
 import { objectKinds } from "./policy-types.ts";
-import { about, integer, type Json, wholeNumber, word } from "./schema.ts";
+import { about, integer, type Json, word } from "./schema.ts";
 
 const protocol = v.picklist(["TCP", "UDP", "SCTP"]);
 const tier = v.picklist(["Admin", "Baseline"]);
@@ -9,7 +10,7 @@ const action = v.picklist(["Accept", "Deny", "Pass"]);
 const ruleName = v.optional(about(v.string(), "The rule's name in the policy."));
 const ownNetworks = about(
   v.array(v.string()),
-  "Its networks of Docker's or podman's own, which policies do not cover.",
+  "The networks of Docker or podman itself to which the container is also attached. Policies do not cover them.",
 );
 const policyNamespace = about(v.string(), "Empty for a ClusterNetworkPolicy.");
 
@@ -57,7 +58,7 @@ export const PolicyStatusView = v.object({
   meshPolicies: v.optional(
     about(
       v.array(PolicyView),
-      "On a node, whose `policies` are its cluster's: the mesh's, which protect all containers that are not pods.",
+      "On a Kubernetes node, `policies` lists the cluster's policies, and this field lists the mesh's policies, which protect all containers that are not pods.",
     ),
   ),
   otherClusters: v.optional(
@@ -78,27 +79,27 @@ const PolicyEndView = v.object({
     v.nullable(v.string()),
     "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's.",
   ),
-  isolatedBy: about(v.array(v.string()), "The NetworkPolicies that isolate it in this direction."),
+  isolatedBy: about(v.array(v.string()), "The NetworkPolicies that isolate the pod in this direction."),
   clusterRules: v.optional(
     about(
       v.array(
         v.object({
           tier,
-          rule: about(v.string(), "`POLICY ingress 1`."),
+          rule: about(v.string(), "The rule, in the form `POLICY ingress 1`."),
           name: ruleName,
           action,
           unknownPeer: v.optional(
-            about(v.boolean(), "It matches because no known container or host has the other end's address."),
+            about(v.boolean(), "The rule matches because no known container or host has the other end's address."),
           ),
         }),
       ),
-      "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port: all that match the other end.",
+      "The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If the request has no port, all rules that match the other end are listed.",
     ),
   ),
   otherDomain: v.optional(
     about(
       v.object({ cluster: v.nullable(v.string()), isService: v.optional(v.boolean()) }),
-      "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left out. Null: those of the mesh.",
+      "Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.",
     ),
   ),
   hasOtherNames: v.optional(
@@ -108,9 +109,12 @@ const PolicyEndView = v.object({
     ),
   ),
   hasEgressLabel: v.optional(
-    about(v.boolean(), "Only at the source, on its own host: its label `weave.egress` must permit the connection too."),
+    about(
+      v.boolean(),
+      "The container's label `weave.egress` must permit the connection too. It is reported only for the source, and only on the source's host.",
+    ),
   ),
-  here: about(v.boolean(), "The pod is on this host. Outside Kubernetes also: the address is this host's."),
+  here: about(v.boolean(), "The pod is on this host. Outside Kubernetes it is also true for this host's own address."),
   ownNetworks: v.optional(ownNetworks),
   floating: v.optional(
     about(v.boolean(), "Other containers or machines may have the address too. The answer holds while the pod has it."),
@@ -123,7 +127,7 @@ const PolicyRelationView = v.object({
   source: about(v.picklist(["kubernetes", "mesh"]), "Where labels and policies come from."),
   exempt: about(
     v.nullable(v.picklist(["itself", "own-network", "own-host"])),
-    "Allowed whatever policies say: a pod connects to itself, by a network of its runtime's own, or in Kubernetes with its node.",
+    "Why the connection is allowed whatever policies say. `itself`: a pod connects to itself. `own-network`: the connection uses a network of Docker or podman itself. `own-host`: in Kubernetes, it is between a pod and its node.",
   ),
   from: PolicyEndView,
   to: PolicyEndView,
@@ -141,13 +145,13 @@ const PolicyRelationView = v.object({
           ),
         }),
       ),
-      "The ports in question that this host publishes for containers; absent: none.",
+      "The requested ports that this host publishes for containers. Absent if there are none.",
     ),
   ),
 });
 
 export type PolicyPassView = Json<typeof PolicyPassView>;
-/** The rules that allow a connection. Null: no rule does, or none is needed. */
+/** The rules that allow a connection. A field is null if no rule allows the connection, or if no rule is needed. */
 const PolicyPassView = v.object({
   egressRule: about(v.nullable(v.string()), "The rule that allows it at the source, as `namespace/name egress 1`."),
   ingressRule: about(v.nullable(v.string()), "The rule that allows it at the destination."),
@@ -158,7 +162,7 @@ export type PolicyVerdictView = Json<typeof PolicyVerdictView>;
 export const PolicyVerdictView = v.object({
   ...PolicyRelationView.entries,
   ...PolicyPassView.entries,
-  allowed: about(v.nullable(v.boolean()), "Null: it depends on the policies of another cluster."),
+  allowed: about(v.nullable(v.boolean()), "Null if the verdict depends on the policies of another cluster."),
   protocol,
   port: integer,
 });
@@ -168,7 +172,7 @@ const PolicyOpeningView = v.object({
   ...PolicyPassView.entries,
   protocol,
   firstPort: integer,
-  lastPort: about(integer, "Included in the range."),
+  lastPort: about(integer, "The last port of the range, inclusive."),
 });
 
 export type PolicyOpeningsView = Json<typeof PolicyOpeningsView>;
@@ -187,13 +191,13 @@ export const PolicyAppliedView = v.object({
       selected: about(integer, "The number of the mesh's containers that the policy selects."),
       labels: about(
         v.array(v.string()),
-        "Labels with which it would select a container, as `key=value`; `VALUE`: any.",
+        "Labels with which the policy would select a container, as `key=value`. `VALUE` stands for any value.",
       ),
     }),
   ),
 });
 
-/** Each object is read on its own: an invalid one is refused, and the others hold. */
+/** The router validates each object separately. It refuses an invalid object, and still enforces the others. */
 export const PolicyObjectsRequest = v.object({
   namespaces: about(v.array(v.unknown()), "`name` and `labels`."),
   pods: about(

@@ -1,8 +1,8 @@
-/** The texts by which commands find the port mapping in the router's status. */
+/** The texts by which commands recognize the state of port mapping (PCP, NAT-PMP, UPnP) in the router's status. */
 export const portMappingTexts = {
-  /** Its key in `features`, and its line there until the first attempt ends. */
+  /** `name` is the key in the status field `features`. `pending` is the value there until the first attempt ends. */
   name: "Port mapping",
   pending: "asking the gateway",
-  /** The start of its warning. */
+  /** The start of the router's warning when port mapping has failed. */
   failed: "port mapping failed",
 } as const;

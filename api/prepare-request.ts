@@ -1,21 +1,24 @@
 /** The request of `weave prepare` to the program that makes the keys, and the names of the files that it writes. */
 
 export interface PrepareRequest {
-  /** An absolute path that does not exist yet. */
+  /** The absolute path of the directory to create. It must not exist yet. */
   readonly directory: string;
-  /** `address`: as a peer of `weave launch`. */
+  /** The admins to prepare. `address` has the same form as a peer in `weave launch`. */
   readonly admins: readonly { readonly name: string; readonly address: string }[];
-  /** In CIDR notation. */
+  /** The mesh's address range, in CIDR notation. */
   readonly range: string;
-  /** The number of hosts that the workers' token admits. */
+  /** The number of hosts that can join with the token for workers, which are the hosts that are not admins. */
   readonly uses: number;
-  /** The end of that token, in seconds since 1970. */
+  /** The time at which the workers' token expires, in seconds since 1970. */
   readonly expires: number;
-  /** A worker leaves at power-off, and is ejected after it has been gone for this time. Undefined: workers are permanent. */
+  /**
+   * If set, workers are ephemeral: a worker leaves the mesh when it powers off, and is ejected once it has been absent
+   * for this many seconds. Undefined for permanent workers.
+   */
   readonly ephemeralSeconds: number | undefined;
 }
 
-/** The beginning of an admin's file. */
+/** The text with which the content of a prepared admin's file begins. */
 export const preparedAdminPrefix = "weave-admin-";
 
 /** The paths of the files in a prepared directory. */

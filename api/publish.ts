@@ -7,7 +7,7 @@ const service = { name: about(word, "The container's name."), network: v.optiona
 const masquerade = about(v.boolean(), "The container sees this host's address in place of the client's.");
 const mayMove = about(v.boolean(), "The port follows the container's name to any host.");
 const ApprovalRequest = v.object({ ...service, host: about(word, "The publishing host's name, id or key.") });
-const serviceView = { name: v.string(), network: v.string(), ports: about(v.string(), "The container's.") };
+const serviceView = { name: v.string(), network: v.string(), ports: about(v.string(), "The container's ports.") };
 
 export type PublicationView = Json<typeof PublicationView>;
 export const PublicationView = v.object({
@@ -17,7 +17,10 @@ export const PublicationView = v.object({
   mayMove,
   target: about(v.optional(v.string()), "The address of the container that gets the connections."),
   host: about(v.optional(v.string()), "The name of the container's host."),
-  problem: about(v.optional(v.string()), 'Completes the sentence "the port ...". Absent: it works.'),
+  problem: about(
+    v.optional(v.string()),
+    'Why the port does not work, as the end of the sentence "the port ...". Absent if it works.',
+  ),
   whyIpv4Only: about(
     v.optional(v.string()),
     "Why the port refuses IPv6 clients. Absent: it serves them, or has no container.",
@@ -29,7 +32,7 @@ const refusals = ["PUBLISH_INVALID", "NAME_INVALID", "NETWORK_UNKNOWN", "PUBLISH
 const errors = [...refusals, "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"] as const;
 const approval = { request: ApprovalRequest, answer: ChangeView, errors };
 
-/** Part of the table in `routes.ts`. */
+/** The API's operations for published ports. `routes.ts` includes them in its table. */
 export const publishRoutes = {
   "GET /v1/published": {
     summary: "List the ports that this host publishes, and the approvals of all hosts",
@@ -45,7 +48,7 @@ export const publishRoutes = {
       masquerade: v.optional(masquerade, false),
       host: about(
         v.optional(word),
-        "The name, id or key of the host with which the port stays. Absent: its present host, or the only one that has the container.",
+        "The name, id or key of the container's host, to which the port is pinned. If absent, the port keeps its current host, or uses the only host that has the container.",
       ),
       mayMove: v.optional(mayMove, false),
       mayBeAbsent: v.optional(

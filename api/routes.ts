@@ -1,9 +1,11 @@
 /**
- * The routes of the API. The router registers a handler for each (`Handlers`), the client calls them by name, and `openapi.yaml` is
- * made from them. `request` has the parameters of the path and, together with them, the query (GET, DELETE) or the body.
+ * The routes of the API. The router registers a handler for each (`Handlers`), the client calls them by name, and
+ * `openapi.yaml` is made from them. `request` has the parameters of the path and, together with them, the query (GET,
+ * DELETE) or the body.
  */
 import * as v from "valibot";
 import { announcedRoutes } from "./announced-routes.ts";
+import { clusterRoutes } from "./cluster.ts";
 import {
   AddressesView,
   AttachedView,
@@ -69,16 +71,16 @@ import {
 import { PolicyDryRunView, PolicySuggestionRequest, PolicySuggestionView } from "./policy-suggestion.ts";
 import { publishRoutes } from "./publish.ts";
 import { ReportView } from "./report.ts";
-import { about, ChangeView, done, type Json, listOf, type Parsed, withChanged, word } from "./schema.ts";
+import { about, ChangeView, done, type Json, type Parsed, requestListOf, withChanged, word } from "./schema.ts";
 import { ReadyView, StatusView, VersionView } from "./status.ts";
 
 export interface Route {
   readonly summary: string;
   readonly request?: v.GenericSchema;
-  /** The body of a request may be larger than usual. */
+  /** The maximum size of the request's body, if it differs from the default of 64 KiB. */
   readonly bodyBytesMax?: number;
   readonly answer: v.GenericSchema;
-  /** The answer has no end: server-sent events, an `answer` each. */
+  /** Set if the response is an endless stream of server-sent events, each with the schema `answer`. */
   readonly isStream?: true;
   /** Answers with another status than 200. */
   readonly otherAnswers?: Readonly<Record<number, { readonly description: string; readonly answer: v.GenericSchema }>>;
@@ -97,7 +99,7 @@ export type RequestOf<Name extends RouteName> = (typeof routes)[Name] extends {
 
 export type AnswerOf<Name extends RouteName> = Json<(typeof routes)[Name]["answer"]>;
 
-/** An answer with a status and headers of its own. */
+/** An HTTP response whose handler chooses the status and the headers itself. */
 export interface HttpReply {
   readonly status: number;
   readonly text: string;
@@ -113,7 +115,7 @@ type Reply<R extends Route> = R extends { isStream: true }
     ? HttpReply
     : Json<R["answer"]>;
 
-/** `signal` aborts when the caller hangs up. */
+/** Serves one route. `signal` is aborted when the client closes the connection. */
 type Handler<R extends Route> = (
   request: R extends { request: infer S extends v.GenericSchema } ? Parsed<S> : unknown,
   signal: AbortSignal,
@@ -124,7 +126,7 @@ export type Handlers = { readonly [Name in RouteName]: Handler<(typeof routes)[N
 
 const kib = 1_024;
 const mib = 1_024 * kib;
-/** 50,000 pods take 20 MB. */
+/** The maximum size of a request with policy objects. The objects of 50,000 pods take 20 MB. */
 const policyBytesMax = 64 * mib;
 
 export const routes = {
@@ -137,7 +139,7 @@ export const routes = {
     answer: StatusView,
   },
   "GET /v1/ready": {
-    summary: "Check whether packets pass",
+    summary: "Check whether this host is ready to forward containers' packets",
     answer: ReadyView,
   },
   "GET /v1/report": {
@@ -159,18 +161,19 @@ export const routes = {
   "POST /v1/connect": {
     summary: "Add targets to connect to",
     request: v.object({
-      targets: about(listOf(word), "Host names or addresses, with or without `:PORT`."),
+      targets: about(requestListOf(word), "Host names or addresses, with or without `:PORT`."),
       replace: v.optional(about(v.boolean(), "Forget all other targets."), false),
     }),
     answer: ChangeView,
   },
   "POST /v1/forget": {
     summary: "Stop connecting to targets",
-    request: v.object({ targets: listOf(word) }),
+    request: v.object({ targets: requestListOf(word) }),
     answer: ChangeView,
   },
   "POST /v1/found": {
-    summary: "Found a mesh with a password without its missing hosts, or a mesh that lost its address records",
+    summary:
+      "Found a password mesh without waiting for its missing hosts, or found a mesh again that lost its address records",
     answer: ChangeView,
     errors: ["NOT_A_MEMBER"],
   },
@@ -204,10 +207,10 @@ export const routes = {
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "EJECTED_BY_ANOTHER", "ADMISSION_UNKNOWN", "ADMIN_FULL"],
   },
   "POST /v1/members/nodes": {
-    summary: "Admit a new key as a node of a Kubernetes cluster, or make this admin one",
+    summary: "Admit a new key as a node of a Kubernetes cluster, or make this admin a node",
     request: NodeRequest,
     answer: done,
-    errors: ["NOT_AN_ADMIN", "ADMIN_FULL"],
+    errors: ["NOT_AN_ADMIN", "ADMIN_FULL", "NODE_ROLE_REFUSED"],
   },
   "POST /v1/members/vouch": {
     summary:
@@ -292,7 +295,7 @@ export const routes = {
     answer: v.array(HostContainersView),
   },
   "GET /v1/map": {
-    summary: "Get the whole mesh. For 30 s the router asks other hosts for their part",
+    summary: "Get the map of the whole mesh. For the next 30 s the router asks other hosts to describe themselves",
     answer: MapView,
   },
   "POST /v1/map/link": {
@@ -321,7 +324,8 @@ export const routes = {
     answer: MulticastView,
   },
   "GET /v1/events": {
-    summary: "Follow events: connections, paths, hosts, addresses, names, drops. A comment arrives every 15 s",
+    summary:
+      "Follow events: connections, paths, hosts, addresses, names, drops. A keep-alive comment arrives every 15 s",
     answer: EventView,
     isStream: true,
   },
@@ -362,6 +366,7 @@ export const routes = {
   ...announcedRoutes,
   ...publishRoutes,
   ...lanRoutes,
+  ...clusterRoutes,
   ...settingsRoutes,
 
   "GET /v1/ring": {
@@ -456,7 +461,7 @@ export const routes = {
   "POST /v1/cni": {
     summary: "Serve a call of a CNI plugin",
     request: CniRequest,
-    // A garbage collection names every container of the host, twice.
+    // The request of the CNI command GC names every container of the host twice.
     bodyBytesMax: 4 * mib,
     answer: CniResult,
     otherAnswers: {

@@ -1,11 +1,12 @@
 /**
- * Schemas of the API, written with Valibot. TypeScript types, the checks of requests and `openapi.yaml` follow from them. The
- * message of a schema completes the sentence "FIELD must be ...".
+ * The fields that many routes of the API share, built from `base/json/schema.ts`. The TypeScript types, the checks of requests
+ * and `openapi.yaml` are all derived from the API's schemas.
  */
 import * as v from "valibot";
 import { parseCidr, parseIpv4 } from "../base/address.ts";
-import { type Frozen, isFields } from "../base/fields.ts";
 import { parseIp } from "../base/ip.ts";
+import { listOf, parsed, textMap } from "../base/json/schema.ts";
+import type { Frozen } from "../base/json/values.ts";
 
 /** The JSON type that a schema accepts. */
 export type Json<S extends v.GenericSchema> = Frozen<v.InferInput<S>>;
@@ -20,7 +21,10 @@ export function about<const S extends v.GenericSchema>(schema: S, description: s
 /** The answer of a request that returns nothing. */
 export const done = v.object({ done: v.literal(true) });
 
-/** In the answer of each request that declares something (decision 0135). */
+/**
+ * The field `changed` in the answer to an idempotent request. It is false if the requested state existed already
+ * (docs/design/router.md#idempotent-commands).
+ */
 export const changed = about(v.boolean(), "False: it was already so.");
 export const ChangeView = v.object({ changed });
 
@@ -38,34 +42,18 @@ const text = `a string of 1 to ${wordLengthMax} characters`;
 export const word = v.pipe(v.string(text), v.minLength(1, text), v.maxLength(wordLengthMax, text));
 
 /** A list in a request. */
-export function listOf<const S extends v.GenericSchema>(item: S) {
-  const list = `a list of at most ${listLengthMax} items`;
-  return v.pipe(v.array(item, list), v.maxLength(listLengthMax, list));
+export function requestListOf<const S extends v.GenericSchema>(item: S) {
+  return listOf(item, listLengthMax);
 }
 
-/** Valibot's `record` would drop the labels `constructor` and `prototype`, and a rule that denies by them would miss. */
-export const labels = v.custom<Record<string, string>>(
-  (given) => isFields(given) && Object.values(given).every((value) => typeof value === "string"),
-  "an object whose values are strings",
-);
+/** Labels by key. */
+export const labels = textMap;
 
-export function wholeNumber(least: number, most: number) {
-  const range = `a whole number from ${least} to ${most}`;
-  return v.pipe(v.number(range), v.integer(range), v.minValue(least, range), v.maxValue(most, range));
-}
+export const subnet = parsedWord(parseCidr, "a subnet, such as 10.2.1.0/24");
+export const ipv4 = parsedWord(parseIpv4, "an IPv4 address, such as 10.2.1.3");
+export const ip = parsedWord<string>(parseIp, "an IPv4 or IPv6 address");
 
-export const subnet = parsed(parseCidr, "a subnet, such as 10.2.1.0/24");
-export const ipv4 = parsed(parseIpv4, "an IPv4 address, such as 10.2.1.3");
-export const ip = parsed<string>(parseIp, "an IPv4 or IPv6 address");
-
-function parsed<T>(parse: (text: string) => T | undefined, wanted: string) {
-  return v.pipe(
-    word,
-    v.rawTransform(({ dataset, addIssue, NEVER }): T => {
-      const value = parse(dataset.value);
-      if (value !== undefined) return value;
-      addIssue({ message: wanted });
-      return NEVER;
-    }),
-  );
+/** A `word` that `parse` accepts. The length is checked first, so that no parser gets a long text. */
+function parsedWord<Output>(parse: (text: string) => Output | undefined, wanted: string) {
+  return v.pipe(word, parsed(parse, wanted));
 }

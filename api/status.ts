@@ -41,10 +41,10 @@ export const RouterView = v.object({
   stateDirectory: v.string(),
   logFile: about(v.nullable(v.string()), "Null: the log goes to standard error."),
   policy: PolicyStateView,
-  features: about(v.record(v.string(), v.string()), "A line for people from each feature that has one, by its name."),
+  features: about(v.record(v.string(), v.string()), "A status line for people from each feature, by feature name."),
   fenced: about(
     v.nullable(v.string()),
-    "Why this router allocates and publishes nothing: another one has the same identity.",
+    "Why this router allocates and publishes nothing: another router has the same identity. Null if it is not fenced.",
   ),
   excluded: about(v.nullable(v.string()), "Why the mesh does not accept this host, and what to do."),
   warnings: about(v.array(v.string()), "Problems that an operator should look at, a sentence each."),
@@ -61,15 +61,15 @@ export const PeerView = v.object({
   key: v.string(),
   self: v.boolean(),
   reachable: v.boolean(),
-  stale: about(v.boolean(), "Its router does not answer, its datapath does."),
+  stale: about(v.boolean(), "The host's router does not answer, but its datapath process does."),
   underlay: v.nullable(v.string()),
   connections: v.array(v.object({ id: v.string(), name: v.string(), remote: v.string(), outbound: v.boolean() })),
 });
 
 export type FastTrafficView = Json<typeof FastTrafficView>;
-/** VXLAN packets to and from a peer, with probes. */
+/** The VXLAN traffic to and from a peer on the fast path, and the results of that path's probes. */
 export const FastTrafficView = v.object({
-  bytesIn: about(v.nullable(integer), "Since the hosts last agreed on the fast path."),
+  bytesIn: about(v.nullable(integer), "Bytes received since the two hosts last agreed on the fast path."),
   bytesOut: v.nullable(integer),
   probes: integer,
   probesLost: integer,
@@ -87,7 +87,10 @@ export const ConnectionView = v.object({
   ),
   id: v.nullable(v.string()),
   name: v.nullable(v.string()),
-  oneWay: about(v.boolean(), "Only the host that dialled can dial the other: this host, if `outbound`."),
+  oneWay: about(
+    v.boolean(),
+    "Connections can be opened in one direction only: from this host if `outbound` is true, and else from the peer.",
+  ),
   translated: about(v.boolean(), "The host that dialled is behind a NAT, which explains `oneWay`."),
   clockAheadMs: about(v.nullable(integer), "The peer's clock minus this host's."),
   reason: about(v.string(), "Why the connection failed or was refused; empty: no reason known."),
@@ -101,11 +104,11 @@ export const ConnectionView = v.object({
 });
 
 export type SharedAddressView = Json<typeof SharedAddressView>;
-/** An address or a name of a host that all members store. They dial it when they have lost the host. */
+/** A host's address or DNS name that all members store. They dial it when they have lost contact with the host. */
 export const SharedAddressView = v.object({
   target: v.string(),
   host: v.string(),
-  sharedBy: about(v.nullable(v.string()), "The host on which it was given; null: this host."),
+  sharedBy: about(v.nullable(v.string()), "The host on which a user gave the address. Null if that is this host."),
 });
 
 export type UplinkView = Json<typeof UplinkView>;
@@ -115,7 +118,7 @@ export const UplinkView = v.object({
   family: v.picklist(["IPv4", "IPv6"]),
   state: about(
     v.picklist(["in-use", "unanswered", "dead", "standby"]),
-    "unanswered: it is in use, but no member answers through any uplink; dead: members answer only through a later one; standby: not needed, and not tested.",
+    "unanswered: the uplink is in use, but no member answers through any uplink; dead: members answer only through a less preferred uplink; standby: not needed, and not tested.",
   ),
 });
 
@@ -129,7 +132,7 @@ export const TargetView = v.object({
 });
 
 export type OtherMeshView = Json<typeof OtherMeshView>;
-/** A mesh that started apart from this one. A host of it tried to connect. */
+/** Another mesh, which was founded separately from this mesh. One of its hosts tried to connect. */
 export const OtherMeshView = v.object({
   meshId: v.string(),
   hosts: about(v.array(v.string()), "Its hosts that are connected or tried to connect."),
@@ -146,7 +149,7 @@ export const IpamView = v.object({
     v.nullable(v.picklist(["bridged", "routed"])),
     "Whether containers on different hosts share a segment, or are reached by routes; null: there is no ring yet.",
   ),
-  defaultSubnet: about(v.nullable(v.string()), "The subnet of containers that ask for none."),
+  defaultSubnet: about(v.nullable(v.string()), "The subnet of containers that do not request a subnet."),
   ipv6Prefix: v.nullable(v.string()),
   meshId: v.nullable(v.string()),
   allocated: about(integer, "The number of addresses that this host allocated."),
@@ -169,16 +172,16 @@ export const IpamView = v.object({
       name: v.string(),
       self: v.boolean(),
       addresses: integer,
-      used: about(integer, "According to the ring's records."),
-      share: about(v.number(), "0 to 1, of the mesh's range."),
+      used: about(integer, "The number of the host's addresses that are in use, according to the ring's records."),
+      share: about(v.number(), "The host's share of the mesh's range, from 0 to 1."),
       reachable: v.boolean(),
-      ejected: about(v.boolean(), "An admin takes its addresses at the time that the ejection names."),
+      ejected: about(v.boolean(), "The host is ejected. An admin takes its addresses at the time set in the ejection."),
     }),
   ),
 });
 
 export type GossipView = Json<typeof GossipView>;
-/** `GET /v1/report` has more, in `internals`. */
+/** A summary of the gossip protocol's state. `GET /v1/report` has more details, in the field `internals`. */
 export const GossipView = v.object({
   quarantined: about(counters, "Invalid records, which the router ignores, by channel."),
   refused: about(counters, "Records above the router's limits, by channel. Other hosts send them again."),
@@ -210,13 +213,13 @@ export const PathView = v.object({
   rttMicros: about(v.nullable(v.number()), "The round trip to the peer; null: not measured."),
   loss: about(
     v.nullable(v.number()),
-    "Towards the peer in the last minute, 0 to 1; null: not measured, as without traffic.",
+    "The packet loss towards the peer in the last minute, from 0 to 1. Null if it was not measured, as without traffic.",
   ),
-  silent: about(v.optional(v.boolean()), "Of a relay: the peer does not answer through it."),
+  silent: about(v.optional(v.boolean()), "Only for a relayed path: the peer does not answer through the relay."),
 });
 
 export type DatapathPeerView = Json<typeof DatapathPeerView>;
-/** The paths to a peer, and the traffic since the datapath process knows it. */
+/** The paths to a peer, and the traffic since the peer was added to the datapath process. */
 export const DatapathPeerView = v.object({
   id: v.string(),
   name: v.string(),
@@ -229,9 +232,12 @@ export const DatapathPeerView = v.object({
   suite: about(v.nullable(v.string()), "The cipher of the session; null: there is no session."),
   refusal: about(v.nullable(v.picklist(["no-common-suite"])), "Why the hosts cannot agree on a session."),
   mtu: about(v.nullable(integer), "Bytes of the largest datagram to the peer or its relay, with its IP header."),
-  mtuState: about(v.nullable(v.string()), "base: not probed yet (1,280 bytes); searching; complete."),
+  mtuState: about(
+    v.nullable(v.string()),
+    "The state of path MTU discovery: `base` (not probed yet, 1,280 bytes), `searching` or `complete`.",
+  ),
   rttMicros: v.nullable(v.number()),
-  echoMs: about(v.nullable(v.number()), "Since the peer last answered a direct probe."),
+  echoMs: about(v.nullable(v.number()), "Milliseconds since the peer last answered a direct probe."),
   candidates: about(v.array(PathView), "All paths: the fast one, the direct ones, and those through relays."),
   framesIn: integer,
   framesOut: integer,
@@ -245,7 +251,7 @@ export const DatapathPeerView = v.object({
   drops: about(counters, "Dropped packets from or to the peer, by reason."),
   fast: about(
     v.nullable(FastTrafficView),
-    "What the kernel carries, which the other counters leave out; null: the kernel carries nothing.",
+    "The traffic on the kernel's fast path, which the other counters leave out. Null if the kernel carries nothing.",
   ),
 });
 
@@ -296,7 +302,7 @@ export const StatusView = v.object({
 });
 
 export type ReadyView = Json<typeof ReadyView>;
-/** Ready: packets pass. A running process is not enough. */
+/** The router is ready when it can forward containers' packets. A running process alone is not enough. */
 export const ReadyView = v.object({
   ready: v.boolean(),
   checks: v.array(

@@ -1,9 +1,13 @@
-/** The text with which `weave status` and `weave host rm --now` explain a takeover that waits (decision 0146). */
+/**
+ * The text with which `weave status` and `weave host rm --now` explain why a takeover is waiting. A takeover returns
+ * the address ranges of an ejected host to the mesh, and needs an answer from the other members first
+ * (ipam-crdt/README.md#takeovers).
+ */
 
-/** A large mesh can have hundreds of absent members. */
+/** The maximum number of members that the text names. A large mesh can have hundreds of absent members. */
 const namedMax = 10;
 
-/** `members`: the labels of the members that have not answered; at least one. */
+/** Explains the wait. `members` has the labels of the members that have not answered, and must not be empty. */
 export function takeoverWaitText(members: readonly string[]): string {
   const named = members.toSorted().slice(0, namedMax).join(", ");
   const more = members.length > namedMax ? ` and ${members.length - namedMax} more (see weave status --json)` : "";

@@ -1,7 +1,7 @@
 /** The sentences about a host's dead uplinks, which `weave status` and `weave doctor` share. */
 import type { UplinkView } from "./status.ts";
 
-/** One for each dead uplink, even if it is dead in both IP families. */
+/** Returns one sentence for each dead uplink, even if the uplink is dead in both IP families. */
 export function deadUplinkTexts(uplinks: readonly UplinkView[]): readonly string[] {
   const dead = Map.groupBy(
     uplinks.filter(({ state }) => state === "dead"),

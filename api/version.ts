@@ -1,4 +1,4 @@
-/** The release, from `package.json`, read once. */
+/** The version of this release, read once from `package.json`. */
 import { readFileSync } from "node:fs";
 
 export const version: string = (

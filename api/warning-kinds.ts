@@ -1,6 +1,6 @@
 /**
- * The kinds of a router's warnings. A kind is the part of the router that warns, so a new warning needs no new kind. Alerts select by
- * these names, so they stay the same across releases.
+ * The kinds of a router's warnings. A kind is the part of the router that warns, so a new warning needs no new kind.
+ * Alerts select by these names, so they stay the same across releases.
  */
 export const warningKinds = [
   "addresses",
@@ -33,7 +33,7 @@ export function warningsOfKind(kind: WarningKind, texts: readonly string[]): rea
   return texts.map((text) => ({ kind, text }));
 }
 
-/** Has only the kinds that occur. */
+/** Counts the warnings of each kind. Kinds without warnings are left out. */
 export function countByKind(warnings: readonly Warning[]): readonly WarningCount[] {
   return Array.from(
     Map.groupBy(warnings, ({ kind }) => kind),

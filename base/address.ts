@@ -1,6 +1,7 @@
 /**
- * The overlay's IPv4 addresses as numbers, and the underlay's endpoints. The ring splits and merges ranges of these numbers and
- * sends them on the wire. All other addresses are an `Ip` or a `Prefix`, and ip.ts parses and prints for both.
+ * The overlay's IPv4 addresses as numbers, and the underlay's endpoints. Numbers suit the ring, the record of which
+ * host owns which addresses: it splits and merges ranges, and sends them on the wire. All other addresses are an `Ip`
+ * or a `Prefix`. ip.ts does the parsing and printing for both representations.
  */
 import {
   familyOf,
@@ -18,7 +19,9 @@ import {
 /** An IPv4 address as an unsigned 32-bit number in host order. */
 export type Ipv4 = number;
 
-/** `address` is the network address in `parseCidr`'s result, or any address in `parseAddressWithPrefix`'s. */
+/**
+ * An IPv4 address with a prefix length. `parseAddressWithPrefix` allows host bits in `address`; `parseCidr` does not.
+ */
 export interface Cidr {
   readonly address: Ipv4;
   readonly prefixLength: number;
@@ -44,13 +47,13 @@ export function ipv4Bytes(address: Ipv4): readonly number[] {
   return [address >>> 24, (address >>> 16) & 255, (address >>> 8) & 255, address & 255];
 }
 
-/** `10.2.1.3/24` with the host bits kept. */
+/** Parses an IPv4 address with a prefix length, such as `10.2.1.3/24`, and keeps the host bits. */
 export function parseAddressWithPrefix(text: string): Cidr | undefined {
   const prefix = familyOf(text) === "IPv4" ? parsePrefix(text) : undefined;
   return prefix && { address: low32Bits(ipOf(prefix)), prefixLength: lengthOf(prefix) };
 }
 
-/** A network: refuses host bits. */
+/** Parses an IPv4 network in CIDR notation. Returns undefined if the text is invalid or has host bits set. */
 export function parseCidr(text: string): Cidr | undefined {
   const parsed = parseAddressWithPrefix(text);
   return parsed && parsed.address === networkOf(parsed) ? parsed : undefined;
@@ -83,12 +86,15 @@ export function cidrContains(cidr: Cidr, address: Ipv4): boolean {
   return address >= start && address < start + cidrSize(cidr.prefixLength);
 }
 
-/** `10.0.0.1:6783` or `[fd00::1]:6783`. */
+/** Formats an endpoint as `10.0.0.1:6783` or `[fd00::1]:6783`. */
 export function formatEndpoint({ host, port }: Endpoint): string {
   return familyOf(host) === "IPv6" ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** A host name or literal with an optional port, as users type it: `h1`, `10.0.0.1:6783`, `[fd00::1]:6783`, `fd00::1`. */
+/**
+ * Parses a host name or an IP address with an optional port, as users type it: `h1`, `10.0.0.1:6783`, `[fd00::1]:6783`,
+ * `fd00::1`. Returns undefined if the text is not valid.
+ */
 export function parseHostPort(text: string, defaultPort: number): Endpoint | undefined {
   const bracketed = /^\[([0-9a-fA-F:.%]+)\](?::(\d{1,5}))?$/.exec(text);
   const plain = /^([A-Za-z0-9._-]+)(?::(\d{1,5}))?$/.exec(text);

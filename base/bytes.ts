@@ -1,4 +1,4 @@
-/** Bytes, compared, joined and written as text. Everything here is for `Uint8Array`; `Buffer` stays in the shells. */
+/** Compares, joins and formats bytes. All functions use `Uint8Array`; only code that does I/O uses Node's `Buffer`. */
 import { failed, ok, type Result } from "./error.ts";
 
 export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
@@ -7,12 +7,12 @@ export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** For MACs and proofs: the time does not depend on where the two differ. */
+/** Compares message authentication codes or proofs in constant time, so that timing does not show where they differ. */
 export function secretsEqual(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.reduce((bits, byte, at) => bits | (byte ^ (b[at] as number)), 0) === 0;
 }
 
-/** Lexicographic; negative, zero or positive. */
+/** Compares lexicographically. Returns a negative number if `a` sorts first, zero if equal, and else a positive one. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) {
@@ -37,7 +37,7 @@ export function plain(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-/** The one place where protobuf's exceptions end. */
+/** Calls `decode`, and turns an exception into a failed result. Only this function catches protobuf's exceptions. */
 export function decodeSafely<T>(bytes: Uint8Array, decode: (bytes: Uint8Array) => T, reason = "malformed"): Result<T> {
   try {
     return ok(decode(bytes));
@@ -47,10 +47,13 @@ export function decodeSafely<T>(bytes: Uint8Array, decode: (bytes: Uint8Array) =
 }
 
 const hexCodes = Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
-/** A call accepts only a limited number of arguments. */
+/** The number of bytes per call of `String.fromCharCode`, because a call accepts only a limited number of arguments. */
 const hexBytesAtOnce = 4096;
 
-/** Builds the text from character codes: joining digits takes three times as long, and every record's key passes here. */
+/**
+ * Returns the bytes as lower-case hex. The text is built from character codes, because joining digits takes three
+ * times as long, and the key of every gossip record passes through here.
+ */
 export function toHex(bytes: Uint8Array): string {
   let text = "";
   for (let start = 0; start < bytes.length; start += hexBytesAtOnce) {
@@ -64,7 +67,7 @@ export function toHex(bytes: Uint8Array): string {
   return text;
 }
 
-/** Undefined unless `text` is an even number of hex digits. */
+/** Decodes hex. Returns undefined unless `text` is an even number of hex digits. */
 export function fromHex(text: string): Uint8Array | undefined {
   if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text)) return undefined;
   const bytes = new Uint8Array(text.length / 2);
@@ -74,11 +77,11 @@ export function fromHex(text: string): Uint8Array | undefined {
 
 function hexDigitAt(text: string, at: number): number {
   const code = text.charCodeAt(at);
-  // The low four bits of `a` and `A` are 1.
+  // The low four bits of the character codes of `a` and `A` are 1, so a letter's value is these bits plus 9.
   return (code & 15) + (code > 0x39 ? 9 : 0);
 }
 
-/** Every runtime has it, but this folder is checked without the types of any. */
+/** Every JavaScript runtime has TextEncoder, but this folder is type-checked without any runtime's declarations. */
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 const encoder = new TextEncoder();
 
@@ -86,7 +89,7 @@ export function utf8Encode(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
-/** FNV-1a of a text's UTF-16 units, 32 bits: for buckets and short names, never where an attacker may look for equal ones. */
+/** Returns the 32-bit FNV-1a hash of the text's UTF-16 units. Never use it where an attacker may seek collisions. */
 export function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

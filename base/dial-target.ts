@@ -1,11 +1,17 @@
-/** The addresses at which a router is dialled, as users and tokens write them: `h1`, `10.0.0.1:6783`, `tls://mesh.example.com:443`. */
+/**
+ * The addresses at which a router is dialled, as users and tokens write them: `h1`, `10.0.0.1:6783`,
+ * `tls://mesh.example.com:443`.
+ */
 import { type Endpoint, formatEndpoint, parseHostPort } from "./address.ts";
 
-/** `host` may be a name. */
+/** An address to dial. Unlike in a plain `Endpoint`, `host` may be a DNS name. */
 export interface DialTarget extends Endpoint {
-  /** The port is not the router's own: it is its `--tls-port`, or a front such as nginx passes TLS on by the name `host`. */
+  /**
+   * Set if the port is not the router's main port, but its `--tls-port`, or the port of a reverse proxy such as nginx
+   * that passes TLS through by the server name (SNI) `host`.
+   */
   readonly tls?: true;
-  /** Dial it through this host's proxy, which resolves the name. Not part of the text. */
+  /** Set if the target is dialled through this host's HTTP proxy, which resolves the name. The text form omits it. */
   readonly proxied?: true;
 }
 
@@ -13,7 +19,7 @@ const tlsScheme = "tls://";
 const tlsPort = 443;
 const lengthMax = 255;
 
-/** `defaultPort` applies only without TLS. */
+/** Parses a target, or returns undefined. Without a port, a `tls://` target gets 443 and any other `defaultPort`. */
 export function parseTarget(text: string, defaultPort: number): DialTarget | undefined {
   if (text.length > lengthMax) return undefined;
   if (!text.startsWith(tlsScheme)) return parseHostPort(text, defaultPort);
@@ -21,12 +27,12 @@ export function parseTarget(text: string, defaultPort: number): DialTarget | und
   return front && { ...front, tls: true };
 }
 
-/** Always with the port. */
+/** Formats a target as text. The text always includes the port. */
 export function formatTarget(target: DialTarget): string {
   return `${target.tls ? tlsScheme : ""}${formatEndpoint(target)}`;
 }
 
-/** The socket leads to a proxy or a front, and not to the router. */
+/** Whether the target is dialled by `tls://` or an HTTP proxy, so that the socket's other end may not be the router. */
 export function isTunnel({ tls, proxied }: DialTarget): boolean {
   return tls === true || proxied === true;
 }

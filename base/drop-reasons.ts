@@ -1,6 +1,6 @@
 /**
- * Why the kernel drops a packet for weave: the values of the metric's label `reason`, and their meanings for users. The datapath process
- * has reasons of its own (datapath/native/counters.h).
+ * Why the kernel drops a packet for weave: the values of the metric's label `reason`, and their meanings for users. The
+ * datapath process has reasons of its own (datapath/native/counters.h).
  */
 export const dropReasons = {
   policy_egress: "a policy of the sender forbids it",

@@ -1,9 +1,10 @@
 /**
- * Two kinds of failure. Operating errors (a user, a file, the kernel) are `WeaveError`s, thrown in shells only, matched
- * by `code`, never by class or message. Invalid data from the network never throws: decoders return a `Result`.
+ * There are two kinds of failure. Operating errors (caused by a user, a file or the kernel) are `WeaveError`s. Only
+ * code that does I/O throws them, and callers match them by `code`, never by class or message. Invalid data from the
+ * network never throws: decoders return a `Result`.
  */
 
-/** Facts that name the thing: peer, address, file, limit. */
+/** The machine-readable details of an error, such as the peer, address, file or limit that it concerns. */
 export type Facts = Readonly<Record<string, string | number | boolean | undefined>>;
 
 /** The command's exit status follows from the kind of an error. */
@@ -22,7 +23,7 @@ export type ErrorKind =
 /** A module's errors, by code. */
 export type ErrorKinds = Readonly<Record<string, ErrorKind>>;
 
-/** An operating error with a stable code (`ROOM_WHAT_HAPPENED`), the facts, and what to do next in the message. */
+/** An operating error. It has a stable code (`MODULE_WHAT_HAPPENED`), facts, and a message that says what to do. */
 export class WeaveError extends Error {
   readonly code: string;
   readonly facts: Facts;

@@ -1,10 +1,11 @@
 /**
  * A host's id: six bytes derived from its public key, shown like a MAC address, and used as one (locally
- * administered, unicast). 48 bits can be ground, so whatever matters is keyed by the whole public key: `PeerKey`.
+ * administered, unicast). An attacker can find a key with a given 48-bit id by brute force, so everything that matters
+ * for security is keyed by the whole public key, `PeerKey`.
  */
 import { fromHex, toHex } from "./bytes.ts";
 
-/** `aa:bb:cc:dd:ee:ff`, lower case: the form that users read and type. */
+/** A host's id in the form that users read and type: `aa:bb:cc:dd:ee:ff`, in lower case. */
 export type HostId = string & { readonly hostId: unique symbol };
 
 /** The Ed25519 public key in 64 lower-case hex digits. Protocols identify a peer by it. */

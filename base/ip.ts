@@ -1,8 +1,8 @@
 /**
  * IP addresses and prefixes of both families, and their only parser and printer.
  *
- * An `Ip` or a `Prefix` is a string in canonical form (RFC 5952) that only this file can create. So `===` compares two of
- * them, they are keys of maps, and they go into JSON and messages as they are.
+ * An `Ip` or a `Prefix` is a string in canonical form (RFC 5952) that only this file can create. So `===` compares two
+ * of them, they are keys of maps, and they go into JSON and messages as they are.
  */
 declare const canonical: unique symbol;
 
@@ -12,7 +12,7 @@ export type Ip = string & { readonly [canonical]: "ip" };
 /** An address with a prefix length: a network (`10.32.0.0/12`), or the address of an interface (`fd00::1/64`). */
 export type Prefix = string & { readonly [canonical]: "prefix" };
 
-/** Spelled as in Kubernetes and Node. */
+/** An IP version, spelled as in Kubernetes and Node. */
 export type IpFamily = "IPv4" | "IPv6";
 export const ipFamilies: readonly IpFamily[] = ["IPv4", "IPv6"];
 
@@ -27,7 +27,10 @@ const bitsOf = { IPv4: 32, IPv6: 128 } as const;
 const octet = "(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)";
 const dottedQuad = new RegExp(`^${octet}\\.${octet}\\.${octet}\\.${octet}$`);
 
-/** Refuses all that programs read in different ways: leading zeros, hexadecimal and short IPv4 forms, and zones. */
+/**
+ * Parses an IPv4 or IPv6 address. Returns undefined for invalid text, and for forms that programs interpret
+ * differently: leading zeros, hexadecimal and short IPv4 forms, and IPv6 zones.
+ */
 export function parseIp(text: string): Ip | undefined {
   if (dottedQuad.test(text)) return text as Ip;
   const bytes = ipv6Bytes(text);
@@ -68,7 +71,7 @@ export function prefixOf(ip: Ip, length: number = bitsOf[familyOf(ip)]): Prefix 
   return `${ip}/${length}` as Prefix;
 }
 
-/** Drops the length. Also takes plain text, such as the addresses in the API's answers. */
+/** Returns a prefix's address without the `/LENGTH`. It also takes plain text, such as addresses from the API. */
 export function ipOf(prefix: Prefix): Ip;
 export function ipOf(text: string): string;
 export function ipOf(text: string): string {
@@ -85,7 +88,7 @@ export function ipBytes(ip: Ip): Uint8Array {
   return ipv6Bytes(ip) ?? new Uint8Array(ip.split(".").map(Number));
 }
 
-/** Takes 4 or 16 bytes in network order. */
+/** Returns the address with these 4 or 16 bytes in network order. @throws RangeError for any other length */
 export function ipFromBytes(bytes: ArrayLike<number>): Ip {
   if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}` as Ip;
   if (bytes.length !== 16) throw new RangeError(`an IP address has 4 or 16 bytes, not ${bytes.length}`);
@@ -107,7 +110,7 @@ export function ipValue(ip: Ip): bigint {
   return ipBytes(ip).reduce((value, byte) => (value << 8n) | BigInt(byte), 0n);
 }
 
-/** Returns an IPv4 address, or the end of an IPv6 address, as an unsigned number. */
+/** Returns an IPv4 address, or the last 32 bits of an IPv6 address, as an unsigned number. */
 export function low32Bits(ip: Ip): number {
   const bytes = ipv6Bytes(ip)?.slice(12) ?? ip.split(".");
   return ((Number(bytes[0]) * 256 + Number(bytes[1])) * 256 + Number(bytes[2])) * 256 + Number(bytes[3]);
@@ -137,7 +140,8 @@ export function masked(prefix: Prefix): Prefix {
 export function prefixContains(prefix: Prefix, text: string): boolean {
   if (familyOf(text) !== familyOf(prefix)) return false;
   const bytes = dottedQuad.test(text) ? ipBytes(text as Ip) : ipv6Bytes(text);
-  const [network, length] = [ipBytes(ipOf(prefix)), lengthOf(prefix)];
+  const network = ipBytes(ipOf(prefix));
+  const length = lengthOf(prefix);
   const maskAt = (at: number) => 0xff00 >> Math.min(8, Math.max(0, length - 8 * at));
   return bytes?.every((byte, at) => ((byte ^ (network[at] as number)) & maskAt(at)) === 0) ?? false;
 }
@@ -174,7 +178,8 @@ function ipv6Bytes(text: string): Uint8Array | undefined {
   const halves = (quad === undefined ? text : `${text.slice(0, lastGroup)}0:0`).split("::");
   const [head = [], tail = []] = halves.map((half) => (half === "" ? [] : half.split(":")));
   const missing = 8 - head.length - tail.length;
-  if (halves.length === 1 ? missing !== 0 : halves.length > 2 || missing < 1) return undefined;
+  const hasValidGroupCount = halves.length === 1 ? missing === 0 : halves.length === 2 && missing >= 1;
+  if (!hasValidGroupCount) return undefined;
   const bytes = new Uint8Array(16);
   for (const [at, group] of [...head, ...Array<string>(missing).fill("0"), ...tail].entries()) {
     if (!/^[0-9a-f]{1,4}$/i.test(group)) return undefined;

@@ -1,9 +1,12 @@
-/** IPv6 addresses that follow from others: a container's from its IPv4 address, and a link-local one from a MAC. */
+/** Derived IPv6 addresses: a container's address from its IPv4 address, and a link-local address from a MAC. */
 
 import { type Cidr, type Ipv4, ipv4Bytes } from "./address.ts";
 import { familyOf, type Ip, ipFromBytes, low32Bits, type Prefix, parseIp, prefixContains, prefixOf } from "./ip.ts";
 
-/** Returns a container's IPv6 address: the 12 bytes of the mesh's prefix, then its IPv4 address. The subnet follows likewise. */
+/**
+ * Returns a container's IPv6 address: the 12 bytes of the mesh's prefix, then its IPv4 address.
+ * The prefix length is 96 plus that of the IPv4 subnet.
+ */
 export function ipv6Of(meshPrefix: Uint8Array, { address, prefixLength }: Cidr): Prefix {
   return prefixOf(ipFromBytes([...meshPrefix.subarray(0, 12), ...ipv4Bytes(address)]), 96 + prefixLength);
 }

@@ -2,7 +2,7 @@
 
 const labelWord = /^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
 
-/** RFC 1123, in lower case. */
+/** Whether the text is a DNS subdomain name as in RFC 1123, in lower case. */
 export function isSubdomain(text: string): boolean {
   return text.length <= 253 && text.split(".").every((label) => /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(label));
 }
@@ -11,7 +11,7 @@ export function isNamespace(text: string): boolean {
   return text.length <= 63 && isSubdomain(text) && !text.includes(".");
 }
 
-/** `app`, or `example.com/app`. */
+/** Whether the text is a valid Kubernetes label key, such as `app` or `example.com/app`. */
 export function isLabelKey(text: string): boolean {
   const [name = "", prefix, ...others] = text.split("/").reverse();
   return labelWord.test(name) && (prefix === undefined || isSubdomain(prefix)) && others.length === 0;

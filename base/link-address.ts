@@ -1,7 +1,9 @@
 /**
- * The address in a link of the topology whose author has not seen the peer there by TCP. `192.168.1.5 (tunnel)`: the connection passes
- * a proxy or a front. `203.0.113.7 (datagrams)`: it runs in the session of the two datapaths. `parseHostPort` refuses these texts, so
- * only code that accepts a guess gets the address.
+ * Each host publishes its connections (links) in the mesh's topology, with the peer's address. A suffix marks an
+ * address that is unverified, because the host has no direct TCP connection with the peer at that address:
+ * - `192.168.1.5 (tunnel)`: the connection passes through an HTTP proxy or a reverse proxy.
+ * - `203.0.113.7 (datagrams)`: the connection runs inside the UDP session of the two datapath processes.
+ * `parseHostPort` refuses these texts, so code gets an unverified address only if it asks for one with `linkAddress`.
  */
 const tunnelSuffix = " (tunnel)";
 const datagramSuffix = " (datagrams)";
@@ -22,8 +24,8 @@ export function isDatagramLink(remote: string): boolean {
   return remote.endsWith(datagramSuffix);
 }
 
-/** The address of any link, seen or guessed. */
+/** Returns the address of a topology link without the suffix " (tunnel)" or " (datagrams)". It may be unverified. */
 export function linkAddress(remote: string): string {
-  const suffix = [tunnelSuffix, datagramSuffix].find((one) => remote.endsWith(one));
+  const suffix = [tunnelSuffix, datagramSuffix].find((candidate) => remote.endsWith(candidate));
   return suffix === undefined ? remote : remote.slice(0, -suffix.length);
 }

@@ -1,11 +1,11 @@
-/** Lists, item by item. */
+/** Functions that compare, interleave, shorten and search lists. */
 
-/** The same items in the same order, by default the very same: then the work on them need not be repeated. */
+/** Whether both lists have equal items in the same order. By default, items are compared with `===`. */
 export function areSameItems<T>(a: readonly T[], b: readonly T[], areSame = (x: T, y: T) => x === y): boolean {
   return a.length === b.length && a.every((item, at) => areSame(item, b[at] as T));
 }
 
-/** The first item of each group, then the second of each, and so on. */
+/** Interleaves the items by group: returns the first item of each group, then the second of each, and so on. */
 export function roundRobin<T>(items: Iterable<T>, groupOf: (item: T) => unknown): readonly T[] {
   const counts = new Map<unknown, number>();
   const rounds: T[][] = [];
@@ -19,27 +19,43 @@ export function roundRobin<T>(items: Iterable<T>, groupOf: (item: T) => unknown)
   return rounds.flat();
 }
 
-/** @example abridged(["a", "b", "c"], 2) // "a, b and 1 more" */
+/**
+ * Joins at most `shownMax` names, and says how many were left out.
+ * @example abridged(["a", "b", "c"], 2) // "a, b and 1 more"
+ */
 export function abridged(names: readonly string[], shownMax: number, separator = ", "): string {
   const more = names.length > shownMax ? ` and ${names.length - shownMax} more` : "";
   return names.slice(0, shownMax).join(separator) + more;
 }
 
-/** @example abridgedLines(["a", "b", "c"], 1, "warnings") // ["a", "and 2 more warnings"] */
+/**
+ * Shortens a list to `shownMax` lines, and adds a line that says how many were left out.
+ * @example abridgedLines(["a", "b", "c"], 1, "warnings") // ["a", "and 2 more warnings"]
+ */
 export function abridgedLines(lines: readonly string[], shownMax: number, what: string): readonly string[] {
-  // A single further line is no longer than the note about it.
+  // If only one line is over the limit, show it: the note "and 1 more" would take a line too.
   return lines.length > shownMax + 1
     ? [...lines.slice(0, shownMax), `and ${lines.length - shownMax} more ${what}`]
     : lines;
 }
 
-/** The index of the first item that is not `isBefore`. All items that are must come first. O(log items). */
+/**
+ * Returns the index of the first item for which `isBefore` is false, by binary search.
+ * All items for which it is true must come first in the list.
+ */
 export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
-  let [low, high] = [0, items.length];
+  let low = 0;
+  let high = items.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (isBefore(items[middle] as T)) low = middle + 1;
     else high = middle;
   }
   return low;
+}
+
+/** Orders strings by code unit, or integers by value, for `sort`. Unlike `localeCompare`, it is the same on every host. */
+export function compare<Value extends string | bigint>(a: Value, b: Value): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
 }

@@ -1,9 +1,9 @@
 /**
- * The one shape of every protocol: a deterministic machine without I/O.
+ * The interface of every protocol: a deterministic state machine without I/O.
  *
- * A machine never reads a clock, draws its own entropy, or calls back. Its driver (the router's shell, or the
- * simulator) feeds inputs, carries out the outputs in their order, and calls again at `wakeAt`. `persist` is a
- * barrier: outputs after it may leave only once it is durable.
+ * A machine never reads a clock, draws its own entropy, or calls back. Its driver (the router's I/O layer, or the
+ * simulator) feeds it inputs, carries out the outputs in their order, and calls it again at `wakeAt`. A `persist`
+ * output is a barrier: later outputs may leave the host only once its data is durable.
  */
 import type { Millis } from "./time.ts";
 
@@ -16,14 +16,14 @@ export interface Machine<Input, Output, Status> {
   status(): Status;
 }
 
-/** Time has passed `wakeAt()`. Every machine accepts it, at any time. */
+/** The input that tells a machine that the time of `wakeAt()` has come. Every machine accepts it at any time. */
 export interface Wake {
   readonly kind: "wake";
 }
 
 /**
- * Something an operator may want to know. `name` is kebab-case and stable; `facts` name peers, addresses and counts. The
- * shell makes a log line and a counter of each.
+ * Something an operator may want to know. `name` is kebab-case and stable; `facts` name peers, addresses and counts.
+ * The router turns each event into a log line, and counts it.
  */
 export interface EventOutput {
   readonly kind: "event";
@@ -39,10 +39,13 @@ export interface PersistOutput {
 }
 
 export interface DurableWrite {
-  /** `module/name...`, e.g. `ipam/ring`. */
+  /** The key in the store. It starts with the module's name, as in `ipam/ring`. */
   readonly key: string;
   readonly value: Uint8Array | undefined;
-  /** A copy of data that other hosts send again. If the disk has no room, it waits in memory and is no barrier. */
+  /**
+   * Set if the value is a copy of data that other hosts will send again. If the disk is full, the write waits in
+   * memory, and does not hold back later outputs.
+   */
   readonly mayWait?: true;
 }
 

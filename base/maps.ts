@@ -1,4 +1,4 @@
-/** Maps that fill or limit themselves. */
+/** Helpers for maps that create missing entries or limit their size. */
 import type { Millis } from "./time.ts";
 
 /** Returns the value of `key`, after storing the result of `create` if there was none. */
@@ -14,14 +14,14 @@ export function getOrCreate<Key, Value>(
   return value;
 }
 
-/** Makes the entry the last one, and drops the first one if there are more than `sizeMax`. */
+/** Sets the entry as the map's newest, and evicts the oldest entry if there are more than `sizeMax`. */
 export function setLatest<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, sizeMax: number): void {
   map.delete(key);
   map.set(key, value);
   if (map.size > sizeMax) map.delete(map.keys().next().value as Key);
 }
 
-/** The latest `sizeMax` entries, each for `keepMs` after it was last set. The latest is the last. */
+/** A map of the newest `sizeMax` entries, ordered from old to new. An entry expires `keepMs` after it was last set. */
 export class RecentMap<Key, Value> {
   readonly #sizeMax: number;
   readonly #keepMs: Millis;
@@ -36,7 +36,7 @@ export class RecentMap<Key, Value> {
     setLatest(this.#entries, key, { value, at: now }, this.#sizeMax);
   }
 
-  /** Returns the value, and removes it. */
+  /** Removes the entry and returns its value. Returns undefined if the entry is absent or has expired. */
   take(now: Millis, key: Key): Value | undefined {
     const entry = this.#entries.get(key);
     this.#entries.delete(key);

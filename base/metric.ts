@@ -1,19 +1,19 @@
 /**
- * Metrics for Prometheus: a name, kind, help and labels, and how to read the samples from a snapshot. Names begin with `weave_`,
- * units are base units (seconds, bytes), and counters end in `_total`.
+ * Metrics for Prometheus: a name, kind, help and labels, and how to read the samples from a snapshot. Names begin with
+ * `weave_`, units are base units (seconds, bytes), and counters end in `_total`.
  */
 
 type Labels = Readonly<Record<string, string>>;
 export type Sample = readonly [value: number | null, labels?: Labels];
 
-/** `Reading` is the part of the snapshot that the metric needs. */
+/** The definition of one metric. `Reading` is the part of the snapshot from which its samples are read. */
 export interface Metric<Reading> {
   readonly name: string;
   readonly kind: "gauge" | "counter";
-  /** One line, without a backslash. */
+  /** The metric's HELP text. It must be one line, without a backslash. */
   readonly help: string;
   readonly labels: readonly string[];
-  /** Samples without a value are left out. */
+  /** Returns the metric's samples. A sample whose value is null is not exported. */
   readonly read: (reading: Reading) => readonly Sample[];
 }
 
@@ -37,12 +37,12 @@ export function counter<Reading>(
   return { name: `weave_${name}`, kind: "counter", help, labels, read };
 }
 
-/** Metrics that read their samples from `reading`. */
+/** Binds the metrics to `reading`, so that their `read` functions need no argument. */
 export function withReading<Reading>(metrics: readonly Metric<Reading>[], reading: Reading): readonly Metric<void>[] {
   return metrics.map((metric) => ({ ...metric, read: () => metric.read(reading) }));
 }
 
-/** A gauge with one sample and no labels. Null: there is no sample. */
+/** Defines a gauge with one sample and no labels. If `read` returns null, the gauge has no sample. */
 export function singleGauge<Reading>(name: string, help: string, read: (reading: Reading) => number | null) {
   return gauge<Reading>(name, help, [], (reading) => [[read(reading)]]);
 }
@@ -56,7 +56,7 @@ export const dropPrefix = /^drop(?=[A-Z])/;
 export const snake = (name: string) => name.replace(/(?<=.)[A-Z]/g, (letter) => `_${letter}`).toLowerCase();
 export const seconds = (ms: number | null) => (ms === null ? null : ms / 1_000);
 
-/** The drops among the counters of the datapath process, by reason. */
+/** Selects the drop counters from all counters of the datapath process, and returns them keyed by the drop reason. */
 export function dropsIn(counts: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
   const drops = Object.entries(counts).filter(([name]) => dropPrefix.test(name));
   return Object.fromEntries(drops.map(([name, count]) => [snake(name.replace(dropPrefix, "")), count]));

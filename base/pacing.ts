@@ -1,8 +1,11 @@
 /**
- * Paces an action that many changes trigger. The first run begins at once and the next after `leastMs`. While changes
- * continue, each wait doubles, up to `mostMs`. A pause of two waits (each at least `leastMs`) resets the wait. So a
- * single change travels fast, and a forming mesh, where each link changes two records, handles many changes in one
- * run. If the cost of a run grows with the number of peers, so do the waits: a small mesh stays fast.
+ * Limits how often an action runs when many changes trigger it. The first run begins at once, and the next after
+ * `leastMs`. While changes continue, the wait doubles with each run, up to `mostMs`. It is reset when the time between
+ * two runs exceeds both twice the current wait and twice `leastMs`.
+ *
+ * So a single change is handled quickly, and a burst is handled in few runs. Bursts occur while a mesh forms, because
+ * each new connection changes the records of two hosts. For an action whose cost grows with the number of peers, the
+ * waits can grow with that number too, so that a small mesh stays fast.
  */
 import type { Millis } from "./time.ts";
 
@@ -10,10 +13,10 @@ const floorMs = 50;
 
 export interface PacingLimits {
   readonly leastMs: Millis;
-  /** In a small mesh, this times the number of peers replaces `leastMs`, down to `floorMs`. */
+  /** If set, the shortest wait is this value times the number of peers, between `floorMs` and `leastMs`. */
   readonly leastPerPeerMs?: Millis;
   readonly mostMs: Millis;
-  /** In a large mesh, this times the number of peers replaces `mostMs`. */
+  /** If set, the longest wait is this value times the number of peers, where that exceeds `mostMs`. */
   readonly mostPerPeerMs?: Millis;
 }
 
@@ -32,6 +35,7 @@ export class Pacing {
     return this.#lastAt + this.#waitMs;
   }
 
+  /** Records that the action ran at `now`, and computes the wait before the next run. */
   took(now: Millis, peers = 0): void {
     const { leastMs, mostMs, mostPerPeerMs = 0 } = this.#limits;
     const rushes = now - this.#lastAt <= 2 * Math.max(leastMs, this.#waitMs);

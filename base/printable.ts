@@ -1,6 +1,6 @@
 /**
- * Text from other hosts, containers and files on its way to a terminal or a log. A terminal obeys some characters instead of printing
- * them, and some end a line of the log.
+ * Sanitizes text from other hosts, containers and files before it reaches a terminal or a log. A terminal obeys some
+ * characters instead of printing them, and some characters end a line of the log.
  */
 import { utf8Encode } from "./bytes.ts";
 
@@ -23,14 +23,15 @@ export function printable(text: string, bytesMax: number): string {
 }
 
 /**
- * Writes unprintable characters as JSON does, so the meaning of JSON stays the same. The result is one line.
+ * Replaces unprintable characters with JSON's escapes, so the result is one line. If the text is JSON, its value does
+ * not change.
  * @example escapeControls("\x1b[2J") // "\\u001b[2J"
  */
 export function escapeControls(text: string): string {
-  return text.replace(unprintable, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return text.replace(unprintable, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-/** The same for text with line breaks and tabs of the program's own. */
+/** Like `escapeControls`, but keeps line breaks and tabs. Use it for text whose layout the program itself has made. */
 export function escapeLines(text: string): string {
   return text.replace(/[^\n\t]+/g, escapeControls);
 }

@@ -2,7 +2,7 @@
 import { type Cidr, cidrContains, parseCidr } from "./address.ts";
 import { privatePrefixes } from "./ip.ts";
 
-/** RFC 1918, and the shared addresses of RFC 6598. */
+/** The private IPv4 networks of RFC 1918, and the shared address space of RFC 6598. */
 export const privateNetworks: readonly Cidr[] = privatePrefixes.flatMap((prefix) => parseCidr(prefix) ?? []);
 
 /** Whether all addresses of the network are private. */

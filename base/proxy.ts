@@ -5,17 +5,17 @@ import { isLoopback, parseIpOrPrefix, prefixContains } from "./ip.ts";
 
 export interface HttpProxy {
   readonly server: DialTarget;
-  /** `user:password`, percent-encoded. Never show it. */
+  /** The proxy's credentials as `user:password`, percent-encoded. Never log or display them. */
   readonly credentials: string | undefined;
   /** The hosts that are dialled without the proxy, as in `NO_PROXY`. */
   readonly bypass: string;
 }
 
-/** For errors, which must not repeat the URL. */
+/** The error text for an invalid proxy URL. It does not repeat the URL, which may contain a password. */
 export const invalidProxy =
   "not a valid proxy. Use http://HOST:PORT or https://HOST:PORT, with USER:PASSWORD@ if needed";
 
-/** Lower case comes first, as in curl. */
+/** The environment variables that name the proxy. The lower-case name takes precedence, as in curl. */
 export const proxyVariables: readonly string[] = ["https_proxy", "HTTPS_PROXY"];
 
 export function proxyEnvironment(
@@ -25,7 +25,7 @@ export function proxyEnvironment(
   return { url: first(proxyVariables), bypass: first(["no_proxy", "NO_PROXY"]) };
 }
 
-/** Unlike `URL`, accepts a missing scheme and any character in the password. */
+/** Parses a proxy URL, or returns undefined. Unlike `URL`, it accepts a missing scheme and any password character. */
 export function parseProxy(url: string, bypass = ""): HttpProxy | undefined {
   const [, scheme = "http", credentials, place = ""] = /^(?:(\w+):\/\/)?(?:(.*)@)?([^@/]+)\/?$/.exec(url.trim()) ?? [];
   if (!/^https?$/i.test(scheme)) return undefined;
@@ -34,7 +34,10 @@ export function parseProxy(url: string, bypass = ""): HttpProxy | undefined {
   return server && { server: { ...server, ...(tls && { tls }) }, credentials, bypass };
 }
 
-/** An entry is `*`, an address, a network, or a domain with its subdomains; with or without a port. Names are not resolved. */
+/**
+ * Whether the target is dialled without the proxy. Each entry of `bypass` is `*`, an address, a network, or a domain
+ * with its subdomains, with or without a port. Names are not resolved. Loopback always bypasses the proxy.
+ */
 export function bypasses({ bypass }: HttpProxy, target: Endpoint): boolean {
   const host = plainName(target.host);
   if (host === "localhost" || isLoopback(host)) return true;

@@ -1,6 +1,7 @@
 /**
- * Which addresses a DNS name may open. The owner of a name can point it at any address, so it must not open the LAN, the host, the mesh
- * or a cloud's metadata service (DNS rebinding; Jackson et al., "Protecting Browsers from DNS Rebinding Attacks", 2007). Pure.
+ * Decides to which addresses a permitted DNS name may give access. The owner of a name can point it at any address, so
+ * a name must not give access to the LAN, the host, the mesh or a cloud's metadata service (DNS rebinding; Jackson et
+ * al., "Protecting Browsers from DNS Rebinding Attacks", 2007).
  */
 import {
   familyOf,
@@ -26,10 +27,10 @@ const special = [
   "2001::/32",
   "2002::/16",
 ] as readonly string[] as readonly Prefix[];
-/** RFC 6052. On a network with only IPv6, all sites with only IPv4 have their addresses here. */
+/** The NAT64 prefix (RFC 6052). On an IPv6-only network, all IPv4-only sites have their addresses in it. */
 const nat64 = "64:ff9b::/96" as Prefix;
 
-/** `local`: the mesh's ranges, which need not be private. */
+/** Whether the address is on the public internet. `local` lists the mesh's ranges, which are never public here. */
 export function isPublicAddress(address: Ip, local: readonly Prefix[]): boolean {
   if (prefixContains(nat64, address)) return isPublicAddress(ipFromBytes(ipBytes(address).subarray(12)), local);
   if (familyOf(address) === "IPv6" && !prefixContains(publicIpv6, address)) return false;

@@ -1,16 +1,16 @@
 /**
- * Injected randomness. Cores draw from a `Random`; the shell backs it with the kernel's generator, simulations with
- * `seededRandom`, so that a seed replays a run.
+ * Injected randomness. State machines draw from a `Random`. The router backs it with the kernel's generator, and
+ * simulations with `seededRandom`, so that a seed replays a run.
  */
 
 export interface Random {
-  /** `length` random bytes. */
+  /** Returns `length` random bytes. */
   bytes(length: number): Uint8Array;
-  /** Uniform in [0, 2^32). */
+  /** Returns a uniformly distributed integer in [0, 2^32). */
   uint32(): number;
 }
 
-/** Uniform in [0, bound), for 0 < bound <= 2^32, without modulo bias. */
+/** Returns a uniformly distributed integer in [0, bound), for 0 < bound <= 2^32, without modulo bias. */
 export function randomBelow(random: Random, bound: number): number {
   const limit = 2 ** 32 - (2 ** 32 % bound);
   for (;;) {
@@ -19,12 +19,12 @@ export function randomBelow(random: Random, bound: number): number {
   }
 }
 
-/** Uniform in [0, 1). */
+/** Returns a uniformly distributed number in [0, 1). */
 export function randomFraction(random: Random): number {
   return random.uint32() / 2 ** 32;
 }
 
-/** Fisher-Yates on a copy. */
+/** Returns a shuffled copy of the items (Fisher-Yates). */
 export function shuffled<T>(random: Random, items: readonly T[]): T[] {
   const result = [...items];
   for (let i = result.length - 1; i > 0; i--) {

@@ -1,5 +1,5 @@
 /** Advice that the protocols, the router and `weave doctor` all give. */
 
-/** For the host with the copied disk. */
+/** The command that gives a host a new identity. It is the remedy for a host whose disk was copied from another. */
 export const newIdentityRemedy =
   "`weave join --identity new TOKEN` (TOKEN: from `weave invite`; with a password or --open: `weave launch --identity new HOST`)";

@@ -1,4 +1,7 @@
-/** Estimates the round-trip time of a path from samples, as TCP does (RFC 6298). All values are 0 before the first sample. */
+/**
+ * Estimates the round-trip time of a path from samples, as TCP does (RFC 6298). All values are 0 before the first
+ * sample.
+ */
 import type { Millis } from "./time.ts";
 
 export class RoundTrip {
@@ -13,12 +16,12 @@ export class RoundTrip {
     this.#smoothedMs = before === undefined ? ms : (7 * before + ms) / 8;
   }
 
-  /** Rises at once and falls slowly, because a queue fills between two samples. */
+  /** The expected round-trip time. It rises at once and falls slowly, because a queue can fill between two samples. */
   get expectedMs(): Millis {
     return Math.max(this.#smoothedMs ?? 0, this.latestMs);
   }
 
-  /** An answer that takes longer is probably lost. The caller adds its own minimum. */
+  /** The time after which an answer is probably lost (RFC 6298's RTO). The caller applies its own minimum. */
   get timeoutMs(): Millis {
     return (this.#smoothedMs ?? 0) + 4 * this.#variationMs;
   }

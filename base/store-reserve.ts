@@ -1,7 +1,7 @@
 /**
- * Space that the store keeps inside its own files, where no other program can take it: free pages in the database, and a
- * write-ahead log that never shrinks. So writes stay durable on a full disk (decision 0085). That does not hold on file systems
- * that copy on write.
+ * Space that the store keeps inside its own files, where no other program can take it: free pages in the database, and
+ * a write-ahead log that never shrinks. So writes stay durable on a full disk (docs/design/router.md#a-full-disk). The
+ * reserve does not help on copy-on-write file systems, where even overwriting a file needs free space.
  */
 
 import {
@@ -20,11 +20,14 @@ import { dirname } from "node:path";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { ignoreError } from "./ignored-errors.ts";
 
-/** In each of the two files. The last half is for writes that can neither wait nor be refused. */
+/**
+ * The size of the reserve. The database file and its write-ahead log each hold this much spare space.
+ * The last half is kept for urgent writes, which can neither wait nor be refused.
+ */
 const reserveBytes = 1_048_576;
-/** SQLite's default. */
+/** SQLite's default page size. */
 export const pageBytes = 4_096;
-/** SQLite ignores the content of a log that begins so. */
+/** SQLite treats a write-ahead log whose header is all zeros as empty, whatever follows the header. */
 const emptyLogHeader = Buffer.alloc(32);
 
 export class StoreReserve {
@@ -38,17 +41,17 @@ export class StoreReserve {
     this.#freePages = database.prepare("PRAGMA freelist_count");
   }
 
-  /** Whether the first half of the reserve has room for so many bytes. */
+  /** Whether `bytes` fit into the reserve without touching its last half, which is kept for urgent writes. */
   covers(bytes: number): boolean {
     return this.#spareBytes() - bytes >= reserveBytes / 2;
   }
 
-  /** Lets the next transaction overwrite the log from its start. */
+  /** Checkpoints the write-ahead log, so that the next transaction can overwrite the log from its start. */
   rewindLog(): void {
     this.#database.exec("PRAGMA wal_checkpoint(PASSIVE)");
   }
 
-  /** Restores the reserve if a quarter is used, and the disk has room. */
+  /** Restores the reserve to its full size if more than a quarter is used and the disk has room. */
   refill(): void {
     if (this.#spareBytes() >= 0.75 * reserveBytes || isDiskFull(this.#file, reserveBytes)) return;
     try {
@@ -61,7 +64,10 @@ export class StoreReserve {
     }
   }
 
-  /** Closes the database. SQLite then deletes the log; a second name keeps its space for the next launch. */
+  /**
+   * Closes the database, but keeps the disk space of the write-ahead log for the next launch. SQLite deletes the log on
+   * closing, so the file is saved by a hard link, marked as empty, and put back.
+   */
   close(): void {
     const log = logOf(this.#file);
     const kept = `${log}.kept`;
@@ -69,12 +75,12 @@ export class StoreReserve {
       rmSync(kept, { force: true });
       linkSync(log, kept);
       this.#database.close();
-      // Another process has the database open, or the log could not be copied into it.
+      // If the log still exists, another process has the database open, or the checkpoint into the database failed.
       if (existsSync(log)) return;
       writeFileSync(kept, emptyLogHeader, { flag: "r+", flush: true });
       renameSync(kept, log);
     } catch {
-      // The next launch makes a new log.
+      // Without the kept log, SQLite creates a new write-ahead log at the next launch.
       ignoreError("store-log-is-recreated");
       if (this.#database.isOpen) this.#database.close();
     } finally {
@@ -99,7 +105,7 @@ export function isDiskFull(file: string, bytes = 0): boolean {
   }
 }
 
-/** Whether the database file alone has all data. */
+/** Whether the write-ahead log is absent or empty, so that the database file alone has all data. */
 export function isLogEmpty(file: string): boolean {
   if (!existsSync(logOf(file))) return true;
   const header = Buffer.alloc(emptyLogHeader.length);

@@ -2,13 +2,13 @@
  * The durable store of a router: keys and values in one SQLite table, for every module that persists.
  *
  * `write` is one transaction and returns when it is on disk: synchronous=FULL, so SQLite syncs before COMMIT returns.
- * Journal mode WAL: a commit is one append and one sync of the log, where the rollback journal takes two syncs of two
- * files and a change of a directory; a torn log is cut at its last whole commit when the file is opened again. The
- * directory is synced after the file is made. State machines read only at launch, so nothing is cached.
+ * The journal mode is WAL, so a commit is one append and one sync of the log; a rollback journal would take two syncs
+ * of two files and a change of a directory. When the file is opened again, a torn log is cut at its last whole commit.
+ * The directory is synced after the file is created. State machines read only at launch, so nothing is cached.
  * On a full disk the store writes into its reserve (store-reserve.ts).
  *
- * The schema's version is the file's `user_version`, and a newer one is refused. Every failure is a WeaveError that names the
- * file: STORE_CORRUPT, STORE_FULL, STORE_NEWER, STORE_LOCKED, STORE_UNUSABLE.
+ * The schema's version is the file's `user_version`, and a newer one is refused. Every failure is a WeaveError that
+ * names the file: STORE_CORRUPT, STORE_FULL, STORE_NEWER, STORE_LOCKED, STORE_UNUSABLE.
  */
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from "node:fs";
 import path from "node:path";
@@ -19,7 +19,7 @@ import { isDiskFull, isLogEmpty, pageBytes, StoreReserve } from "./store-reserve
 
 export const schemaVersion = 1;
 
-/** Sorts behind every character of a key. */
+/** The highest Unicode code point. Appended to a prefix, it is the upper bound of the keys that have this prefix. */
 const lastCharacter = "\u{10ffff}";
 
 export class SqliteStore implements DurableState {
@@ -44,7 +44,7 @@ export class SqliteStore implements DurableState {
     this.#reserve.refill();
   }
 
-  /** Opens `file`, or makes it with its directory (0700). */
+  /** Opens the store in `file`. Creates the file and its directory (mode 0700) if they do not exist. */
   static open(file: string): SqliteStore {
     return withNamedFailure(file, () => {
       mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
@@ -71,7 +71,7 @@ export class SqliteStore implements DurableState {
     withNamedFailure(file, () => {
       const url = new URL("file:///");
       url.pathname = path.resolve(file).replaceAll("%", "%25");
-      // No process has the file open, and a reader would create a log beside it.
+      // With an empty write-ahead log, no process has the file open. Open it as immutable, or SQLite creates a log.
       if (isLogEmpty(file)) url.searchParams.set("immutable", "1");
       using database = new DatabaseSync(url, { readOnly: true, timeout: 2_000 });
       checkedVersion(database, file);
@@ -93,13 +93,20 @@ export class SqliteStore implements DurableState {
     return isDiskFull(this.file);
   }
 
-  /** False if the disk is full, and `writes` would take the part of the reserve that the protocols need. */
+  /**
+   * Whether there is room for `writes`. On a full disk they must fit into the reserve (store-reserve.ts), without using
+   * the half that is kept for the protocols' urgent writes.
+   */
   hasRoomFor(writes: readonly DurableWrite[]): boolean {
     const bytes = bytesOf(writes);
     return !isDiskFull(this.file, bytes) || this.#reserve.covers(bytes);
   }
 
-  /** Applies all of `writes` or none; durable when it returns. Those with `mayWait` follow with a later call if there is no room. */
+  /**
+   * Applies the writes in one transaction, which is durable when the call returns. If the disk has no room, writes with
+   * `mayWait` stay in memory until a later call.
+   * @throws STORE_FULL, STORE_CORRUPT, STORE_LOCKED, STORE_UNUSABLE, API_ROUTER_ENDING
+   */
   write(writes: readonly DurableWrite[]): void {
     this.#assertOpen();
     for (const write of writes) {
@@ -113,7 +120,7 @@ export class SqliteStore implements DurableState {
       this.#commit(hasRoom ? all : urgent, isDiskFull(this.file, bytesOf(all)));
       if (hasRoom) this.#waiting.clear();
     } catch (error) {
-      // The disk has just become full.
+      // STORE_FULL means that the disk has filled since the check above. Then retry the urgent writes in the reserve.
       if ((error as WeaveError).code !== "STORE_FULL") throw error;
       this.#commit(urgent, true);
     }
@@ -142,19 +149,19 @@ export class SqliteStore implements DurableState {
     this.#reserve.close();
   }
 
-  /** The API outlives the store, because it must answer the request to stop. */
+  /** Throws if the store is closed. Requests can still arrive then, because the API must answer the request to stop. */
   #assertOpen(): void {
     if (!this.#database.isOpen) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
   }
 }
 
-/** An estimate of the pages that the writes change or add. */
+/** Estimates the disk space that the writes need: one page for each write, plus its value. */
 function bytesOf(writes: readonly DurableWrite[]): number {
   return writes.reduce((sum, { value }) => sum + pageBytes + (value?.length ?? 0), 0);
 }
 
 function prepare(database: DatabaseSync, file: string): void {
-  // Without other readers SQLite needs no new file for the index of its log.
+  // In exclusive mode SQLite needs no shared-memory file for the WAL index, which it could not create on a full disk.
   if (isDiskFull(file)) database.exec("PRAGMA locking_mode = EXCLUSIVE");
   database.exec("PRAGMA journal_mode = WAL");
   database.exec("PRAGMA synchronous = FULL");
@@ -166,7 +173,7 @@ function prepare(database: DatabaseSync, file: string): void {
     COMMIT`);
 }
 
-/** The schema's version; 0 in a new file. @throws STORE_CORRUPT, STORE_NEWER */
+/** Checks the file's integrity, and returns its schema version: 0 in a new file. @throws STORE_CORRUPT, STORE_NEWER */
 function checkedVersion(database: DatabaseSync, file: string): number {
   const [row] = database.prepare("PRAGMA quick_check(1)").all();
   if (row?.["quick_check"] !== "ok") throw corrupt(file, String(row?.["quick_check"]));
@@ -179,7 +186,7 @@ function checkedVersion(database: DatabaseSync, file: string): number {
   );
 }
 
-/** Makes the names in it durable. */
+/** Syncs a directory, so that the names of newly created files in it are durable. */
 function syncDirectory(folder: string): void {
   const descriptor = openSync(folder, "r");
   fsyncSync(descriptor);
@@ -195,7 +202,7 @@ function corrupt(file: string, reason: string, cause?: unknown): WeaveError {
   );
 }
 
-/** Turns SQLite's failures into ours; `errcode` is SQLite's extended result code, whose low byte is the primary one. */
+/** Turns SQLite's errors into WeaveErrors. `errcode` is SQLite's extended result code; its low byte is the primary. */
 function withNamedFailure<T>(file: string, action: () => T): T {
   try {
     return action();

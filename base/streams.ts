@@ -1,4 +1,4 @@
-/** Reads text whose length another program chooses. Above `lengthMax` it ends the stream, and throws `tooLong()`. */
+/** Reads a stream to its end as text. If the text exceeds `lengthMax`, it ends the stream and throws `tooLong()`. */
 export async function wholeText(
   chunks: AsyncIterable<string>,
   lengthMax: number,

@@ -1,7 +1,7 @@
-/** Distinguishes the socket of a running process from the file that a killed one leaves. */
+/** Distinguishes the unix socket of a running process from the stale file that a killed process leaves. */
 import { connect } from "node:net";
 
-/** True also for a process that hangs, because the kernel accepts the connection. */
+/** Whether a process listens on the socket. This is true for a hung process too, because the kernel accepts for it. */
 export function isServed(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(path);
@@ -9,7 +9,7 @@ export function isServed(path: string): Promise<boolean> {
       socket.destroy();
       resolve(true);
     });
-    // EAGAIN: its queue of connections is full.
+    // EAGAIN means that a process listens, but its backlog of connections is full.
     socket.on("error", ({ code }: NodeJS.ErrnoException) => resolve(code === "EAGAIN"));
   });
 }

@@ -1,6 +1,7 @@
 /**
- * Checks protobuf messages from other hosts with schemas. The result is a new object with known fields and limits, and shares no
- * memory with the input. The decoder gives each absent field the default of its type: 0, false, no text, no bytes or null.
+ * Checks protobuf messages from other hosts with schemas. The result is a new object with known fields and limits, and
+ * shares no memory with the input. The decoder gives each absent field the default of its type: 0, false, no text, no
+ * bytes or null.
  */
 import * as v from "valibot";
 import { decodeSafely, plain } from "./bytes.ts";
@@ -8,7 +9,7 @@ import { failed, ok, type Result } from "./error.ts";
 import { peerKeyOf } from "./host-id.ts";
 import { isPrintable } from "./printable.ts";
 
-/** A message's class in `generated/`. */
+/** The class that protobuf.js generates for a message, in `generated/`. */
 interface Codec {
   encode(fields: never): { finish(): Uint8Array };
   decode(bytes: Uint8Array): object;
@@ -20,7 +21,7 @@ export const anyBytes = v.pipe(
 );
 export const keyField = v.pipe(bytesOf(32), v.transform(peerKeyOf));
 
-/** Bytes with one of these lengths. */
+/** Returns a schema for a bytes field that has one of these lengths. */
 export function bytesOf(...lengths: readonly number[]) {
   const isRight = ({ length }: Uint8Array) => lengths.includes(length);
   return v.pipe(anyBytes, v.check(isRight));
@@ -30,36 +31,41 @@ export function bytesUpTo(lengthMax: number) {
   return v.pipe(anyBytes, v.maxLength(lengthMax));
 }
 
-/** Both ends are included. */
+/** Returns a schema for a number from `least` to `most`, inclusive. */
 export function numberIn(least: number, most: number) {
   return v.pipe(v.number(), v.minValue(least), v.maxValue(most));
 }
 
-/** Text that cannot forge a line of the log, or control a terminal. */
+/** Returns a schema for text that cannot forge a line of the log, or control a terminal. */
 export function printableUpTo(bytesMax: number) {
   const isRight = (text: string) => isPrintable(text, bytesMax);
   return v.pipe(v.string(), v.check(isRight));
 }
 
-/** Checks the length first, because a small message can hold a great many empty items. */
+/** Returns a schema for a list. It checks the length first, because a small message can hold very many empty items. */
 export function listOf<Item extends v.GenericSchema>(item: Item, lengthMax: number) {
   const list = v.custom<v.InferInput<Item>[]>(Array.isArray);
   return v.pipe(list, v.maxLength(lengthMax), v.array(item), v.readonly());
 }
 
-/** Reads the default of the field's type as undefined. */
+/**
+ * Makes a schema optional: protobuf's default value for the field (0, false, empty text or bytes) becomes undefined.
+ */
 export function unlessDefault<Schema extends v.GenericSchema>(schema: Schema) {
   const given = (value: unknown) =>
     value instanceof Uint8Array && value.length === 0 ? undefined : value || undefined;
   return v.optional(v.pipe(v.unknown(), v.transform(given), v.optional(schema)));
 }
 
-/** One case of a `oneof`. Its result has the field `kind`. */
+/** Returns a schema for one case of a protobuf `oneof`. Its result names the case in the field `kind`. */
 export function caseOf<const Kind extends string, Entries extends v.ObjectEntries>(kind: Kind, entries: Entries) {
   return v.object({ kind: v.optional(v.literal(kind), kind), ...entries });
 }
 
-/** Checks a decoded message. The reason for a failure is `name` and the field, such as `hello-port`. */
+/**
+ * Checks a decoded message against the schema. On failure, the result's reason joins `name` and the name of the invalid
+ * field, such as `hello-port`.
+ */
 export function readAs<Schema extends v.GenericSchema>(
   schema: Schema,
   message: unknown,
@@ -82,7 +88,10 @@ export function decodeAs<Schema extends v.GenericSchema>(
   return decoded.ok ? readAs(schema, decoded.value, name) : decoded;
 }
 
-/** Checks the first field of `cases` that the decoded message has. Undefined: it has none, so it may be of a newer version. */
+/**
+ * Validates the first field of `cases` that is set in the decoded message.
+ * Returns undefined if none is set, in which case the message may come from a newer version.
+ */
 export function readCase<Cases extends Record<string, v.GenericSchema>>(
   cases: Cases,
   message: Partial<Record<keyof Cases, unknown>>,
@@ -91,7 +100,7 @@ export function readCase<Cases extends Record<string, v.GenericSchema>>(
   return undefined;
 }
 
-/** Leaves out fields that the message does not have, and those that are undefined or have their default. */
+/** Encodes a protobuf message. It omits fields that the message lacks, are undefined or have their default value. */
 export function encodeAs(codec: Codec, fields: object): Uint8Array {
   return plain(codec.encode(fields as never).finish());
 }

@@ -1,7 +1,7 @@
 /**
- * `weave-ipam`: addresses of the mesh for interfaces that other plugins make (`bridge`, `macvlan`), so that no two
- * hosts assign the same one. They are held under the network's name until DEL or GC: we have no interface that shows
- * whether the container still exists.
+ * `weave-ipam`: assigns addresses of the mesh to interfaces that other plugins create (`bridge`, `macvlan`), so that no
+ * two hosts assign the same address. The addresses stay allocated under the network's name until DEL or GC, because the
+ * router has no interface of its own that shows whether the container still exists.
  */
 
 import { done } from "../api/plugin-reply.ts";
@@ -11,13 +11,14 @@ import { ignoreError } from "../base/ignored-errors.ts";
 import { type DualAddress, type Gateways, gatewaysAt } from "../features/containers/gateway.ts";
 import type { Overlay } from "../features/containers/overlay.ts";
 import { type AddressOwner, cniPrefix } from "../features/containers/owners.ts";
-import { sameAddress } from "../host/inside.ts";
+import { sameAddress } from "../host/containers/inside.ts";
 import { assertAvailable, expected } from "./check.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { type CniNetwork, networkOf, requestsOf, validAttachmentsOf } from "./network.ts";
 import { renderResult } from "./result.ts";
 
+/** Runs one CNI command of the plugin `weave-ipam`, and returns the reply for the plugin executable. */
 export async function answerAddresses(
   invocation: Invocation,
   overlay: Overlay,
@@ -45,7 +46,7 @@ export async function answerAddresses(
   return done;
 }
 
-/** The common prefix of the owners of a network's addresses. */
+/** Returns the string with which the owner name (`AddressOwner.container`) of this CNI network's containers begins. */
 function prefixOf({ network }: Invocation): string {
   return `${cniPrefix}${network}/`;
 }
@@ -77,9 +78,10 @@ async function add(
 }
 
 /**
- * The address that the plugin which runs us assigns to its bridge, if it announces that it will. Without it that plugin
- * would use the subnet's first address, which another host may have. Each network has one address on each host, and it
- * does not change.
+ * Returns the gateway addresses for the result of ADD. With `isGateway`, the calling plugin (such as `bridge`) assigns
+ * the gateway address to its bridge, so an address is allocated for that purpose. If the result named no gateway, that
+ * plugin would use the subnet's first address, which another host may have. Each network has one fixed gateway address
+ * on each host.
  */
 async function gatewayOf(
   { network: name }: Invocation,
@@ -98,7 +100,9 @@ function check(invocation: Invocation, owner: AddressOwner, overlay: Overlay): v
   const { ips } = expected(invocation);
   const mine = overlay
     .held()
-    .find((one) => one.owner.container === owner.container && one.owner.interface === owner.interface);
+    .find(
+      (allocation) => allocation.owner.container === owner.container && allocation.owner.interface === owner.interface,
+    );
   if (mine?.addresses.some((held) => ips.some(({ address }) => sameAddress(formatCidr(held), address)))) return;
   throw cniError("CNI_CHECK_FAILED", `${invocation.containerId} holds none of the addresses in prevResult`);
 }

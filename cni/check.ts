@@ -8,21 +8,24 @@ import type { Overlay } from "../features/containers/overlay.ts";
 import { portOf } from "../features/containers/owners.ts";
 import { namespaceOf } from "../features/containers/plugin-namespace.ts";
 import { defaultNetworkName, numberOf } from "../features/networks/network.ts";
-import { routesThrough, sameAddress } from "../host/inside.ts";
+import { routesThrough, sameAddress } from "../host/containers/inside.ts";
+import { bridgeOf } from "../host/devices/network-devices.ts";
 import { listAddresses } from "../host/netlink/address.ts";
 import { getLink } from "../host/netlink/link.ts";
-import { bridgeOf } from "../host/network-devices.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { meshNetworkOf, networkOf, previousResultOf } from "./network.ts";
 import type { CniResult } from "./result.ts";
 
-/** @throws CNI_CHECK_FAILED, CNI_CONFIG_INVALID, HOST_NAMESPACE_INVALID */
+/**
+ * CHECK: compares the container's interface, addresses and routes with `prevResult`, the result of ADD.
+ * @throws CNI_CHECK_FAILED, CNI_CONFIG_INVALID, HOST_NAMESPACE_INVALID
+ */
 export async function checkInterface(invocation: Invocation, call: CniRequest, overlay: Overlay): Promise<void> {
   const { containerId, interface: name } = invocation;
   const fail = (what: string) => cniError("CNI_CHECK_FAILED", `${containerId}: ${what}`);
   const previous = expected(invocation);
-  const at = previous.interfaces.findIndex((one) => one.name === name && (one.sandbox ?? "") !== "");
+  const at = previous.interfaces.findIndex((entry) => entry.name === name && (entry.sandbox ?? "") !== "");
   if (at < 0) throw cniError("CNI_CONFIG_INVALID", `prevResult has no interface ${name} in the container`);
   const netns = await namespaceOf(call);
   const inside = await getLink(name, netns);
@@ -33,13 +36,15 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
     throw fail(`${name} has the MAC ${inside.mac}, not ${mac}`);
   const addresses = await listAddresses(name, netns);
   for (const { address } of previous.ips.filter((ip) => ip.interface === at))
-    if (!addresses.some((one) => !one.isLocal && sameAddress(one.address, address)))
+    if (!addresses.some((assigned) => !assigned.isLocal && sameAddress(assigned.address, address)))
       throw fail(`${name} lacks the address ${address}`);
   const present = (await routesThrough(name, netns)).map(({ destination }) => destination);
   const { isDefaultGateway, routes } = networkOf(invocation);
   const ours = [...(isDefaultGateway ? ["0.0.0.0/0"] : []), ...routes.map(({ dst }) => dst)];
   const missing = previous.routes.find(
-    ({ dst }) => ours.some((one) => sameAddress(one, dst)) && !present.some((one) => sameAddress(one, dst)),
+    ({ dst }) =>
+      ours.some((destination) => sameAddress(destination, dst)) &&
+      !present.some((destination) => sameAddress(destination, dst)),
   );
   if (missing !== undefined) throw fail(`the route to ${missing.dst} is gone`);
   const attachment = overlay.endpoints.get(portOf({ container: containerId, interface: name }));
@@ -50,21 +55,28 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
   if (attachment.network !== numberOf(network)) throw fail(`${name} is not on the network ${network}`);
   if (mac !== undefined) await overlay.containers.takeMac({ container: containerId, interface: name }, inside.mac);
   const held = overlay.held().find(({ owner }) => owner.container === containerId && owner.interface === name);
-  const lost = attachment.addresses.find(({ address }) => !held?.addresses.some((one) => one.address === address));
-  if (lost !== undefined) throw fail(`an address of ${name} is not its own any more; weave status says why`);
+  const lost = attachment.addresses.find(
+    ({ address }) => !held?.addresses.some((allocated) => allocated.address === address),
+  );
+  if (lost !== undefined)
+    throw fail(`an address of ${name} is no longer allocated to this container. To see why, run weave status`);
 }
 
-/** @throws CNI_CONFIG_INVALID */
+/** Returns `prevResult`, the state that CHECK expects to find. @throws CNI_CONFIG_INVALID if it is missing */
 export function expected(invocation: Invocation): CniResult {
   const previous = previousResultOf(invocation);
   if (previous !== undefined) return previous;
   throw cniError("CNI_CONFIG_INVALID", "CHECK needs prevResult, the result of ADD");
 }
 
-/** `needed`: checks of the router's readiness. Unreachable peers are not among them: this host can still run workloads. */
+/**
+ * STATUS: verifies that the router's readiness checks with the names in `needed` pass. Unreachable peers do not count,
+ * because this host can still run workloads.
+ * @throws CNI_NOT_AVAILABLE, CNI_CONNECTIVITY_LIMITED
+ */
 export async function assertAvailable(overlay: Overlay, needed: readonly string[]): Promise<void> {
   const { checks } = await overlay.ready();
-  const [failed] = needed.flatMap((name) => checks.filter((one) => one.name === name && !one.ok));
+  const [failed] = needed.flatMap((name) => checks.filter((check) => check.name === name && !check.ok));
   if (failed === undefined) return;
   throw cniError(failed.name === "addresses" ? "CNI_NOT_AVAILABLE" : "CNI_CONNECTIVITY_LIMITED", failed.detail);
 }

@@ -1,7 +1,7 @@
 /**
- * GC of `weave-net`: removes the network's attachments that the runtime no longer knows. A delegated address plugin
- * gets a DEL for each, because `host-local` collects nothing by itself, and then a GC. All steps are tried, and the
- * first failure is reported.
+ * GC of `weave-net`: removes the network's attachments that the runtime no longer knows. A delegated IPAM plugin gets a
+ * DEL for each stale attachment, because `host-local` collects nothing by itself, and then a GC. All steps are tried,
+ * and the first failure is reported.
  */
 
 import type { CniRequest } from "../api/containers.ts";
@@ -12,12 +12,14 @@ import { assertSucceeded, type CniOverlay, runDelegate, throwCarried, toCarry } 
 import type { Invocation } from "./invocation.ts";
 import { delegateOf, validAttachmentsOf } from "./network.ts";
 
+/** Runs one round of GC. The reply is final, or asks the plugin executable to run the IPAM plugin and call again. */
 export async function collectInterfaces(
   invocation: Invocation,
   call: CniRequest,
   overlay: CniOverlay,
 ): Promise<HttpReply> {
-  const [{ network }, { delegated }] = [invocation, call];
+  const { network } = invocation;
+  const { delegated } = call;
   const valid = validAttachmentsOf(invocation);
   const program = delegateOf(invocation);
   const delegations = overlay.delegations(network);
@@ -37,7 +39,7 @@ export async function collectInterfaces(
   };
   if (program === undefined || delegated?.command === "GC") return step().then(() => done);
   const failure = await step().catch(toCarry);
-  const owner = [...delegations.values()].find((one) => valid?.has(one) === false);
+  const owner = [...delegations.values()].find((candidate) => valid?.has(candidate) === false);
   if (owner !== undefined) delegations.delete(portOf(owner));
   return runDelegate(call, program, owner === undefined ? "GC" : "DEL", { failure, owner });
 }

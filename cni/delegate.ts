@@ -1,15 +1,16 @@
 /**
- * Delegated address plugins (`host-local`, `static`, `dhcp`). The plugin executable runs them, because a router in a
- * container may not see the runtime's files, CNI_PATH and mounts. So the router's answer may ask the executable to run
- * one and call again with its output. A failure that waits for the end of these calls travels in `carried`.
+ * Delegated IPAM plugins (`host-local`, `static`, `dhcp`). The plugin executable runs them, because a router in a
+ * container may not see the runtime's files, CNI_PATH and mounts. So the router's reply may ask the executable to run
+ * an IPAM plugin and to call again with its output. An error that must be reported only after these further calls is
+ * handed to the executable, which returns it in the request's field `carried`.
  */
 import * as v from "valibot";
 import type { CniRequest } from "../api/containers.ts";
 import { done } from "../api/plugin-reply.ts";
 import type { HttpReply } from "../api/routes.ts";
 import { WeaveError } from "../base/error.ts";
-import { fieldsIn, isFields, parseJson } from "../base/fields.ts";
-import { read } from "../base/json-schema.ts";
+import { read } from "../base/json/read.ts";
+import { fieldsIn, isFields, parseJson } from "../base/json/values.ts";
 import type { Overlay } from "../features/containers/overlay.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { cniError, failureOf } from "./error.ts";
@@ -17,19 +18,23 @@ import type { Invocation } from "./invocation.ts";
 import { delegateOf } from "./network.ts";
 import { CniResult } from "./result.ts";
 
-/** The router as the CNI plugins use it. */
+/** The router's functions that the CNI plugins use. */
 export interface CniOverlay extends Overlay {
   /**
-   * The containers of a network for which another plugin was asked for addresses, by port. `host-local` and similar plugins keep the
-   * addresses of an ADD that was killed until they are asked to release them, and the runtime no longer knows the container: GC
-   * releases them (`collect.ts`). The map is lost when the router ends.
+   * Returns the containers of a network for which a delegated IPAM plugin was asked for addresses. The key is the name
+   * of the container's bridge port, the host's end of its veth pair. The map is lost when the router exits.
+   * After an ADD was killed, the runtime no longer knows the container, but `host-local` and similar plugins keep its
+   * addresses until they get a DEL. GC finds such containers in this map, and sends that DEL (`collect.ts`).
    */
   delegations(network: string): Map<string, AddressOwner>;
 }
 
 type Delegated = NonNullable<CniRequest["delegated"]>;
 
-/** Has the executable run `program` with this CNI_COMMAND. `owner`: CNI_CONTAINERID and CNI_IFNAME, when they are not the caller's. */
+/**
+ * Returns a reply that makes the plugin executable run the IPAM plugin `program` with `command` as CNI_COMMAND.
+ * `owner` overrides the caller's CNI_CONTAINERID and CNI_IFNAME. `failure` is carried to the executable's next request.
+ */
 export function runDelegate(
   call: CniRequest,
   program: string,
@@ -48,22 +53,22 @@ export function runDelegate(
 
 const Failure = v.object({ code: v.pipe(v.number(), v.integer()), msg: v.string(), details: v.string() });
 
-/** Throws the failure that an earlier answer in this call deferred to the end. */
+/** Throws the error that an earlier reply in this CNI call deferred until the IPAM plugin had run, if there is any. */
 export function throwCarried({ carried = "" }: CniRequest): void {
   if (carried === "") return;
   const failure = parseJson(Buffer.from(carried, "base64url").toString());
   throw v.is(Failure, failure)
     ? cniError("CNI_DELEGATE_FAILED", failure.msg, { number: failure.code, details: failure.details })
-    : cniError("CNI_DECODING_FAILED", "the plugin carried something else than the router's last answer");
+    : cniError("CNI_DECODING_FAILED", "cannot decode the field carried: it is not what the router sent to the plugin");
 }
 
-/** For `catch`: returns an operating error, so that it can be carried. */
+/** Returns a caught `WeaveError`, so that it can be reported later. Any other error is a bug, and is thrown again. */
 export function toCarry(error: unknown): WeaveError {
   if (error instanceof WeaveError) return error;
   throw error;
 }
 
-/** @throws CNI_DELEGATE_FAILED, CNI_CONFIG_INVALID, FIELD_INVALID */
+/** Parses the result that the IPAM plugin printed. @throws CNI_DELEGATE_FAILED, CNI_CONFIG_INVALID, FIELD_INVALID */
 export function delegatedResult(delegated: Delegated, program: string): CniResult {
   assertSucceeded(delegated, program);
   const parsed = parseJson(delegated.output);
@@ -71,13 +76,17 @@ export function delegatedResult(delegated: Delegated, program: string): CniResul
   throw cniError("CNI_DELEGATE_FAILED", `${program} printed no result`, { number: 6, details: delegated.output });
 }
 
-/** Does our part of a command, and has the other plugin do its own. A DEL tries both, also if ours fails. */
+/**
+ * Runs weave's part of a command (`ours`), and then has the delegated IPAM plugin run the same command, if the network
+ * has such a plugin. For DEL, the IPAM plugin runs even if `ours` fails.
+ */
 export async function alsoDelegated(
   invocation: Invocation,
   call: CniRequest,
   ours: () => Promise<void>,
 ): Promise<HttpReply> {
-  const [{ command }, program] = [invocation, delegateOf(invocation)];
+  const { command } = invocation;
+  const program = delegateOf(invocation);
   if (program === undefined) await ours();
   else if (call.delegated === undefined) {
     const failure = await (command === "DEL" ? ours().catch(toCarry) : ours());
@@ -92,7 +101,7 @@ export async function alsoDelegated(
 /** The exit status that the executable reports for a missing plugin. */
 const notFound = 127;
 
-/** @throws CNI_DELEGATE_FAILED, CNI_CONFIG_INVALID */
+/** Throws unless the IPAM plugin exited with status 0. @throws CNI_DELEGATE_FAILED, CNI_CONFIG_INVALID */
 export function assertSucceeded({ status, output }: Delegated, program: string): void {
   if (status === 0) return;
   if (status === notFound)

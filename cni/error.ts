@@ -1,29 +1,29 @@
 /**
- * Maps `WeaveError`s to the error numbers of the CNI specification, with our stable code in `details`. Numbers from 100
- * on are ours.
+ * Maps `WeaveError`s to the error numbers of the CNI specification, with weave's stable error code in `details`. The
+ * specification leaves the numbers from 100 on to plugins.
  */
 import { type Facts, WeaveError } from "../base/error.ts";
 
 const tryLater = 11;
-const other = 100;
+const pluginSpecific = 100;
 
 const own = {
   /** The configuration's version is not supported, or does not have this command. */
   CNI_VERSION_INCOMPATIBLE: 1,
-  /** A key that other plugins know and that means nothing here. */
+  /** The configuration has a key that other plugins support, but weave does not. */
   CNI_FIELD_UNSUPPORTED: 2,
   /** Environment variables are missing or wrong; the message names them. */
   CNI_ENVIRONMENT_INVALID: 4,
-  /** Not JSON, or not valid according to the specification. */
+  /** The input is not JSON, or is not valid according to the specification. */
   CNI_DECODING_FAILED: 6,
   CNI_CONFIG_INVALID: 7,
   CNI_NOT_AVAILABLE: 50,
-  /** Not available, and existing containers may not reach others. */
+  /** The plugin cannot add containers, and existing containers may have limited connectivity. */
   CNI_CONNECTIVITY_LIMITED: 51,
-  /** CHECK found that a container's network is not as it was made. */
-  CNI_CHECK_FAILED: other,
-  /** Another plugin failed that the network names. Facts: number (its own), details. */
-  CNI_DELEGATE_FAILED: other,
+  /** CHECK found that a container's network differs from what ADD configured. */
+  CNI_CHECK_FAILED: pluginSpecific,
+  /** The network's delegated IPAM plugin failed. The facts `number` and `details` hold that plugin's error. */
+  CNI_DELEGATE_FAILED: pluginSpecific,
 };
 
 export function cniError(code: keyof typeof own, message: string, facts: Facts = {}): WeaveError {
@@ -32,7 +32,7 @@ export function cniError(code: keyof typeof own, message: string, facts: Facts =
 
 const numbers: Readonly<Record<string, number>> = {
   ...own,
-  // Nothing was created, so there is nothing to clean up.
+  // Number 3 (container unknown) tells the runtime that nothing was created, so there is nothing to clean up.
   HOST_NAMESPACE_INVALID: 3,
   HOST_CONTAINER_IN_HOST_NETWORK: 4,
   HOST_INTERFACE_TAKEN: 4,
@@ -58,9 +58,9 @@ const numbers: Readonly<Record<string, number>> = {
   API_ROUTER_ENDING: tryLater,
 };
 
-/** The specification's error object, without its version. */
+/** Converts an error to the error object of the CNI specification, without the field `cniVersion`. */
 export function failureOf({ code, message: msg, facts }: WeaveError) {
   const number = facts["number"];
   if (typeof number === "number") return { code: number, msg, details: String(facts["details"] ?? "") };
-  return { code: numbers[code] ?? other, msg, details: code };
+  return { code: numbers[code] ?? pluginSpecific, msg, details: code };
 }

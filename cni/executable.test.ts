@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Cidr } from "../base/address.ts";
-import { attachContainer } from "../host/attach.ts";
-import { ensureBridge, overlayBridge } from "../host/bridge.ts";
-import { placePlugins } from "../host/cni-files.ts";
-import { writeRow } from "../host/endpoint-files.ts";
+import { attachContainer } from "../host/containers/attach.ts";
+import { writeRow } from "../host/containers/endpoint-files.ts";
+import { ensureBridge, overlayBridge } from "../host/devices/bridge.ts";
 import { run } from "../host/run.ts";
-import { restorePorts } from "../host/spoof.ts";
+import { placePlugins } from "../host/runtimes/cni-files.ts";
+import { restorePorts } from "../host/spoofing/spoof.ts";
 import { type ScratchNamespace, scratchNamespace } from "../host/testing/scratch-namespace.ts";
 
 const standardPlugins = "/usr/lib/cni";

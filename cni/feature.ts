@@ -1,4 +1,4 @@
-/** The router's side of the CNI plugins: its answer to a runtime that called one of them. */
+/** The router's part of the CNI plugins: handles the requests that the plugin executable forwards from a runtime. */
 
 import type { CniRequest } from "../api/containers.ts";
 import { printed } from "../api/plugin-reply.ts";
@@ -19,7 +19,7 @@ export function cniFeature(overlay: Overlay): Feature {
   return { name: "CNI", handlers: { "POST /v1/cni": (call, signal) => answerPlugin(served, call, signal) } };
 }
 
-/** Every error that has a name becomes an answer; others are faults and pass. */
+/** Handles one CNI request. A `WeaveError` becomes a CNI error object. Any other error is a bug, and propagates. */
 async function answerPlugin(overlay: CniOverlay, call: CniRequest, signal: AbortSignal): Promise<HttpReply> {
   try {
     const invocation = invocationOf(call);

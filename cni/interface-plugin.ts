@@ -13,9 +13,9 @@ import { type AddressOwner, portOf } from "../features/containers/owners.ts";
 import { namespaceOf } from "../features/containers/plugin-namespace.ts";
 import { displayName } from "../features/containers/record-entry.ts";
 import { defaultNetworkName } from "../features/networks/network.ts";
-import { recordTag } from "../host/attachment.ts";
-import { filterBridgedFrames } from "../host/bridged-frames.ts";
-import { bridgeOf } from "../host/network-devices.ts";
+import { recordTag } from "../host/containers/attachment.ts";
+import { filterBridgedFrames } from "../host/devices/bridged-frames.ts";
+import { bridgeOf } from "../host/devices/network-devices.ts";
 import { macLeftByChain } from "./chain-result.ts";
 import { assertAvailable, checkInterface } from "./check.ts";
 import { collectInterfaces } from "./collect.ts";
@@ -33,6 +33,7 @@ import {
 } from "./network.ts";
 import { addedTo, type CniResult, type CniRoute, renderResult } from "./result.ts";
 
+/** Runs one CNI command of the plugin `weave-net`, and returns the reply for the plugin executable. */
 export async function answerInterface(
   invocation: Invocation,
   call: CniRequest,
@@ -62,16 +63,16 @@ function ownerOf({ containerId, interface: name }: Invocation): AddressOwner {
 }
 
 interface InterfaceConfig extends CniNetwork {
-  /** The name of the mesh's network; undefined: the default one. */
+  /** The name of the mesh network to attach to. Undefined for the default network. */
   readonly name: string | undefined;
 }
 
-/** Where a container's addresses come from. */
+/** A container's addresses, gateways, routes and DNS settings, from weave's own IPAM or from a delegated plugin. */
 interface Source {
   readonly addressRequests: readonly AddressRequest[];
-  /** Undefined: the mesh's own. */
+  /** The container's IPv6 addresses. Undefined if weave's own IPAM assigns them. */
   readonly ipv6: readonly string[] | undefined;
-  /** The IPAM plugin's, with the prefix length of the container's address. */
+  /** The gateways that the delegated IPAM plugin returned, each with the prefix length of the container's address. */
   readonly gateways: readonly string[];
   readonly routes: readonly CniRoute[];
   readonly dns: CniResult["dns"];
@@ -89,12 +90,14 @@ async function add(
   const configured = networkOf(invocation);
   refuseUnsupported(invocation, configured);
   const netns = await namespaceOf(call);
-  // The `ipam.subnet` of another plugin is this host's share, not the network's.
+  // For a delegated IPAM plugin, `ipam.subnet` is only this host's share of the network, not the network's subnet.
   const wantedSubnet = program === undefined ? configured.subnet : undefined;
   const name = meshNetworkOf(invocation);
   const subnet = name === undefined ? configured.subnet : await overlay.ensureNetwork(name, wantedSubnet, signal);
-  const ipFamily = configured.ipFamily ?? (overlay.networks.hasIpv6(name) ? undefined : "IPv4");
-  // Another IPAM plugin chooses the families itself.
+  // The Kubernetes agent sets `ipFamily` in a single-stack cluster. So a pod without it is dual-stack, and gets IPv6.
+  const hasIpv6 = overlay.networks.hasIpv6(name) || (isForPod(invocation) && overlay.hasNodeRole());
+  const ipFamily = configured.ipFamily ?? (hasIpv6 ? undefined : "IPv4");
+  // A delegated IPAM plugin chooses the address families itself.
   const network = { ...configured, name, subnet, ipFamily: program === undefined ? ipFamily : undefined };
   const finish = async (source: Source): Promise<HttpReply> => {
     const ours = await attach(invocation, { network, netns, source }, overlay, signal);
@@ -110,14 +113,15 @@ async function add(
   try {
     return await finish(delegatedSource(delegatedResult(call.delegated, program)));
   } catch (error) {
-    // If the plugin was killed, the interface may already belong to the next call.
+    // Remove the interface that was created for DHCP, unless the plugin executable was killed (`signal.aborted`): then
+    // the interface may already belong to the next call.
     if (program === asksThroughInterface && !signal.aborted) await overlay.containers.leave(owner);
     // Return the addresses to the delegated plugin.
     return runDelegate(call, program, "DEL", { failure: toCarry(error) });
   }
 }
 
-/** The IPAM plugin that needs the container's interface before it has an address. */
+/** The IPAM plugin that needs the container's interface to exist before it can obtain an address. */
 const asksThroughInterface = "dhcp";
 const nothing: Source = { addressRequests: [], ipv6: [], gateways: [], routes: [], dns: undefined };
 
@@ -147,7 +151,8 @@ async function attach(
   signal: AbortSignal,
 ): Promise<CniResult> {
   const gateways = inFamily(await gatewaysFor(network, source, overlay), network);
-  // The gateway translates the addresses of Services and mapped ports, and must see the replies that the bridge carries.
+  // The host, as the gateway, does NAT for Services and mapped ports. A reply from a container on the same bridge is
+  // bridged and not routed, so netfilter must see bridged frames too in order to undo the NAT.
   if (gateways.ipv4 !== undefined || gateways.ipv6 !== undefined) await filterBridgedFrames();
   const routes = routesBy(gateways, network, source);
   const joining = joiningOf(invocation, network, netns, source, routes);
@@ -191,10 +196,10 @@ function joiningOf(
     withoutIpv4: network.ipFamily === "IPv6",
     routes: routes.map(({ dst, gw, mtu }) => ({ destination: dst, gateway: gw, mtu })),
   };
-  // podman passes its container's name in the same argument as Kubernetes, but no namespace.
-  const isPod = given.has("K8S_POD_NAMESPACE") || given.has("K8S_POD_UID");
+  const isPod = isForPod({ arguments: given });
   const pod = podTag(given.get("K8S_POD_UID"));
-  // A static pod has no tag, so a name would give it a lease.
+  // For a static pod, `podTag` returns undefined. Such a pod gets no name either, because a named container would get
+  // a lease, which reserves its address for its next start.
   const known = isPod ? pod && `${namespace}/${podName}` : given.get("K8S_POD_NAME");
   return {
     id: containerId,
@@ -216,21 +221,29 @@ function joiningOf(
   };
 }
 
+/** Whether the call is for a Kubernetes pod. K8S_POD_NAME does not tell: podman sets it too, but sets no namespace. */
+function isForPod({ arguments: given }: Pick<Invocation, "arguments">): boolean {
+  return given.has("K8S_POD_NAMESPACE") || given.has("K8S_POD_UID");
+}
+
 /**
- * For the Kubernetes agent, which takes containers off the mesh whose pods are gone. A static pod's id has another form, and the
- * API server need not know it.
+ * Returns a short hash (tag) of a pod's UID. The Kubernetes agent uses it to detach containers whose pods are gone.
+ * Returns undefined for a static pod: its UID is not a UUID, and the API server need not know that pod.
  */
 function podTag(uid = ""): string | undefined {
   return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(uid) ? recordTag(uid) : undefined;
 }
 
-/** If the MAC is refused, the container is later reported for sending from a MAC that it was not given. */
+/**
+ * Records the MAC that later plugins of the CNI chain gave the interface. If the router refuses that MAC, the container
+ * is later reported for sending from a MAC that it was not given.
+ */
 async function takeMacOfChain(invocation: Invocation, overlay: CniOverlay): Promise<void> {
   const mac = await macLeftByChain(invocation);
   if (mac !== undefined) await overlay.containers.takeMac(ownerOf(invocation), mac);
 }
 
-/** The container's gateways; the host takes the address where it is to be one. */
+/** Returns the container's gateways. If this host must be the gateway, it is given the gateway address first. */
 async function gatewaysFor(network: InterfaceConfig, source: Source, overlay: CniOverlay): Promise<Gateways> {
   const given = (isMeant: (text: string) => boolean) => source.gateways.map(ipOf).find(isMeant);
   const known = {
@@ -250,7 +263,10 @@ async function gatewaysFor(network: InterfaceConfig, source: Source, overlay: Cn
   return known;
 }
 
-/** @throws CNI_CONFIG_INVALID when containers with only IPv6 need a gateway, and the host cannot be one */
+/**
+ * Keeps only the gateways of the network's address family.
+ * @throws CNI_CONFIG_INVALID if IPv6-only containers need a gateway, and the host does not forward IPv6
+ */
 function inFamily({ ipv4, ipv6 }: Gateways, { ipFamily }: InterfaceConfig): Gateways {
   if (ipFamily !== "IPv6") return { ipv4, ipv6: ipFamily === "IPv4" ? undefined : ipv6 };
   if (ipv6 !== undefined || ipv4 === undefined) return { ipv4: undefined, ipv6 };
@@ -264,7 +280,10 @@ function gatewaySubnet({ addressRequests }: Source, { subnet }: InterfaceConfig,
   return first?.kind === "exact" ? subnetOf(first.address) : (subnet ?? overlay.subnet());
 }
 
-/** @throws CNI_CONFIG_INVALID for a route that has no gateway */
+/**
+ * Returns the container's routes, each with its gateway. Of several routes to one destination, the first is kept.
+ * @throws CNI_CONFIG_INVALID for a route that has no gateway
+ */
 function routesBy(gateways: Gateways, network: InterfaceConfig, source: Source): readonly CniRoute[] {
   const everywhere = [
     ...(gateways.ipv4 === undefined ? [] : [{ dst: "0.0.0.0/0", gw: gateways.ipv4 }]),

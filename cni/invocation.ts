@@ -4,8 +4,9 @@
  */
 
 import type { CniRequest } from "../api/containers.ts";
-import { type Fields, fieldsIn, isFields, parseJson, textAt } from "../base/fields.ts";
-import { read, textThat } from "../base/json-schema.ts";
+import { read } from "../base/json/read.ts";
+import { optionalText, textThat } from "../base/json/schema.ts";
+import { type Fields, fieldsIn, isFields, parseJson } from "../base/json/values.ts";
 import { cniError } from "./error.ts";
 import {
   type CniCommand,
@@ -19,20 +20,20 @@ import {
 export interface Invocation {
   readonly command: CniCommand;
   readonly version: CniVersion;
-  /** The network's name. */
+  /** The name of the CNI network, from the configuration's key `name`. */
   readonly network: string;
   readonly containerId: string;
-  /** As the runtime names it; empty where the container is gone. */
+  /** CNI_NETNS: the path of the container's network namespace. Empty if the container is gone. */
   readonly netns: string;
   readonly interface: string;
   readonly arguments: ReadonlyMap<string, string>;
   readonly config: Fields;
 }
 
-/** Container ids and network names. The host's record has no longer ids. */
+/** Valid container ids and network names. The record that a host publishes allows ids of at most 128 characters. */
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,127}$/;
 
-/** By field of the request: the environment variable, and the values that are valid. */
+/** For each field of the request: its environment variable, and the pattern of its valid values. */
 const variables = {
   containerId: ["CNI_CONTAINERID", namePattern],
   netns: ["CNI_NETNS", /./s],
@@ -54,7 +55,10 @@ const NetworkName = textThat(
 );
 const invalid = (text: string) => cniError("CNI_ENVIRONMENT_INVALID", text);
 
-/** @throws CNI_ENVIRONMENT_INVALID, CNI_DECODING_FAILED, CNI_VERSION_INCOMPATIBLE, FIELD_INVALID */
+/**
+ * Validates and parses a request of the plugin executable.
+ * @throws CNI_ENVIRONMENT_INVALID, CNI_DECODING_FAILED, CNI_VERSION_INCOMPATIBLE, FIELD_INVALID
+ */
 export function invocationOf(call: CniRequest): Invocation {
   const { command } = call;
   if (!isCommand(command)) throw invalid(`CNI_COMMAND is ${JSON.stringify(command)}`);
@@ -75,7 +79,7 @@ export function invocationOf(call: CniRequest): Invocation {
   return { command, version, network, containerId, netns, interface: name, arguments: argumentsOf(call), config };
 }
 
-/** The version that an answer has, also to a call that is wrong otherwise. */
+/** Returns the `cniVersion` for a reply, also to an invalid call: the requested version, or the oldest supported. */
 export function versionToAnswer(call: CniRequest): CniVersion {
   const { cniVersion } = fieldsIn(call.config);
   return typeof cniVersion === "string" && isSupported(cniVersion) ? cniVersion : supportedVersions[0];
@@ -86,8 +90,8 @@ function isCommand(text: string): text is CniCommand {
 }
 
 function versionOf(config: Fields, command: CniCommand): CniVersion {
-  // A configuration without one is of the first version.
-  const version = textAt(config, "cniVersion") ?? "0.1.0";
+  // A configuration without `cniVersion` is of the specification's first version.
+  const version = read(optionalText, config["cniVersion"], "cniVersion") ?? "0.1.0";
   if (!isSupported(version)) {
     const text = `cniVersion is ${version}, and weave speaks ${supportedVersions.join(", ")}`;
     throw cniError("CNI_VERSION_INCOMPATIBLE", text);

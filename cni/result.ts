@@ -6,19 +6,28 @@ import * as v from "valibot";
 import { printed } from "../api/plugin-reply.ts";
 import type { HttpReply } from "../api/routes.ts";
 import { familyOf, isIp, parsePrefix } from "../base/ip.ts";
-import { anyObject, atLeastFieldsOf, fieldsOf, listOf, numberFrom, textThat, unless } from "../base/json-schema.ts";
+import {
+  anyObject,
+  atLeastFieldsOf,
+  fieldsOf,
+  optionalListOf,
+  textThat,
+  unless,
+  wholeNumber,
+} from "../base/json/schema.ts";
 import { type CniVersion, isAtLeast } from "./version.ts";
 
-const [text, number] = [v.string("a text"), v.number("a number")];
+const text = v.string("a text");
+const number = v.number("a number");
 
 export type CniRoute = v.InferOutput<typeof CniRoute>;
 export const CniRoute = fieldsOf({
   dst: textThat((given) => parsePrefix(given) !== undefined, "a network such as 10.0.0.0/8"),
   gw: unless("", textThat(isIp, "an address")),
-  mtu: unless(0, numberFrom(68, 65_535)),
+  mtu: unless(0, wholeNumber(68, 65_535)),
 });
 
-/** The interfaces and addresses of other plugins keep their further fields. */
+/** An interface in a CNI result. Unknown fields, which other plugins may set, are kept here and in `Address`. */
 const Interface = atLeastFieldsOf({
   name: v.optional(text),
   mac: v.optional(text),
@@ -31,10 +40,10 @@ const Address = atLeastFieldsOf({ address: text, gateway: v.optional(text), inte
 
 export type CniResult = v.InferOutput<typeof CniResult>;
 export const CniResult = fieldsOf({
-  interfaces: listOf(Interface),
-  ips: listOf(Address),
-  routes: listOf(CniRoute),
-  /** Handed through. */
+  interfaces: optionalListOf(Interface),
+  ips: optionalListOf(Address),
+  routes: optionalListOf(CniRoute),
+  /** DNS settings, which weave passes through unchanged. */
   dns: v.optional(anyObject),
 });
 
@@ -51,7 +60,7 @@ export function addedTo(previous: CniResult | undefined, ours: CniResult): CniRe
   };
 }
 
-/** JSON for the version; an IPAM plugin's has no interfaces. */
+/** Renders a result as JSON in the format of `cniVersion`. The result of an IPAM plugin has no `interfaces`. */
 export function renderResult({ interfaces, ips, routes, dns }: CniResult, cniVersion: CniVersion): HttpReply {
   const hasMtu = isAtLeast(cniVersion, "1.1.0");
   const saysFamily = !isAtLeast(cniVersion, "1.0.0");
@@ -64,6 +73,6 @@ export function renderResult({ interfaces, ips, routes, dns }: CniResult, cniVer
   });
 }
 
-function withoutMtu<T extends { readonly mtu?: number | undefined }>(one: T): T {
-  return { ...one, mtu: undefined };
+function withoutMtu<T extends { readonly mtu?: number | undefined }>(entry: T): T {
+  return { ...entry, mtu: undefined };
 }

@@ -1,9 +1,9 @@
-/** Versions of the CNI specification, oldest first. The executable knows the same list, because it answers VERSION itself. */
+/** The supported CNI versions, oldest first. `native/plugin.cc` repeats the list, because it answers VERSION itself. */
 
 export const supportedVersions = ["0.3.0", "0.3.1", "0.4.0", "1.0.0", "1.1.0"] as const;
 export type CniVersion = (typeof supportedVersions)[number];
 
-/** Commands that reach the router, with the version that brought them. */
+/** The commands that reach the router, each with the first supported CNI version that has the command. */
 export const commandsSince = {
   ADD: "0.3.0",
   DEL: "0.3.0",

@@ -6,15 +6,15 @@ import { type HostId, hostIdOfKeyHash, type PeerKey, peerKeyOf } from "../base/h
 import type { Crypto } from "./crypto.ts";
 
 export interface Identity {
-  /** 32 secret bytes. */
+  /** The private Ed25519 seed, 32 bytes. */
   readonly seed: Uint8Array;
-  /** 32 bytes. */
+  /** The Ed25519 public key, 32 bytes. */
   readonly publicKey: Uint8Array;
   readonly key: PeerKey;
   readonly id: HostId;
 }
 
-/** The identity that `seed` (32 bytes) gives. */
+/** Derives the key pair and the host id from a 32-byte seed. */
 export function identityOf(crypto: Crypto, seed: Uint8Array): Identity {
   const publicKey = crypto.signingPublicKey(seed);
   return { seed, publicKey, key: peerKeyOf(publicKey), id: hostIdOf(crypto, publicKey) };

@@ -1,7 +1,8 @@
 /**
- * The key of a pair of hosts, with which they recognize each other's probes when they have no session. Each host derives an X25519
- * key from its identity, and sends the public half in its signed handshakes. So a pair's key never changes, and a host that was
- * restored from a backup has the same one as its peer. It only authenticates: no session key follows from it.
+ * The pair key is a secret of two hosts, with which they authenticate each other's probes while they have no session.
+ * Each host derives an X25519 key from its identity, and sends the public half (its share) in its signed handshakes.
+ * So a pair key never changes, and a host that was restored from a backup still agrees with its peer on it.
+ * The pair key serves only for authentication: no session key is derived from it.
  */
 import { concatBytes, utf8Encode } from "../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
@@ -14,12 +15,12 @@ function secretOf(crypto: Crypto, { seed }: Identity): Uint8Array {
   return crypto.hkdf(seed, none, utf8Encode("weave pair 1, secret"), 32);
 }
 
-/** This host's share of all its pair keys, 32 bytes. It is public. */
+/** Returns the public X25519 key (32 bytes) that this host contributes to all its pair keys. */
 export function pairShareOf(crypto: Crypto, identity: Identity): Uint8Array {
   return crypto.x25519PublicKey(secretOf(crypto, identity));
 }
 
-/** 32 bytes, the same at both hosts; undefined for an invalid share. */
+/** Derives the 32-byte key that this host and `peer` have in common. Undefined if the peer's `share` is invalid. */
 export function pairKeyOf(
   crypto: Crypto,
   identity: Identity,

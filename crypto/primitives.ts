@@ -1,6 +1,7 @@
 /**
  * The real `Crypto`: Ed25519, X25519, ML-KEM, HKDF, SHA and scrypt by node:crypto, box by tweetnacl.
- * Signing keys become key objects once and are cached, because building one costs as much as using it. Costs on one core: signature 0.05 ms, verification 0.1 ms, X25519 0.1 ms, ML-KEM 0.3 ms for both sides, box 1.6 ms.
+ * Signing keys are converted to key objects once and cached, because building a key object costs as much as using it.
+ * Costs on one core: signature 0.05 ms, verification 0.1 ms, X25519 0.1 ms, ML-KEM 0.3 ms for both sides, box 1.6 ms.
  */
 
 import {
@@ -76,9 +77,10 @@ export const systemRandom: Random = {
 let urandom: number | undefined;
 
 /**
- * OpenSSL's generator lives in this process, so it repeats itself after a snapshot of memory is restored. The kernel's is seeded
- * again then, if the hypervisor reports the restore. OpenSSL's bytes are mixed in because they wait for the kernel's first
- * seed at boot, and /dev/urandom does not.
+ * Returns bytes of /dev/urandom, XORed with bytes of OpenSSL's generator. OpenSSL's generator alone is not enough: its
+ * state is in this process, so it repeats its output after a memory snapshot is restored. The kernel reseeds its own
+ * generator then, if the hypervisor reports the restore. OpenSSL's bytes are mixed in because OpenSSL waits for the
+ * kernel's first seed at boot, and /dev/urandom does not.
  */
 function kernelRandomBytes(length: number): Buffer {
   const bytes = randomBytes(length);
@@ -95,7 +97,8 @@ function kernelRandomBytes(length: number): Buffer {
 
 /**
  * Stretches a password to the 32 bytes that every handshake uses: scrypt (RFC 7914), N = 2^15, r = 8, p = 1, about
- * 80 ms and 32 MiB, once at launch. Text is normalized (NFKC), so that a password typed on two systems gives the same bytes.
+ * 80 ms and 32 MiB, once at launch. Text is normalized (NFKC), so that a password typed on two systems gives the same
+ * bytes.
  */
 export function stretchPassword(password: string): Uint8Array {
   return new Uint8Array(
@@ -112,7 +115,7 @@ const kem = "ml-kem-768";
 
 type Curve = "ed25519" | "x25519";
 
-/** A cache of key objects. The oldest makes room, so other hosts cannot make it grow. */
+/** The size of the cache of key objects. The oldest entry is evicted, so other hosts cannot make the cache grow. */
 const keyObjectsMax = 4096;
 const keyObjects = new Map<string, KeyObject>();
 
@@ -136,7 +139,7 @@ function freshPrivateKey(curve: Curve, secret: Uint8Array): KeyObject {
   return createPrivateKey({ key: Buffer.from(secret), format: "raw-private", asymmetricKeyType: curve });
 }
 
-/** `undefined` for a key of a wrong length, or one that is not valid. */
+/** Builds a key object without the cache. Returns undefined if the key has the wrong length or is invalid. */
 function freshPublicKey(type: Curve | typeof kem, key: Uint8Array): KeyObject | undefined {
   try {
     return createPublicKey({ key: Buffer.from(key), format: "raw-public", asymmetricKeyType: type });

@@ -5,7 +5,7 @@ import { newIdentityRemedy } from "../base/remedies.ts";
 
 /** The meaning of each code, with advice for the user. */
 export const refusalMeanings = {
-  /** The two sides prove no common secret: their passwords or recovery keys differ, or only one has --open. */
+  /** The hosts cannot prove a common secret: their passwords or recovery keys differ, or only one has --open. */
   "wrong-password":
     "the hosts are in different meshes, or their passwords differ: join with a token of this mesh, or with the same password. Use --open only if the mesh has it",
   /** The ranges of protocol versions do not overlap. */
@@ -14,13 +14,13 @@ export const refusalMeanings = {
   self: "the address leads back to this host",
   /** Another peer of the mesh with another key has the same id. */
   "duplicate-id": "another host in the mesh has the same id: give one of them a new identity",
-  /** Two living hosts prove the same key. */
+  /** Two running hosts have proved that they own the same identity key. */
   "cloned-identity": `two running hosts have the same identity. On the copy, run ${newIdentityRemedy}`,
   /** The two sides belong to meshes that were created independently. */
   "other-mesh": "the two hosts belong to different meshes: reset one of them to join the other",
-  /** Two hosts without a ring were given different address ranges. */
+  /** The hosts were launched with different address ranges, and neither has begun to allocate addresses. */
   "other-range": "the two hosts were launched with different address ranges",
-  /** One end is in routed mode, and the other one was not launched for it. */
+  /** One host is in routed mode, and the other host was not launched with --mode routed. */
   "other-mode":
     "only one of the two hosts routes containers' packets: reset the new host, then use --mode routed only if the mesh has it",
   /** No admin admitted the host. */
@@ -28,30 +28,33 @@ export const refusalMeanings = {
     "the new host is not a member: run `weave invite` on an admin host, and `weave join TOKEN` on the new host. In Kubernetes, wait for the controller",
   /** The invitation expired, was cancelled, or another host used it. */
   "invitation-invalid": "the new host's invitation is expired, cancelled or used: make a new one with `weave invite`",
-  /** The sender replaces this text by one that names the clocks. */
+  /** The refusing host replaces this default text with a message that also reports the hosts' clocks. */
   "invitation-expired": "the new host's invitation is expired: make a new one with `weave invite`",
-  /** An admin was asked to admit the host, or one end still receives the records of members. */
+  /** An admin was asked to admit the host, or one of the two hosts is still receiving the membership records. */
   "admission-pending": "the new host waits for an admin to admit it",
   ejected: "an admin ejected this host from the mesh",
   /** The peer has as many connections as it may have. */
   "connection-limit": "the peer has reached its limit of connections",
-  /** Neither end needs the connection, and one has more than its limit. Data still goes directly. */
+  /**
+   * Neither host needs the control connection, and one of them is above its connection limit. Containers' packets still
+   * travel directly between the two hosts.
+   */
   "not-needed": "not needed: both hosts have enough control connections, and data goes directly without this one",
-  /** Too many attempts from this source, or in all. */
+  /** There were too many connection attempts, either from this source address or in total. */
   "rate-limited": "too many connection attempts: the host tries again later",
   /** A frame did not decode, or was not expected. */
   malformed: "the peer sent an invalid message",
   /** The handshake took too long. */
   timeout: "the handshake was not finished in time",
-  /** The other connection between the same two hosts is kept. */
+  /** The two hosts have a second connection, and keep that connection instead. */
   "duplicate-connection": "the two hosts are already connected",
-  /** The peer is about to end. */
+  /** The peer's router is shutting down. */
   stopping: "the peer is stopping",
 } as const;
 
 export type RefusalCode = keyof typeof refusalMeanings;
 
-/** The code that a peer sent; `malformed` for an unknown one. */
+/** Parses the refusal code that a peer sent. An unknown code becomes `malformed`. */
 export function refusalCodeOf(text: string): RefusalCode {
   return Object.hasOwn(refusalMeanings, text) ? (text as RefusalCode) : "malformed";
 }

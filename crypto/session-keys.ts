@@ -5,9 +5,10 @@
  *   initiator -> init    ephemeral X25519 key, ML-KEM public key, session index, accepted suites, mesh id
  *   responder -> reply   ephemeral X25519 key, ML-KEM ciphertext, session index, the chosen suite
  *
- * Gossip authenticates both messages, because it signs unicasts. The keys come from the secrets of X25519 and of ML-KEM, over a
- * transcript of both identities and both messages. So they are forward secret, recorded traffic stays secret if either exchange
- * holds, and both sides have the same keys only if they saw the same messages. The first sealed datagram confirms them.
+ * Both messages travel as gossip unicasts, which are signed, so they are authenticated. The session keys are derived
+ * from the X25519 secret, the ML-KEM secret, and a transcript of both identities and both messages. So the keys are
+ * forward secret, recorded traffic stays secret unless both exchanges are broken, and both sides have the same keys
+ * only if they saw the same messages. The first encrypted datagram confirms the keys.
  * Cost: two X25519 operations at each side, and half as much for ML-KEM.
  */
 import { concatBytes, utf8Encode } from "../base/bytes.ts";
@@ -27,19 +28,19 @@ export interface SessionParties {
 }
 
 export interface SessionInit {
-  /** The responder writes it into the headers of its datagrams: 32 bits. */
+  /** The initiator's session index, 32 bits. The responder writes it into the headers of its datagrams. */
   readonly index: number;
-  /** 32 bytes. */
+  /** The initiator's ephemeral X25519 public key, 32 bytes. */
   readonly ephemeral: Uint8Array;
   /** ML-KEM-768 public key, 1184 bytes. */
   readonly kem: Uint8Array;
-  /** Best first. */
+  /** The cipher suites that the initiator accepts, in order of preference. */
   readonly suites: readonly string[];
-  /** 16 bytes, or none. */
+  /** The id of the initiator's mesh: 16 bytes, or empty. */
   readonly meshId: Uint8Array;
   /** The sender's settings, not interpreted here. */
   readonly settings: Uint8Array;
-  /** Rises with each init and reply of the sender, so that the receiver recognizes a replay. */
+  /** A counter that rises with each init and reply of the sender, so that the receiver recognizes a replay. */
   readonly sequence: number;
 }
 
@@ -50,12 +51,12 @@ export interface SessionReply {
   readonly kem: Uint8Array;
   /** One of the suites that the init offered. */
   readonly suite: string;
-  /** Both as in the init. */
+  /** The responder's settings and replay counter, with the same meaning as in `SessionInit`. */
   readonly settings: Uint8Array;
   readonly sequence: number;
 }
 
-/** An init of ours that waits for its reply. */
+/** The initiator's state while it waits for the reply: the init that it sent, and the private halves of its keys. */
 export interface StartedSession {
   readonly init: SessionInit;
   readonly secret: Uint8Array;
@@ -71,7 +72,7 @@ export function initiateSession(
   return { secret, kem, init: { ...terms, ephemeral: crypto.x25519PublicKey(secret), kem: kem.publicKey } };
 }
 
-/** Our reply to an init, and the keys; undefined for an invalid key. */
+/** Returns the responder's reply and session keys, or undefined if a public key in the init is invalid. */
 export function answerSession(
   { crypto, random }: Deps,
   parties: SessionParties,
@@ -88,7 +89,7 @@ export function answerSession(
   return { reply, keys: { send: keys.fromResponder, receive: keys.fromInitiator } };
 }
 
-/** The initiator's keys; undefined for a suite that was not offered and for an invalid key. */
+/** Returns the initiator's session keys. Undefined if the reply has an invalid key or a suite that was not offered. */
 export function finishSession(
   crypto: Crypto,
   parties: SessionParties,
@@ -107,7 +108,10 @@ export function finishSession(
 const transcriptLabel = utf8Encode("weave session 1, transcript\0");
 const keysLabel = utf8Encode("weave session 1, keys");
 
-/** Every field of variable length follows its length, so that two different handshakes never give the same bytes. */
+/**
+ * Hashes both identities and both messages. Every field of variable length is prefixed with its length, so that two
+ * different handshakes never give the same bytes.
+ */
 function transcriptOf(
   crypto: Crypto,
   initiator: Uint8Array,

@@ -1,16 +1,20 @@
-/** The members that this host has reached directly: where it last did, and the key of the pair. They are stored. */
+/**
+ * Stores a contact for each member that this host has reached directly. A contact holds the endpoint at which the
+ * member was last reached, and the secret key that the two hosts share (crypto/pair-keys.ts). reunion.ts uses the
+ * contacts to find a member again after all connections to it were lost.
+ */
 import * as v from "valibot";
 import type { Endpoint } from "../base/address.ts";
 import { bytesEqual, fromHex, toHex, utf8Encode } from "../base/bytes.ts";
-import { jsonIn } from "../base/fields.ts";
 import { type PeerKey, parsePeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
+import { jsonIn } from "../base/json/values.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { type ProbeKey, probeKeyOf } from "./probe-wire.ts";
 
 const prefix = "datapath/contact/";
-/** As many as a mesh has hosts, and as native/commands.cc accepts. */
+/** The maximum number of contacts. It equals the maximum size of a mesh, and the limit in native/process/commands.cc. */
 const contactsMax = 4_096;
 
 const stored = v.object({
@@ -62,7 +66,7 @@ export class Contacts {
     if (this.#all.delete(peer)) this.#writes.push({ key: prefix + peer, value: undefined, mayWait: true });
   }
 
-  /** The changes since the last call. */
+  /** Returns the store writes for the contacts that have changed since the last call. */
   takeWrites(): readonly DurableWrite[] {
     const writes = this.#writes;
     this.#writes = [];

@@ -1,7 +1,7 @@
 /**
  * The control machine's state for one peer of the overlay: its sessions, the current and the next handshake, its
- * counters, and whether its datapath answers. In a large mesh most peers have no traffic, so the state of the handshake is
- * created on first use.
+ * counters, and whether its datapath answers. In a large mesh most peers have no traffic, so the state of the handshake
+ * is created on first use.
  */
 import type { Endpoint } from "../base/address.ts";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
@@ -15,43 +15,57 @@ import { type HandshakeDeps, SessionHandshake } from "./session-handshake.ts";
 /** Sessions without traffic for this time are closed, unless the peer needs a permanent session. */
 const idleAfterMs = 5 * 60_000;
 
-/** The value in native/liveness.h, plus the delay of the process's report. */
+/**
+ * The time without traffic after which a direct path counts as idle: the value in native/liveness/liveness.h, plus the delay
+ * of the datapath process's report.
+ */
 const restingAfterMs = 62_000;
 
 /**
- * A silent peer may have lost its sessions, or we may hold those of its clone. So a new session is tried after this
- * time, if the peer has traffic or needs a permanent session. The wait doubles after each failure, up to the maximum,
- * because there may be no direct path, or traffic in one direction only.
+ * How long a peer may be silent before a new session is tried, if the peer has traffic or needs a permanent session.
+ * The peer may have lost its sessions, or our sessions may be with its clone (another host with the same identity key).
+ * The wait doubles after each failure, up to `silentAfterMsMax`, because the silence may have a cause that no new
+ * session mends: there may be no direct path, or traffic in one direction only.
  */
 const silentAfterMs = 10_000;
 const silentAfterMsMax = 160_000;
-/** A session that we answered and that its initiator has not used for this time does not prevent rekeying. */
+/**
+ * After we answer the peer's handshake, our own rekey waits for the peer to begin using the new session. If the peer
+ * has not done so after this time, the session counts as abandoned and the rekey goes ahead.
+ */
 const abandonedAfterMs = 30_000;
 
-/** The most idle paths that are probed for a status request. A host's description lists as many. */
+/** The maximum number of idle paths probed for a status request. A host reports as many paths to the web map. */
 const watchedMax = 32;
 
 export class ControlPeer {
   readonly sessions = new PeerSessions();
   readonly liveness = new Liveness();
   peer: OverlayPeer;
-  /** It is a neighbour, or we meet it (reunion.ts). */
+  /**
+   * Whether the peer needs a permanent session: it is a neighbour (it has a control connection to this host), or a lost
+   * member that was just found again (reunion.ts).
+   */
   isNeeded = false;
-  /** We keep a direct path to it (kept-paths.ts), or it keeps one to us. */
+  /** Whether this host keeps a direct path to the peer open even without traffic (kept-paths.ts). */
   isKept = false;
+  /** Whether the peer keeps a direct path to this host open even without traffic. */
   keepsUs = false;
-  /** See crypto/pair-keys.ts; undefined before a handshake. */
+  /**
+   * The peer's public X25519 key, from which the two hosts derive their common secret (crypto/pair-keys.ts). Undefined
+   * before a handshake.
+   */
   pairShare: Uint8Array | undefined;
-  /** Why there can be no session, until there is one. */
+  /** Why the last handshake was refused, as a sentence for users. It is cleared when a session is established. */
   refusal: string | undefined;
-  /** After a refused handshake, waiting frames start no new one until this time. */
+  /** After a refused handshake, frames that wait for the peer start no new handshake until this time. */
   refusedUntil: Millis = 0;
   /** Whether the peer relays unicast for others, according to its newest session in use. */
   relays = true;
-  /** When a handshake of ours shall begin, for another reason than age. */
+  /** When this host plans to start a handshake, for a reason other than the age of the keys. */
   handshakeAt: Millis = never;
   counters: PeerCounters | undefined;
-  /** Our settings as the peer has them, encoded; undefined: there was no handshake. */
+  /** The encoded session settings that the peer last received from this host. Undefined before a handshake. */
   announced: Uint8Array | undefined;
   /** When a frame was last sent or received. */
   trafficAt: Millis;
@@ -70,12 +84,12 @@ export class ControlPeer {
     this.trafficAt = now;
   }
 
-  /** A session is kept with it whether there is traffic or not. */
+  /** Whether a session with the peer is kept even without traffic. */
   get eager(): boolean {
     return this.isNeeded || this.isKept;
   }
 
-  /** Its direct path is alive, and is not the TCP fallback. */
+  /** Whether the direct path to the peer is alive and uses UDP, not the TCP fallback. */
   get isReachedByUdp(): boolean {
     return this.counters?.path === "alive" && !this.counters.isTcpFallback;
   }
@@ -86,7 +100,7 @@ export class ControlPeer {
     return this.#handshake;
   }
 
-  /** Where the process sends its datagrams. */
+  /** The address and port to which the datapath process sends the peer's datagrams. */
   get endpoint(): Endpoint | undefined {
     return this.counters?.endpoint ?? this.peer.underlay;
   }
@@ -95,18 +109,18 @@ export class ControlPeer {
     return this.#handshake?.underWay ?? false;
   }
 
-  /** True if the peer has no session, needs none, and its datapath was never heard. Then it has no timers. */
+  /** True if the peer has no session, needs none, and its datapath process was never heard from. It has no timers. */
   get isIdle(): boolean {
     const isWanted = this.eager || this.handshakeAt !== never;
     return !isWanted && this.#handshake === undefined && this.sessions.all.length === 0 && !this.liveness.wasHeard;
   }
 
-  /** A handshake no later than `at`. */
+  /** Schedules a handshake with the peer no later than `at`. */
   plan(at: Millis): void {
     this.handshakeAt = Math.min(this.handshakeAt, at);
   }
 
-  /** When a handshake of ours is due: as planned, or since our keys grow old. */
+  /** Returns when this host must start its next handshake: at the planned time, or when the keys need renewal. */
   handshakeDue(): Millis {
     if (this.isHandshaking) return never;
     const { own, awaited } = this.sessions;
@@ -114,12 +128,12 @@ export class ControlPeer {
     return Math.min(this.handshakeAt, own ? Math.max(rekeyAt(own, this.counters?.bytesOut ?? 0), successorAt) : never);
   }
 
-  /** Its direct path has had no traffic for so long that the process considers it idle. */
+  /** Whether the direct path has had no traffic for so long that the datapath process considers it idle. */
   isResting(now: Millis): boolean {
     return now - this.trafficAt > restingAfterMs;
   }
 
-  /** When the sessions are closed for want of traffic. */
+  /** Returns when the peer's sessions are closed for lack of traffic, or `never` if they are permanent. */
   idleAt(): Millis {
     return this.eager || this.keepsUs || this.sessions.all.length === 0 ? never : this.trafficAt + idleAfterMs;
   }
@@ -140,7 +154,8 @@ export class ControlPeer {
   }
 
   #checkSilence(now: Millis, sent: boolean, received: boolean): void {
-    // We hear the peer on an older session only: its clone may have answered our last handshake.
+    // The peer is heard, but it does not answer us and has not used our newest session. Then a clone of the peer may
+    // have answered our last handshake, and the peer itself lacks the new keys.
     const lacksOurKeys = this.liveness.isDeaf && this.sessions.own?.confirmed === false;
     if ((received || this.liveness.alive) && !lacksOurKeys) {
       this.#silentSince = never;
@@ -149,7 +164,7 @@ export class ControlPeer {
     }
     if (!sent && !this.eager) return;
     this.#silentSince = Math.min(this.#silentSince, now);
-    // The remote may have tried meanwhile.
+    // The peer may have started a handshake meanwhile, so the wait also counts from the newest session.
     const triedAt = this.sessions.all.at(-1)?.since ?? 0;
     if (now - Math.max(triedAt, this.#silentSince) < this.#silentAfterMs) return;
     this.#silentSince = never;
@@ -157,14 +172,17 @@ export class ControlPeer {
     this.plan(now);
   }
 
-  /** Acts once for each failure of the path: if one direction is cut, a new session does not help. */
+  /**
+   * Plans a handshake when the peer's datagrams arrive but ours stay unanswered. It does so only once for each failure
+   * of the path, because a new session does not help if one direction is blocked.
+   */
   #checkDeafness(now: Millis): void {
     const { isDeaf } = this.liveness;
     if (isDeaf && !this.#wasDeaf) this.plan(now);
     this.#wasDeaf = isDeaf;
   }
 
-  /** A handshake of ours does not begin while the process is away. */
+  /** Returns the time of the peer's next timer. A due handshake counts only while the datapath process is connected. */
   deadline(processIsUp: boolean): Millis {
     return Math.min(
       processIsUp ? this.handshakeDue() : never,
@@ -176,12 +194,15 @@ export class ControlPeer {
   }
 }
 
-/** The peers whose paths are probed only because a user or a program asks for their state. */
+/** Returns up to `watchedMax` peers without recent traffic, whose paths are probed when a user asks for their state. */
 export function restingAmong(peers: ReadonlyMap<PeerKey, ControlPeer>, now: Millis): readonly ControlPeer[] {
   return [...peers.values()].filter((peer) => peer.isResting(now)).slice(0, watchedMax);
 }
 
-/** With more neighbours than this, sessions are made on demand. A host with the default limit of connections stays below. */
+/**
+ * With more neighbours than this, sessions are created on demand instead of permanently.
+ * A host with the default connection limit stays below this number.
+ */
 export const eagerPeersMax = 128;
 
 /** Selects the peers that keep a session even without traffic: the neighbours, unless there are too many. */

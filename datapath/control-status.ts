@@ -87,12 +87,13 @@ function pathOf(
   const fast = sources.fastPath.reasonOf(peer.key);
   if (fast.state === "in-use")
     return { path: { kind: "fast", ...(fast.carrier && { carrier: fast.carrier }) }, why: fast.why };
-  if (!sources.tables.facts) return none("the datapath process is not there");
+  if (!sources.tables.facts) return none("the datapath process is not running");
   if (peer.hops.length === 0) return none("no established links lead to the peer");
   if (!sessions.current && refusal) return none(refusal);
   if (!sessions.current) return none(isHandshaking ? "the session is being agreed" : "no traffic, so no session");
   if (!counters) return none("nothing was sent or heard yet");
-  // The process names a hop when it sends; an idle pair is known by its heartbeats.
+  // The datapath process reports a next hop only once it has sent a frame. Until then the hop is 0, and the path counts
+  // as direct if the peer answers heartbeats on it.
   const isFirst = counters.hop === peer.shortId || counters.hop === 0;
   if (isFirst && answersDirectly({ counters, liveness }))
     return {

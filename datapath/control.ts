@@ -1,13 +1,15 @@
 /**
- * The datapath's control machine, without I/O. It turns the overlay into the process's tables, keeps sessions with peers, and
- * reports whose datapath answers.
+ * The datapath's control machine, without I/O. It turns the overlay into the tables of the datapath process, keeps
+ * sessions with peers, and reports which peers' datapath processes answer.
  *
- * - The process gets differences only. Tables of an earlier router are kept until the overlay is settled (tables.ts) or a
- *   session of ours is confirmed (session.ts), so a restart of the router loses no frame.
- * - With up to `eagerPeersMax` neighbours there is a session with each. Others get one when there are frames for them, and
- *   lose it after five minutes without traffic.
+ * - The process gets differences only. After a restart of the router, the process keeps the earlier router's tables
+ *   until the topology has had time to become complete (tables.ts), and its sessions until a session of ours is
+ *   confirmed (session.ts). So a restart of the router loses no frame.
+ * - A neighbour is a peer with a control connection. With up to `eagerPeersMax` neighbours there is a session with
+ *   each. Other peers get one when there are frames for them, and lose it after five minutes without traffic.
  *
- * Cost: O(peers) for a change of the overlay, and once after other inputs. The counters of each second cost O(peers with a session).
+ * Cost: O(peers) for a change of the overlay, and for one pass over all peers after other inputs. Handling the counters
+ * that arrive each second costs O(peers with a session).
  */
 import { formatEndpoint } from "../base/address.ts";
 import { fromHex, toHex } from "../base/bytes.ts";
@@ -39,10 +41,10 @@ import { SessionControl } from "./session-control.ts";
 import type { HandshakeDeps } from "./session-handshake.ts";
 import { tablesOf, withOwnShortIds } from "./tables.ts";
 
-/** If our wake-up is this late, silence is blamed on us and not on the peers. */
+/** If the router wakes up later than its deadline by more than this, silent peers get extra time to answer. */
 const lateMs: Millis = 200;
 export const flappingMax = 32;
-/** The process reports a flapping MAC once a minute. */
+/** How long a MAC stays listed as flapping after a report. The datapath process repeats the report once a minute. */
 const flappingForMs: Millis = 180_000;
 
 type Message<Kind extends FromProcess["kind"]> = Extract<FromProcess, { readonly kind: Kind }>;
@@ -60,13 +62,13 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   readonly #peers = new Map<PeerKey, ControlPeer>();
   readonly #peersByShortId = new Map<number, ControlPeer>();
   /**
-   * The peers that were not idle when all were last visited. In a large mesh they are few, and time alone wakes no idle peer.
-   * Undefined: an idle peer may have work now, so all must be visited.
+   * The peers that were not idle at the last pass over all peers. Timers need to visit only these, which are few in a
+   * large mesh. Undefined if an idle peer may have work now, so that the next pass must visit all peers.
    */
   #busy: ReadonlySet<ControlPeer> | undefined;
-  /** Sessions that the process has with peers that our overlay does not show yet. */
+  /** Sessions that the datapath process has from an earlier router, with peers that are not in our overlay yet. */
   #orphans: Message<"state">["sessions"] = [];
-  /** The overlay as the core derived it, without the members that we only meet (reunion.ts). */
+  /** The overlay as derived from the topology, before the lost members that reunion.ts has found are added. */
   #shown: Overlay | undefined;
   #counters: Message<"counters"> | undefined;
   #countersAt: Millis = 0;
@@ -75,7 +77,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #now: Millis = 0;
   /** Unix time minus monotonic time. */
   #unixOffsetMs = 0;
-  /** No later than the first deadline of any peer. */
+  /** When the peers' timers are next run. It is never later than the earliest deadline of any peer. */
   #peersWakeAt: Millis = never;
   #outputs: DatapathOutput[] = [];
 
@@ -106,7 +108,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (this.#fastPath.wakeAt() <= now) this.#fast({ kind: "wake" });
     if (this.#tables.settlesAt <= now) this.#endGracePeriod();
     if (this.#peersWakeAt <= now) this.#advanceAll();
-    // Sessions and tables go first, so that a session exists before a unicast announces it.
+    // Commands for sessions and tables go first, so that the datapath process has a session before the peer is told.
     const messages = this.#tables.flush(now).map((message) => ({ kind: "process", message }) as const);
     const outputs = [...messages, ...this.#outputs];
     this.#outputs = [];
@@ -134,7 +136,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   readonly peerAddresses = () => [...this.#peers.values()].flatMap(({ peer }) => peer.underlay?.host ?? []);
 
-  /** For each direct path by UDP that has answered: the peer's address, and the time of the last answer. */
+  /** Returns, for each direct UDP path that has answered a heartbeat, the peer's address and the last answer's time. */
   echoes(): readonly { readonly address: string; readonly at: Millis }[] {
     return [...this.#peers.values()].flatMap(({ counters, endpoint }) =>
       counters && endpoint && !counters.isTcpFallback && counters.echoMs >= 0
@@ -203,7 +205,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         break;
       case "fast-path-used":
         this.#fast(input);
-        // The process does not see these frames.
+        // Frames on the fast path bypass the datapath process, so its counters do not show this traffic.
         for (const peer of input.peers.flatMap((id) => this.#peersByShortId.get(id) ?? [])) peer.trafficAt = this.#now;
         break;
       case "tcp-fallback": {
@@ -253,7 +255,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   #peerSeen(peer: OverlayPeer): ControlPeer {
     const known = getOrCreate(this.#peers, peer.key, () => new ControlPeer(this.#deps, this.#options, peer, this.#now));
-    // The process names sessions by short id, so they do not outlive a change of it.
+    // The datapath process identifies a session's peer by short id, so sessions must end when the short id changes.
     if (known.peer.shortId !== peer.shortId) this.#sessions.clear(known);
     known.peer = peer;
     return known;
@@ -317,8 +319,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       case "tcp-fallback":
         if (peer) this.#outputs.push({ kind: "tcp-fallback", to: peer.peer.key, datagrams: message.datagrams });
         break;
-      case "networks": // For router/network-ports.ts.
-      case "groups": // For multicast/.
+      case "networks": // router/network/network-ports.ts handles this message.
+      case "groups": // features/multicast/ handles this message and the next.
       case "group-rates":
     }
   }
@@ -328,21 +330,23 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (!heard || !this.#shown) return;
     if (heard.isNew) this.#overlayReceived(this.#shown);
     const peer = this.#peers.get(heard.peer);
-    // A neighbour's handshakes come by its connection, so these may be from a copy of it.
+    // A peer with a TCP control connection sends its handshakes over that connection. So ignore a probe in its name,
+    // which may come from a clone (another host with the same identity key).
     if (!peer || hasOrdinaryLink(peer.peer)) return;
     if (heard.isNew) this.#event("info", "peer-found", { peer: peer.peer.id, address: formatEndpoint(probe.endpoint) });
     if (heard.payload) this.#sessions.received(this.#now, heard.peer, peer, heard.payload);
-    // The peer may have lost the sessions that we still have.
+    // The probe carries no handshake. Start one if the peer was just found: it may have lost the sessions that we have.
     else if (heard.isNew && isMissing(heard.peer, this.#peers) && !peer.isHandshaking) peer.plan(this.#now);
     this.#advance(peer);
   }
 
   #macFlaps({ mac, peers: [a, b] }: Message<"mac-flapping">): void {
-    const [one, other] = [this.#peersByShortId.get(a)?.peer, this.#peersByShortId.get(b)?.peer];
+    const first = this.#peersByShortId.get(a)?.peer;
+    const second = this.#peersByShortId.get(b)?.peer;
     const isNews = this.#flapping.take(this.#now, mac) === undefined;
-    this.#flapping.set(this.#now, mac, { mac, between: [one?.key, other?.key] });
+    this.#flapping.set(this.#now, mac, { mac, between: [first?.key, second?.key] });
     const name = (peer: OverlayPeer | undefined) => peer?.id ?? "this host";
-    if (isNews) this.#event("warn", "mac-flapping", { mac, between: `${name(one)} ${name(other)}` });
+    if (isNews) this.#event("warn", "mac-flapping", { mac, between: `${name(first)} ${name(second)}` });
   }
 
   #stateReceived(state: Message<"state">): void {
@@ -351,7 +355,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     const strangers = state.sessions.filter(({ localIndex }) => !this.#sessions.owner(localIndex));
     let lost = 0;
     for (const peer of this.#busyPeers()) lost += this.#sessions.reconcile(this.#now, peer, there);
-    // Newest first, because each is adopted as older than all before it.
+    // Adopt the newest session first, because each adopted session is inserted as the peer's oldest.
     this.#orphans = strangers.toReversed();
     this.#adoptOrphans();
     const facts = { sessions: state.sessions.length, lost, inherited: strangers.length };
@@ -363,14 +367,16 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 
   #adoptOrphans(): void {
-    this.#orphans = this.#orphans.filter(({ localIndex, peer: shortId, sending }) => {
+    for (const { localIndex, peer: shortId, sending } of this.#orphans) {
       const peer = this.#peersByShortId.get(shortId);
       if (peer) this.#sessions.inherit(this.#now, peer, localIndex, sending);
-      return !peer;
-    });
+    }
+    this.#orphans = this.#orphans.filter(({ peer }) => !this.#peersByShortId.has(peer));
   }
 
-  /** The grace period is over: removes inherited entries and sessions that the overlay does not confirm. */
+  /**
+   * Ends the grace period after a restart: removes the earlier router's entries and sessions that the overlay lacks.
+   */
   #endGracePeriod(): void {
     this.#tables.dropInherited();
     for (const { localIndex } of this.#orphans) this.#tables.removeSession(localIndex);
@@ -411,12 +417,15 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     }
     for (const peer of this.#peersToVisit()) {
       peer.isKept = kept.has(peer);
-      // The process punches holes only for a path that has traffic or is probed.
+      // The datapath process tries NAT hole punching only for a path that has traffic or is probed.
       if (peer.isKept && !peer.isReachedByUdp) this.#probePath(peer);
     }
   }
 
-  /** An idle path is probed seldom, so its death may be unnoticed. */
+  /**
+   * Makes the datapath process probe the peer's direct path now. By itself the process probes an idle path rarely, so
+   * it would notice a failure late.
+   */
   #probePath(peer: ControlPeer | undefined): void {
     if (!peer?.sessions.current || !this.#tables.isUp) return;
     this.#tellProcess([{ kind: "probe-path", peer: peer.peer.shortId }]);
@@ -426,7 +435,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#outputs.push(...messages.map((message) => ({ kind: "process", message }) as const));
   }
 
-  /** Its messages for the process follow the tables that they refer to. */
+  /** Steps the fast path's machine. Its commands reach the datapath process after the tables that they refer to. */
   #fast(input: FastPathInput): void {
     this.#outputs.push(...this.#fastPath.step(this.#now, input));
   }
@@ -441,12 +450,14 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#busy ??= new Set(this.#busyPeers());
   }
 
-  /** At least all peers that are not idle. */
+  /** Returns the peers whose timers must run: all peers that are not idle, and possibly others. */
   #peersToVisit(): Iterable<ControlPeer> {
     return this.#busy ?? this.#peers.values();
   }
 
-  /** Call it after a periodic input has changed a peer. */
+  /**
+   * Ensures that the next pass visits the peer unless it is idle. Call it after a periodic input has changed a peer.
+   */
   #visitIfBusy(peer: ControlPeer): void {
     if (!peer.isIdle && !this.#busy?.has(peer)) this.#busy = undefined;
   }
@@ -467,7 +478,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 }
 
-/** Whether the input comes again and again while nothing happens. */
+/** Whether the input arrives regularly even in a quiet mesh. Such an input does not force a pass over all peers. */
 function isPeriodic(input: DatapathInput): boolean {
   if (input.kind === "process") return input.message.kind === "counters";
   return input.kind === "wake" || input.kind === "unix-time";

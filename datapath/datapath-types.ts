@@ -24,20 +24,20 @@ import type { Session } from "./session.ts";
 import type { noCommonSuite } from "./session-refusal.ts";
 import type { DataSuite } from "./suite.ts";
 
-/** A peer as the datapath needs it; the core derives it from the mesh's view. */
+/** A peer as the datapath needs it. The router derives it from the mesh's topology. */
 export interface OverlayPeer extends FastPathPeer {
-  /** We have a control connection to it. */
+  /** Whether this host has a control connection to the peer. */
   readonly linked: boolean;
-  /** Whether we dialled that connection. Undefined: there is none. */
+  /** Whether this host dialled the control connection. Undefined if there is no control connection. */
   readonly outbound?: boolean | undefined;
-  /** That connection runs through the session. */
+  /** Whether the control connection runs inside the UDP session with the peer, instead of over TCP. */
   readonly byDatagrams?: boolean;
 }
 
 export interface Overlay {
   readonly self: OverlayPeer;
   readonly peers: readonly OverlayPeer[];
-  /** By source: the peers to which this host forwards the source's broadcast frames. */
+  /** For each host that sends broadcast frames, the peers to which this host forwards those frames. */
   readonly floods: ReadonlyMap<PeerKey, readonly PeerKey[]>;
 }
 
@@ -46,49 +46,52 @@ export type DatapathInput =
   | ({ readonly kind: "overlay" } & Overlay)
   | Extract<FastPathInput, { readonly kind: "ejected" }>
   | ({ readonly kind: "ownership" } & AddressOwnership)
-  /** The wall clock, from which handshakes take their sequence. */
+  /** The wall clock's time, from which handshakes derive their sequence numbers. */
   | { readonly kind: "unix-time"; readonly unixMs: number }
   | { readonly kind: "process-up" }
   | { readonly kind: "process-down" }
   | { readonly kind: "process"; readonly message: FromProcess }
-  /** The genesis fixed the mesh id, 16 bytes: part of every transcript from then on. */
+  /** The mesh was founded with this 16-byte id. From now on the id is part of every handshake's transcript. */
   | { readonly kind: "mesh-id"; readonly meshId: Uint8Array }
-  /** Peers may send packets of this size to this host; undefined: only of the overlay's MTU. */
+  /** Peers may send packets of up to `mtu` bytes to this host. If it is undefined, the overlay's MTU is the limit. */
   | { readonly kind: "accept-mtu"; readonly mtu: number | undefined }
   /** This host's addresses on the underlay, with the names of their interfaces. */
   | {
       readonly kind: "interfaces";
       readonly addresses: readonly { readonly address: string; readonly device: string }[];
     }
-  /** Checks whether the peer answers: agrees on a session if there is none, and its heartbeats show the result. */
+  /** Checks whether the peer answers. If there is no session, one is set up, and its heartbeats show the result. */
   | { readonly kind: "probe"; readonly peer: PeerKey }
-  /** A user looks at the paths, so idle ones are probed as often as the others. */
+  /** A user is looking at the paths, so idle paths are probed as often as those with traffic. */
   | { readonly kind: "watch" }
-  /** Its control connection ended, so check at once whether its datapath answers. */
+  /** The control connection to the peer has ended, so check at once whether its datapath process still answers. */
   | { readonly kind: "neighbour-down"; readonly peer: PeerKey }
   | KernelPathInput
-  /** Datagrams for us that the control connection with the peer carried. */
+  /** Datagrams for this host that arrived over the control connection with the peer (the TCP fallback). */
   | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly datagrams: DatagramBatch }
-  /** A segment of a control connection by datagrams, to send in the peer's session. It may be lost. */
+  /** A segment of a control connection that runs over UDP, to be sent in the peer's session. It may be lost. */
   | { readonly kind: "segment"; readonly to: PeerKey; readonly bytes: Uint8Array }
-  /** A delivery on the unicast channel `session`. */
+  /** A handshake message that arrived on gossip's unicast channel `session`. */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array };
 
 export type DatapathOutput =
   | { readonly kind: "process"; readonly message: ToProcess }
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
-  /** Datagrams for a peer that datagrams do not reach. They are dropped if there is no control connection. */
+  /**
+   * Datagrams to send over the control connection, because UDP does not reach the peer. If there is no control
+   * connection, they are dropped.
+   */
   | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly datagrams: DatagramBatch }
   /** The wanted state of the fast path in the kernel. */
   | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
-  /** The peer's datapath answers ours directly, does so at a new endpoint, or no longer does. */
+  /** The peer's datapath process has begun or ceased to answer on the direct path, or answers at a new endpoint. */
   | {
       readonly kind: "alive";
       readonly peer: PeerKey;
       readonly alive: boolean;
       readonly endpoint?: Endpoint | undefined;
     }
-  /** A segment that came in the peer's session. `endpoint`: where the peer is. */
+  /** A segment of a control connection that arrived in the peer's session. `endpoint` is the peer's UDP address. */
   | {
       readonly kind: "segment";
       readonly peer: PeerKey;
@@ -102,65 +105,69 @@ export interface DatapathDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;
-  /** False after an ejection: then no session with the peer remains. */
+  /** Whether the host is a member of the mesh. It is false after an ejection, and then no session with it remains. */
   readonly isMember: (peer: PeerKey) => boolean;
-  /** False for a member that has left the mesh, and for an ephemeral one whose time is over. */
+  /** Whether an absent member may still return. False if it has left the mesh, or is ephemeral and has timed out. */
   readonly mayReturn: (peer: PeerKey, absentMs: Millis) => boolean;
-  /** Another running host has our key. */
+  /** Whether this host is fenced: it has stopped giving out addresses, because another host has its identity key. */
   readonly isFenced: () => boolean;
-  /** The numbers of the networks that an admin confined the member to; undefined: all. */
+  /** Returns the numbers of the networks to which an admin has confined the member, or undefined if it may use all. */
   readonly networksOf: (peer: PeerKey) => readonly number[] | undefined;
 }
 
 export interface DatapathOptions {
   readonly identity: Identity;
-  /** False: data frames are not sealed. Heartbeats always are. */
+  /** Whether data frames are encrypted and authenticated. Heartbeats always are. */
   readonly encrypted: boolean;
-  /** The allowed suites, best first. An unencrypted mesh has only `none`; an encrypted one never has it. */
+  /** The allowed cipher suites, best first. An unencrypted mesh has only `none`; an encrypted mesh never has it. */
   readonly suites: readonly DataSuite[];
-  /** Sent to peers, so that they refuse frames that are too long for us; undefined: not sent. */
+  /** The containers' MTU, announced to peers so that they refuse frames that are too long. Undefined omits it. */
   readonly overlayMtu: number | undefined;
-  /** Limit for relayed unicast, in kilobits a second; 0: no relaying; undefined: no limit. */
+  /** The rate limit for relayed unicast, in kbit/s. 0 disables relaying, and undefined means no limit. */
   readonly relayKbits?: number | undefined;
-  /** 16 bytes, or empty while there is none. */
+  /** The mesh's id: 16 bytes, or empty before the mesh is founded. */
   readonly meshId: Uint8Array;
-  /** Absent: this router has no fast path, and sends no offers. */
+  /** The fast path's options. If they are absent, this router has no fast path and offers none to peers. */
   readonly fastPath?: FastPathOptions;
 }
 
-/** Ages are as of `asOf`, the time of the last step. */
+/** The control machine's status. All ages in it are relative to `asOf`, the time of the machine's last step. */
 export interface DatapathStatus {
   readonly asOf: number;
   /** Undefined until a datapath process is connected and has reported its state. */
   readonly process: DatapathProcessStatus | undefined;
-  /** Data frames are sealed; unsealed ones are dropped. */
+  /** Whether data frames are encrypted. If so, unencrypted frames are dropped. */
   readonly encrypted: boolean;
   /** The configured suites that the datapath process supports, best first. */
   readonly suites: readonly DataSuite[];
-  /** As in `DatapathOptions`. */
+  /** The rate limit for relayed unicast, in kbit/s. 0 disables relaying, and undefined means no limit. */
   readonly relayKbits: number | undefined;
   readonly peers: readonly DatapathPeerStatus[];
   /** The process's totals since its start, by name. */
   readonly totals: Readonly<Record<string, number>>;
-  /** Entries of the process's MAC table. */
+  /** The number of entries in the datapath process's MAC table. */
   readonly macs: number;
   readonly flapping: readonly FlappingMac[];
 }
 
-/** A MAC that two hosts claim in turn (RFC 7432 section 15.1). The packet thread limits its moves (native/mac_table.h). */
+/**
+ * A MAC that two hosts claim in turn (RFC 7432 section 15.1). The packet thread limits its moves (native/tables/mac_table.h).
+ */
 export interface FlappingMac {
   readonly mac: string;
-  /** Undefined: this host, or one that has left the mesh. */
+  /** The two hosts that claim the MAC. Undefined stands for this host, or for a host that has left the mesh. */
   readonly between: readonly [PeerKey | undefined, PeerKey | undefined];
 }
 
 export interface DatapathProcessStatus
   extends Pick<Extract<FromProcess, { kind: "state" }>, "pid" | "port" | "underlayMtu" | "cryptoLibrary"> {
-  /** Time since the packet thread's last report of counters, which is due every second; undefined: none yet. */
+  /**
+   * Time since the packet thread last reported its counters, which it does every second. Undefined before the first.
+   */
   readonly answeredMs: number | undefined;
 }
 
-/** As the process counts it. */
+/** The traffic counters of one peer, as the datapath process reports them. */
 export type PeerTraffic = Pick<
   PeerCounters,
   | `${"frames" | "bytes"}${"In" | "Out"}`
@@ -176,7 +183,7 @@ export interface DatapathPeerStatus extends PeerTraffic {
   readonly id: HostId;
   readonly underlay: Endpoint | undefined;
   readonly path: DatapathPath;
-  /** Why this path, in words. */
+  /** A sentence for users that says why this path is used. */
   readonly why: string;
   /** The round trip of the direct path. */
   readonly rttMicros: number | undefined;
@@ -186,27 +193,30 @@ export interface DatapathPeerStatus extends PeerTraffic {
   readonly heardMs: number | undefined;
   /** Time since the peer answered a heartbeat of ours directly, which proves both directions. */
   readonly echoMs: number | undefined;
-  /** The fast path, the direct path, the peer's other addresses and the relays, each with its state and the reason for it. */
+  /**
+   * The fast path, the direct path, the peer's other addresses and the relays, each with its state and the reason for
+   * it.
+   */
   readonly candidates: readonly PathCandidate[];
-  /** The one used for sending; undefined: none. */
+  /** The session that is used for sending. Undefined if there is none. */
   readonly session: Pick<Session, "suite" | "confirmed"> | undefined;
-  /** Why none can be agreed; undefined where nothing is known against it. */
+  /** Why no session can be agreed with the peer. Undefined if no obstacle is known. */
   readonly refusal: { readonly code: typeof noCommonSuite; readonly why: string } | undefined;
-  /** We wait for the reply to an init. */
+  /** Whether this host has started a handshake and is waiting for the peer's reply. */
   readonly handshaking: boolean;
-  /** Probes of the fast path; undefined unless it is agreed and the process probes it. */
+  /** The results of the fast path's probes. Undefined unless both hosts agreed on it and the process probes it. */
   readonly fast: FastPathProbes | undefined;
 }
 
 export interface FastPathProbes {
-  /** The peer's on the underlay; the kernel counts by it. */
+  /** The peer's underlay address. The kernel's counters for the fast path are keyed by it. */
   readonly address: string;
   readonly rttMicros: number | undefined;
   readonly probes: number;
   readonly probesLost: number;
 }
 
-/** Each end measures the direction in which it sends. */
+/** The result of path MTU discovery. Each host measures only the direction in which it sends. */
 export interface PathMtu {
   /** Bytes of the largest IP packet that is sent. */
   readonly bytes: number;
@@ -214,48 +224,48 @@ export interface PathMtu {
 }
 
 export type DatapathPath =
-  /** `carrier`: only in a mesh that routes. */
+  /** The kernel forwards the packets. `carrier` is set only in a routed mesh. */
   | { readonly kind: "fast"; readonly carrier?: Carrier }
   | { readonly kind: "direct" }
   | { readonly kind: "relay"; readonly via: PeerKey }
   | { readonly kind: "none" };
 
 export type CandidateState =
-  /** Frames go this way now. */
+  /** Frames take this path now. */
   | "in-use"
-  /** It answers, and another one is preferred. */
+  /** The path works, but another path is preferred. */
   | "ready"
   /** The direct path answers, but a relay is clearly better. */
   | "avoided"
-  /** Nothing probes it: nothing was sent lately, or it could not win against the path in use. */
+  /** The path is not probed, because nothing was sent lately or because it could not beat the path in use. */
   | "idle"
-  /** It was tried and does not answer. */
+  /** The path was probed, and the peer does not answer on it. */
   | "down"
-  /** It is not possible between these two hosts. */
+  /** The path is not possible between these two hosts. */
   | "unavailable";
 
-/** To the peer, from it, or in both directions. */
+/** The direction in which UDP is blocked: to the peer (`out`), from the peer (`in`), or both. */
 export type BlockedUdp = "out" | "in" | "both";
 
-/** A way in which frames could go to a peer. */
+/** A path that frames to a peer could take. */
 export interface PathCandidate {
   readonly kind: "fast" | "sleeve" | "relay";
-  /** The first relay. */
+  /** The first relay on the path. Undefined for a path without a relay. */
   readonly via: PeerKey | undefined;
   readonly state: CandidateState;
-  /** One sentence without a full stop. */
+  /** The reason for `state`, as one sentence for users without a full stop. */
   readonly why: string;
   /** In a routed mesh: how the fast path in use carries packets. */
   readonly carrier?: Carrier;
-  /** For the direct path: where UDP is blocked. */
+  /** The direction in which UDP is blocked. It is set only for the direct path. */
   readonly blocked?: BlockedUdp | undefined;
-  /** Where the datagrams go, which for a relay is the relay's address, and by which interface they leave. */
+  /** `endpoint` is the datagrams' destination (the relay's address, if relayed), and `device` the egress interface. */
   readonly endpoint?: Endpoint | undefined;
   readonly device?: string | undefined;
-  /** The round trip to the peer; undefined: not measured. */
+  /** The round-trip time to the peer on this path. Undefined if it was not measured. */
   readonly rttMicros?: number | undefined;
-  /** The share of the last minute's requests that did not reach the peer, 0 to 1; undefined: not measured. */
+  /** The share of the last minute's probes that did not reach the peer, 0 to 1. Undefined if it was not measured. */
   readonly loss?: number | undefined;
-  /** For a relay: the peer does not answer through it. It stays in use while no other path works. */
+  /** Set if the peer does not answer through this relay. The relay stays in use while no other path works. */
   readonly isSilent?: boolean;
 }

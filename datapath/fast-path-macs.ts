@@ -1,21 +1,21 @@
 /**
- * Which containers' MACs are behind which peer, as the datapath process learned them. Those of peers with an agreed
- * fast path become entries of the kernel. Pure.
+ * Records which containers' MACs are behind which peer, as the datapath process has learned them. The MACs behind peers
+ * with an agreed fast path become forwarding entries in the kernel. Pure.
  *
  * Limits: `fastMacsPerPeerMax` for each peer and `fastMacsMax` in total. At either limit a peer's newest MAC replaces
- * its oldest one. When the table is full, a peer without a MAC in it gets no entry. Frames to a MAC without an entry go
- * through the sleeve. Cost: O(1) for each MAC.
+ * its oldest one. So when the table is full, a peer that has no MAC in it yet gets no entry. Frames to a MAC without an
+ * entry go through the sleeve, weave's UDP tunnel. Cost: O(1) for each MAC.
  */
 
-/** The datapath process has the same limit (mac_table.h). */
+/** The maximum number of MACs behind one peer. The datapath process has the same limit (mac_table.h). */
 export const fastMacsPerPeerMax = 8_192;
-/** Half of the capacity of the kernel's map (datapath/kernel/fast-path-rules.ts). */
+/** The maximum number of MACs in total: half the size of the nftables map `macs` (kernel/fast-path-rules.ts). */
 export const fastMacsMax = 32_768;
 
 export interface MacChange {
-  /** The short id of the peer that it was behind; 0: this host's; undefined: it was unknown. */
+  /** The short id of the peer that the MAC was behind before: 0 for this host, undefined if the MAC was unknown. */
   readonly before: number | undefined;
-  /** The peer reached a limit, for the first time since its MACs were forgotten. */
+  /** Whether this MAC made the peer exceed a limit. It is true only once, until the peer's MACs are forgotten. */
   readonly metLimit: boolean;
 }
 
@@ -31,7 +31,7 @@ export class FastPathMacs {
     this.#max = max;
   }
 
-  /** Records where a MAC is. Undefined: no change. */
+  /** Records that a MAC is behind the peer with `shortId` (0 for this host). Returns undefined if nothing changed. */
   seen(mac: string, shortId: number): MacChange | undefined {
     const before = this.#owners.get(mac);
     if (before === shortId) return undefined;
@@ -60,10 +60,13 @@ export class FastPathMacs {
     this.#limited.delete(shortId);
   }
 
-  /** Forgets one of this host's MACs, or all. They are needed only to correct entries of an earlier router. */
+  /**
+   * Forgets one of this host's own MACs, or all of them. They are recorded only to correct the kernel's entries from an
+   * earlier router, which may still list such a MAC as remote.
+   */
   forgetOurs(mac?: string): void {
     if (mac !== undefined) this.#owners.delete(mac);
-    else for (const [each, shortId] of this.#owners) if (shortId === 0) this.#owners.delete(each);
+    else for (const [known, shortId] of this.#owners) if (shortId === 0) this.#owners.delete(known);
   }
 
   forgetStrangers(isKnown: (shortId: number) => boolean): void {

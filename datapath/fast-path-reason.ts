@@ -1,4 +1,4 @@
-/** The state of an agreed fast path, from the probes of the datapath process, with the reason in one sentence. Pure. */
+/** Derives the state of an agreed fast path from the datapath process's probes, and explains it in a sentence. Pure. */
 import type { Endpoint } from "../base/address.ts";
 import type { CandidateState } from "./datapath-types.ts";
 import type { Carrier, RouteState } from "./fast-path-types.ts";
@@ -6,7 +6,7 @@ import type { PeerCounters } from "./process-messages.ts";
 
 export interface FastPathReason {
   readonly state: CandidateState;
-  /** One sentence without a full stop. */
+  /** The reason for `state`, as one sentence for users without a full stop. */
   readonly why: string;
   /** In a routed mesh: how the path in use carries packets. */
   readonly carrier?: Carrier;
@@ -14,13 +14,13 @@ export interface FastPathReason {
   readonly endpoint?: Endpoint;
 }
 
-/** For a peer that agreed a moment ago, in a mesh that routes. */
+/** The state of a peer in a routed mesh that has just agreed on the fast path, before its route has been looked up. */
 export const notRoutedYet: RouteState = {
   state: "down",
   why: "both hosts agree, and the router is looking for a direct route",
 };
 
-/** `counters`: undefined while the process has not reported the path. */
+/** Explains the fast path's state from its probes. `counters` is undefined until the datapath process reports them. */
 export function reasonOfProbes(
   counters: PeerCounters["fast"],
   { encrypted, port }: { readonly encrypted: boolean; readonly port: number },

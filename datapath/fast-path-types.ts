@@ -8,7 +8,7 @@ import type { FastPathDevicesEntry, FromProcess, PeerCounters, ToProcess } from 
 
 /** The peers with which this host accepts a fast path. */
 export type FastPathPolicy =
-  /** `why`: one sentence, without a full stop. */
+  /** No peer gets a fast path. `why` gives the reason, as one sentence for users without a full stop. */
   | { readonly kind: "never"; readonly why: string }
   | { readonly kind: "all" }
   | { readonly kind: "trusted"; readonly networks: readonly Prefix[] };
@@ -16,27 +16,30 @@ export type FastPathPolicy =
 export interface FastPathOptions {
   readonly policy: FastPathPolicy;
   readonly encrypted: boolean;
-  /** The UDP port must be the same at both ends. */
+  /** The UDP port of VXLAN. It must be the same on both hosts. */
   readonly port: number;
 }
 
 /** The part of `OverlayPeer` (datapath-types.ts) that the fast path needs. */
 export interface FastPathPeer {
   readonly key: PeerKey;
-  /** Its bridge's MAC. */
+  /** The peer's host id, which is also the MAC of its bridge. */
   readonly id: HostId;
   readonly shortId: number;
   readonly underlay: Endpoint | undefined;
-  /** In order of preference. A peer whose endpoint is known comes first itself, whether or not it is linked; then relays. */
+  /**
+   * The next hops towards the peer, in order of preference. If the peer's endpoint is known, the peer itself comes
+   * first (the direct path), with or without a control connection. Relays follow.
+   */
   readonly hops: readonly PeerKey[];
-  /** The numbers of the networks that an admin confined it to; absent: all. */
+  /** The numbers of the networks to which an admin has confined the peer. Absent if the peer may use all networks. */
   readonly networks?: readonly number[] | undefined;
 }
 
-/** How the kernel carries packets to a peer in a mesh that routes: by a plain route, or by a tunnel. */
+/** How the kernel carries packets to a peer in a routed mesh: by a plain route, or by a tunnel. */
 export type Carrier = "route" | "ipip" | "vxlan";
 
-/** A host's own addresses in the range, one for each tunnel that it has. Probes of the tunnel go there. */
+/** A host's own addresses in the mesh's range, one for each of its tunnel devices. Peers send their probes to them. */
 export type TunnelAddresses = { readonly [Tunnel in "ipip" | "vxlan"]?: Ipv4 | undefined };
 
 /** A host's offer of a fast path, in the settings of a session. */
@@ -44,18 +47,18 @@ export interface FastPathOffer {
   /** The sender agrees to use the fast path with the receiver. */
   readonly consents: boolean;
   readonly port: number;
-  /** The sender's own address in a mesh that routes: probes of the direct route go there. */
+  /** In a routed mesh, the sender's own address in the mesh's range. Probes of the plain route are sent to it. */
   readonly hostAddress?: Ipv4 | undefined;
-  /** Sent only with `hostAddress`. */
+  /** The addresses at which the sender's tunnels are probed. They are sent only together with `hostAddress`. */
   readonly tunnelAddresses?: TunnelAddresses | undefined;
 }
 
-/** The state of the direct route to a peer, in a mesh that routes. */
+/** The state of the direct route to a peer, in a routed mesh. */
 export interface RouteState {
   readonly state: "in-use" | "down" | "unavailable";
-  /** Set while the route is in use. */
+  /** How the route carries packets. It is set only while the route is in use. */
   readonly carrier?: Carrier;
-  /** One sentence without a full stop. */
+  /** The reason for `state`, as one sentence for users without a full stop. */
   readonly why: string;
 }
 
@@ -64,18 +67,18 @@ export interface FastPathKernel {
   readonly peers: readonly {
     readonly key: PeerKey;
     readonly shortId: number;
-    /** On the underlay. */
+    /** The peer's underlay address. */
     readonly address: string;
     readonly mac: string;
-    /** The peer's own address in the range, in a mesh that routes. */
+    /** In a routed mesh, the peer's own address in the mesh's range. */
     readonly hostAddress: Ipv4 | undefined;
     readonly tunnelAddresses?: TunnelAddresses | undefined;
   }[];
   /** Remote containers' MACs, and the short ids of the peers that they are behind. */
   readonly macs: ReadonlyMap<string, number>;
   /**
-   * While a router restarts: entries of the earlier router stay unless they contradict this. Undefined: remove all
-   * entries that are not listed.
+   * Set during the grace period after a restart: the earlier router's entries stay in the kernel unless they contradict
+   * this information. If it is undefined, all entries that are not listed are removed.
    */
   readonly inherited: FastPathInherited | undefined;
 }
@@ -83,26 +86,29 @@ export interface FastPathKernel {
 export interface FastPathInherited {
   /** Underlay addresses of peers that must not have a fast path. */
   readonly refused: ReadonlySet<string>;
-  /** Names of hosts that are not members any more. */
+  /** The ids of hosts that are no longer members. */
   readonly ejected: ReadonlySet<string>;
-  /** For each known MAC the underlay address of its host; "" for this host. */
+  /** For each known MAC, the underlay address of its host, or "" if the MAC is on this host. */
   readonly endpoints: ReadonlyMap<string, string>;
 }
 
-/** The reports of the kernel's path (datapath/kernel/). */
+/** The inputs that the code in datapath/kernel/ reports to the fast path's state machine. */
 export type KernelPathInput =
-  /** The kernel's devices; with `unusable` their index is 0. Sent before `process-up`, and after each change. */
+  /**
+   * Reports the fast path's devices. If `unusable` is set, their interface indexes are 0. This input is sent before the
+   * input `process-up`, and again whenever the devices change.
+   */
   | {
       readonly kind: "fast-path-kernel";
       readonly devices: FastPathDevicesEntry;
       readonly unusable: string | undefined;
-      /** The mesh routes. Peers that agree are reached by plain routes, and datapath/kernel/ probes and selects these. */
+      /** Set in a routed mesh. Agreeing peers are then reached by routes, which datapath/kernel/ probes and selects. */
       readonly isRouted?: boolean;
-      /** In a mesh that routes: this host's own address in the range, once it has one. Peers probe their routes with it. */
+      /** In a routed mesh, this host's own address in the range, once it has one. Peers send their probes to it. */
       readonly hostAddress?: Ipv4 | undefined;
       readonly tunnelAddresses?: TunnelAddresses;
     }
-  /** In a mesh that routes: the state of the route to each peer that agrees. */
+  /** In a routed mesh, the state of the route to each peer that has agreed on the fast path. */
   | { readonly kind: "fast-path-routes"; readonly routes: ReadonlyMap<HostId, RouteState> }
   /** Peers, by short id, to which the kernel sent frames lately. */
   | { readonly kind: "fast-path-used"; readonly peers: readonly number[] };
@@ -113,9 +119,9 @@ export type FastPathInput =
   | Extract<FromProcess, { readonly kind: "macs" | "fast-path" }>
   | { readonly kind: "counters"; readonly peers: readonly PeerCounters[] }
   | { readonly kind: "peers"; readonly peers: readonly FastPathPeer[] }
-  /** All hosts that are not members any more. Process and kernel know hosts by name, also those of an earlier router. */
+  /** The ids of all former members. The datapath process and the kernel may still have entries for these hosts. */
   | { readonly kind: "ejected"; readonly names: ReadonlySet<string> }
-  /** A peer's offer in the handshake of a session; undefined: it has no fast path. */
+  /** The fast path offer in a peer's session handshake. `offer` is undefined if the peer has no fast path. */
   | { readonly kind: "offered"; readonly peer: PeerKey; readonly offer: FastPathOffer | undefined }
   /** A new datapath process is connected and has no entries yet. */
   | { readonly kind: "process-known" };

@@ -122,6 +122,16 @@ describe("a fast path", () => {
     expect(bed.kernel?.peers[0]?.address).toBe("10.0.0.2");
   });
 
+  it("takes the lower of two private networks, although the peer's address in the other sorts first as text", () => {
+    const bed = new Testbed(trusting).begin(peerOf(2, { underlay: { host: "198.51.100.2", port: 6783 } }));
+    const paths = ["10.0.0.20", "10.0.0.9"].map((host) => ({ kind: "private", endpoint: { host, port: 6783 } }));
+    const moved = { ...counters(2, undefined), isPrivate: true, endpoint: paths[0]?.endpoint, paths };
+    bed.offered(2);
+    bed.step({ kind: "counters", peers: [moved as unknown as PeerCounters] });
+    bed.run(1_000);
+    expect(bed.kernel?.peers[0]?.address).toBe("10.0.0.9");
+  });
+
   it.each([
     { known: "198.51.100.2", moved: "10.0.0.2", used: "10.0.0.2" },
     { known: "198.51.100.2", moved: "172.31.0.2", used: undefined },
@@ -147,7 +157,7 @@ describe("a fast path", () => {
     ["a peer without an offer", {}, null, /unavailable: the peer offers no fast path/],
     ["a peer that does not", {}, { consents: false, port: 6784 }, /does not agree/],
     ["another port", {}, { consents: true, port: 7000 }, /different VXLAN ports/],
-    ["an address of one link", { underlay: { host: "fe80::2%eth0", port: 6783 } }, yes, /of this link only/],
+    ["an address of one link", { underlay: { host: "fe80::2%eth0", port: 6783 } }, yes, /is link-local/],
     ["a peer whose underlay address is unknown", { hops: [keyOf(3)] }, yes, /underlay address is unknown/],
     ["an address that two have", { underlay: { host: "10.0.0.3", port: 6783 } }, yes, /another peer has/],
   ])("is not agreed with %s", (_what, change, offer, why) => {
@@ -217,7 +227,7 @@ describe("a fast path", () => {
     const poor = new Testbed().begin();
     poor.step({ kind: "fast-path-kernel", devices: { ...devices, vxlan: 0 }, unusable: "no VXLAN" });
     poor.offered(2);
-    expect(poor.why(2)).toBe("unavailable: this host cannot: no VXLAN");
+    expect(poor.why(2)).toBe("unavailable: this host cannot use the fast path: no VXLAN");
     poor.run(settleMs);
     expect(poor.told.size).toBe(0);
     expect(new FastPath(undefined).offerTo(keyOf(2))).toBeUndefined();

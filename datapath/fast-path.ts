@@ -2,16 +2,16 @@
  * Decides for each peer whether the kernel may send to it directly by VXLAN. Three things decide: whether this host
  * allows it (policy, underlay, kernel), whether both hosts agreed in the session's signed handshake, and whether the
  * datapath process's probes pass. The router gets the kernel's entries from here, and the process the list of peers to
- * probe. Only the process switches an agreed path on and off (native/fast_path.cc), so that this works while no router
+ * probe. Only the process switches an agreed path on and off (native/liveness/fast_path.cc), so that this works while no router
  * runs. This machine also explains the state to users.
  *
- * After a restart, entries of the earlier router stay in kernel and process until the peer's next handshake, or for
- * `settleMs`. Limits: those of fast-path-macs.ts; one change of the kernel's entries in `spacingMs`. Cost: O(1) for
- * each MAC, O(MACs of agreed peers) for a change of the kernel's entries.
+ * After a restart, entries of the earlier router stay in the kernel and in the process until the peer's next handshake,
+ * or for `settleMs`. The number of MACs is limited in fast-path-macs.ts, and the kernel's entries change at most once
+ * in `spacingMs`. Cost: O(1) for each MAC, O(MACs of agreed peers) for a change of the kernel's entries.
  */
 
 import type { HostId, PeerKey } from "../base/host-id.ts";
-import { familyOf, isIp, isPrivate, linkLocalIpv6, parseIp, prefixContains, unmapped } from "../base/ip.ts";
+import { familyOf, ipValue, isIp, isPrivate, linkLocalIpv6, parseIp, prefixContains, unmapped } from "../base/ip.ts";
 import { event } from "../base/machine.ts";
 import { getOrCreate } from "../base/maps.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -30,26 +30,37 @@ import type {
 import type { FastPathDevicesEntry, FastPathEntry, PeerCounters } from "./process-messages.ts";
 import { parts, settleMs } from "./tables.ts";
 
+/** The minimum time between two updates of the kernel's entries. */
 const spacingMs: Millis = 100;
-/** A path without traffic for this time is probed slowly. */
+/** A fast path counts as busy for this time after its last traffic. Afterwards it is probed less often. */
 const busyForMs: Millis = 60_000;
 
-const none: FastPathOptions = { policy: { kind: "never", why: "this router has none" }, encrypted: true, port: 0 };
+const none: FastPathOptions = {
+  policy: { kind: "never", why: "this router has no fast path" },
+  encrypted: true,
+  port: 0,
+};
 
 interface FastPeer {
   peer: FastPathPeer;
   address: string | undefined;
-  /** A trusted private address of the peer, while the sleeve has moved to a private network. */
+  /**
+   * A private address of the peer at which the fast path's policy allows VXLAN. It is set while the sleeve (the UDP
+   * tunnel) reaches the peer over a private network.
+   */
   privateAddress?: string | undefined;
-  /** "silent": the peer's handshake had no offer. Undefined: no handshake yet. */
+  /** The peer's offer. It is "silent" if the peer's handshake had no offer, and undefined before a handshake. */
   offer?: FastPathOffer | "silent";
   counters?: PeerCounters["fast"];
   busyUntil: Millis;
-  /** The last entry sent to the process; undefined: none. */
+  /** The peer's entry as last sent to the datapath process. Undefined if the process has no entry from this router. */
   told?: FastPathEntry | undefined;
 }
 
-/** Why there is no fast path with a peer. `final`: later information cannot change that, so one of an earlier router must go. */
+/**
+ * Why there is no fast path with a peer. `final` means that later information cannot change the refusal, so a fast path
+ * that an earlier router set up must be removed.
+ */
 type Refusal = FastPathReason & { readonly final: boolean };
 
 const refused = (why: string, final = true): Refusal => ({ state: "unavailable", why, final });
@@ -62,7 +73,7 @@ export class FastPath {
   readonly #addresses = new Map<string, number>();
   readonly #macs = new FastPathMacs();
   #kernel: Extract<FastPathInput, { readonly kind: "fast-path-kernel" }> | undefined;
-  /** Used only in a mesh that routes. */
+  /** The state of the route to each peer. It is used only in a routed mesh. */
   #routes: ReadonlyMap<HostId, RouteState> = new Map();
   #ejected: ReadonlySet<string> = new Set();
   #graceEndsAt: Millis = never;
@@ -78,7 +89,7 @@ export class FastPath {
   }
 
   step(now: Millis, input: FastPathInput): readonly FastPathOutput[] {
-    // There is nothing to do: at launch the router removed the kernel's entries.
+    // With the fast path disabled there is nothing to do, because the router removed the kernel's entries at launch.
     if (this.#options.policy.kind === "never") return [];
     if (this.#graceEndsAt === never && !this.#isGraceOver) this.#graceEndsAt = now + settleMs;
     this.#take(now, input);
@@ -95,7 +106,7 @@ export class FastPath {
     return Math.min(this.#graceEndsAt, this.#busyChangesAt, kernelAt);
   }
 
-  /** The offer to a peer in a handshake. */
+  /** Returns this host's fast path offer for a session handshake with the peer, or undefined without a fast path. */
   offerTo(key: PeerKey): FastPathOffer | undefined {
     if (this.#options === none) return undefined;
     const { port } = this.#options;
@@ -119,7 +130,9 @@ export class FastPath {
     return { ...reason, endpoint: { host: peer.address, port: this.#options.port } };
   }
 
-  /** Undefined until the process has reported probes of the peer's path. */
+  /**
+   * Returns the probe statistics of the peer's fast path, or undefined until the datapath process has reported them.
+   */
   probesOf(key: PeerKey): FastPathProbes | undefined {
     const { told, counters, address } = this.#peers.get(key) ?? {};
     if (told === undefined || counters === undefined || address === undefined) return undefined;
@@ -135,7 +148,7 @@ export class FastPath {
         this.#peersSeen(now, input.peers);
         break;
       case "fast-path-kernel":
-        // The mesh turned out to route: the process must stop its probes.
+        // This host has just learned that the mesh is routed, so the datapath process must stop its VXLAN probes.
         if (input.isRouted && this.#byShortId.size > 0) this.#send([], [...this.#byShortId.keys()]);
         this.#kernel = input;
         this.#tellProcess(now, true);
@@ -204,7 +217,7 @@ export class FastPath {
     }));
     // A peer whose router is not running keeps its last address.
     const address = this.#addressFor(peer, known.privateAddress) ?? known.address;
-    // Kernel and process know the peer by its short id.
+    // The kernel and the datapath process identify the peer by its short id, so a new id invalidates their entries.
     const hasNewId = known.peer.shortId !== peer.shortId;
     if (hasNewId) this.#macs.forget(known.peer.shortId);
     // The probes' results are for the old address. The sleeve carries the traffic until probes of the new address pass.
@@ -219,8 +232,9 @@ export class FastPath {
   }
 
   /**
-   * VXLAN follows the sleeve to a private network, unless the peer's address in the topology is a trusted private one already.
-   * Routes follow the topology.
+   * Returns the underlay address for the fast path to the peer. If the sleeve (the UDP tunnel) reaches the peer over a
+   * private network, VXLAN uses `privateAddress` too. The peer's address in the topology is used instead if it is
+   * itself private and trusted, and always in a routed mesh.
    */
   #addressFor(peer: FastPathPeer, privateAddress: string | undefined): string | undefined {
     const address = addressOf(peer);
@@ -229,17 +243,18 @@ export class FastPath {
   }
 
   /**
-   * Each end accepts VXLAN from one address only. So of several private networks both must choose the same, whichever their sleeves
-   * have taken: the first in the order of addresses.
+   * Returns the peer's trusted private address, if the sleeve uses a private network. Each host accepts VXLAN from only
+   * one address of a peer, so hosts that share several private networks must choose the same one. Both choose the
+   * network with the lowest addresses, regardless of which network their sleeves use.
    */
   #privateAddressOf(peer: FastPeer, counters: PeerCounters): string | undefined {
     const { endpoint, paths } = counters;
     if (!counters.isPrivate || endpoint === undefined) return undefined;
-    // Without traffic the process lists no paths.
+    // The datapath process lists no paths for a peer without traffic, so keep the previous choice.
     if (paths.length === 0 && peer.privateAddress !== undefined) return peer.privateAddress;
     const others = paths.flatMap((path) => (path.kind === "private" && path.state !== "dead" && path.endpoint) || []);
     const trusted = [endpoint, ...others].map(({ host }) => host).filter((host) => this.#trusts(host));
-    return trusted.toSorted()[0];
+    return trusted.toSorted(compareAddresses)[0];
   }
 
   #trusts(address: string): boolean {
@@ -250,7 +265,7 @@ export class FastPath {
   #offered(key: PeerKey, offer: FastPathOffer | undefined): void {
     const peer = this.#peers.get(key);
     if (peer) peer.offer = offer ?? "silent";
-    // In a mesh that routes the offer may contain a new address of the peer.
+    // In a routed mesh the offer may contain a new address of the peer, which the kernel's entries must follow.
     this.#isDirty ||= this.#kernel?.isRouted ?? false;
   }
 
@@ -298,7 +313,7 @@ export class FastPath {
     this.#macs.forgetOurs();
   }
 
-  /** Undefined: both hosts agree on a fast path. */
+  /** Returns why there is no fast path with the peer, or undefined if both hosts agree on one. */
   #refusalOf(peer: FastPeer): Refusal | undefined {
     const objection = this.#objection(peer);
     if (objection) return objection;
@@ -312,20 +327,24 @@ export class FastPath {
     return refused(`the two hosts use different VXLAN ports (${port} here, ${offer.port} there)`);
   }
 
-  /** This host's own reason against a fast path with the peer. */
+  /** Returns this host's own reason against a fast path with the peer, or undefined if it has none. */
   #objection({ peer, address }: FastPeer): Refusal | undefined {
-    // After a restart the view of the mesh is incomplete for a while, so a missing peer or address is not final.
+    // After a restart the view of the mesh is incomplete for a while. So a refusal for a missing peer or address
+    // becomes final, and removes an earlier router's fast path, only when the grace period is over.
     const notYet = (why: string) => refused(why, this.#isGraceOver);
     if (this.#kernel === undefined) return notYet("this host's kernel is being prepared");
-    if (this.#kernel.unusable !== undefined) return refused(`this host cannot: ${this.#kernel.unusable}`);
-    if (peer.networks) return refused("the peer is confined to some networks, and the kernel checks no sender");
+    if (this.#kernel.unusable !== undefined)
+      return refused(`this host cannot use the fast path: ${this.#kernel.unusable}`);
+    if (peer.networks)
+      return refused("the peer is confined to some networks, which the kernel cannot enforce on the fast path");
     if (!peer.hops.includes(peer.key)) return notYet("the peer's underlay address is unknown");
     if (address === undefined) return notYet("no underlay address of the peer is known");
     const isIpv6 = familyOf(address) === "IPv6";
     if (isIpv6 && (!isIp(address) || prefixContains(linkLocalIpv6, address))) {
-      return refused(`the peer's underlay address ${address} is of this link only, and VXLAN is not sent to such`);
+      return refused(`cannot use VXLAN: the peer's underlay address ${address} is link-local`);
     }
-    if (isIpv6 && this.#kernel.isRouted) return refused("the peer's underlay address is IPv6, and routes are IPv4's");
+    if (isIpv6 && this.#kernel.isRouted)
+      return refused("the peer's underlay address is IPv6, and direct routes need an IPv4 underlay");
     if (isIpv6 && this.#kernel.devices.vxlan6 === 0) {
       return refused("the peer's underlay address is IPv6, and this host's kernel has no VXLAN device for that");
     }
@@ -337,7 +356,7 @@ export class FastPath {
     return undefined;
   }
 
-  /** Sends the process the differences from its last known entries. */
+  /** Sends the datapath process the fast path entries that have changed, and with `devices` also the VXLAN devices. */
   #tellProcess(now: Millis, devices = false): void {
     const set: FastPathEntry[] = [];
     const remove: number[] = [];
@@ -364,7 +383,7 @@ export class FastPath {
   }
 
   #send(set: readonly FastPathEntry[], remove: readonly number[], devices?: FastPathDevicesEntry): void {
-    // The process does not take part in routes.
+    // In a routed mesh the router probes the paths itself, so the datapath process needs no entries.
     if (this.#kernel?.isRouted) return;
     const [first = { set: [], remove: [] }, ...others] = parts({ set, remove });
     const messages = [{ ...first, ...(devices && { devices }) }, ...others];
@@ -408,4 +427,13 @@ export class FastPath {
 function addressOf({ underlay }: FastPathPeer): string | undefined {
   const ip = underlay && parseIp(underlay.host);
   return ip === undefined ? underlay?.host : unmapped(ip);
+}
+
+/** Orders addresses by their numeric value, so that the addresses of two networks sort alike for every host in them. */
+function compareAddresses(a: string, b: string): number {
+  const numberOf = (text: string) => {
+    const ip = parseIp(text);
+    return ip === undefined ? 0n : ipValue(ip);
+  };
+  return Number(numberOf(a) - numberOf(b));
 }

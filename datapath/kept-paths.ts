@@ -1,10 +1,12 @@
 /**
- * Chooses the direct paths that a host behind a NAT keeps without traffic. Hole punching needs a third host, so the paths must exist
- * before that host fails (decision 0123).
+ * Chooses the direct paths that a host behind a NAT keeps open even without traffic. Hole punching needs a third host
+ * that both ends can reach. If that host fails, no new path can be opened, so some paths must exist beforehand
+ * (docs/design/paths.md#reconnecting-without-a-server).
  *
- * The hosts form a circle in the order of their keys. Each takes the next one, the previous one and the opposite one, among those
- * without an ordinary connection to it. So both ends mostly choose the same paths, and these connect all hosts. When punching fails,
- * the search goes on in the same direction, and the failed peer is tried again at growing intervals.
+ * The hosts form a circle in the order of their keys. Among the hosts to which it has no TCP control connection, each
+ * host chooses the next, the previous and the opposite host. So both ends mostly choose the same paths, and these paths
+ * connect all hosts. When hole punching fails, the search continues in the same direction, and the failed peer is tried
+ * again at growing intervals.
  *
  * Pure; O(peers log peers) for a change of the overlay, O(1) otherwise.
  */
@@ -13,22 +15,22 @@ import type { Millis } from "../base/time.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import { hasOrdinaryLink } from "./reunion.ts";
 
-/** Enough for a handshake and three hole punches. */
+/** The duration of one attempt to open a path. It is enough for a handshake and three rounds of hole punching. */
 const attemptMs: Millis = 15_000;
 const retryMsMin: Millis = 60_000;
 const retryMsMax: Millis = 6 * 3_600_000;
-/** In each direction. It limits the attempts of a host whose NAT permits no path. */
+/** The number of peers tried in each search direction. It limits the attempts of a host whose NAT permits no path. */
 const searchedMax = 8;
 
 interface Attempts {
-  /** The start of the current attempt, or of the next one. */
+  /** The time at which the current attempt began, or at which the next attempt begins. */
   readonly at: Millis;
   readonly failures: number;
 }
 
 export class KeptPaths {
   #directions: readonly (readonly ControlPeer[])[] = [];
-  /** Only for peers without a path. A peer that leaves the overlay and returns starts anew. */
+  /** The attempts for each peer that has no direct path. A peer that leaves the overlay and returns starts anew. */
   readonly #attempts = new WeakMap<ControlPeer, Attempts>();
 
   setPeers(self: PeerKey, peers: Iterable<ControlPeer>): void {
@@ -49,7 +51,7 @@ export class KeptPaths {
         if (chosen.has(peer)) continue;
         const { at, failures } = this.#update(now, peer);
         if (at <= now) chosen.add(peer);
-        // A peer that has failed replaces its substitute only when it answers.
+        // While a peer that failed before is retried, also keep the next peer in this direction as its substitute.
         if (failures === 0) break;
       }
     }
@@ -59,7 +61,10 @@ export class KeptPaths {
   #update(now: Millis, peer: ControlPeer): Attempts {
     if (peer.isReachedByUdp) this.#attempts.delete(peer);
     let { at, failures } = this.#attempts.get(peer) ?? { at: now, failures: 0 };
-    if (now >= at + attemptMs) at = now + Math.min(retryMsMax, retryMsMin * 4 ** failures++);
+    if (now >= at + attemptMs) {
+      at = now + Math.min(retryMsMax, retryMsMin * 4 ** failures);
+      failures++;
+    }
     if (!peer.isReachedByUdp) this.#attempts.set(peer, { at, failures });
     return { at, failures };
   }

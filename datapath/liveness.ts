@@ -1,27 +1,27 @@
 /**
- * Whether a peer's datapath answers ours directly. A datagram within `aliveWithinMs` makes it alive; `deadAfterMs` of silence or a
- * dead direct path makes it dead; in between the state does not change. An idle path may be silent for longer, so the process's
- * report that the path is alive counts like a datagram.
+ * Tracks whether a peer's datapath process answers on the direct path. A datagram within `aliveWithinMs` makes the peer
+ * alive. `deadAfterMs` of silence or a dead direct path makes it dead. In between the state does not change. An idle
+ * path may be silent for longer, so our datapath process's report that the path is alive counts like a datagram.
  *
- * A router that had no processor time has not read the process's reports yet. So after a late wake-up it gives all peers a few
- * seconds more, but at most twice the time (Lifeguard's local health awareness, Dadgar et al. 2018).
+ * A router that was starved of CPU time has not read the process's reports yet. So after a late wake-up it gives all
+ * peers a few seconds more, up to twice `deadAfterMs` (Lifeguard's local health awareness, Dadgar et al. 2018).
  */
 import { type Millis, never } from "../base/time.ts";
 
 const aliveWithinMs = 3_000;
 const deadAfterMs = 10_000;
 const deafAfterMs = 1_000;
-/** The time in which the process reports the peers that it heard, plus a margin. */
+/** The extra time that peers get after a late wake-up: the datapath process's reporting interval, plus a margin. */
 const pardonMs = 3_000;
 
 export class Liveness {
   #heardAt: Millis = -never;
-  /** A datagram, or a report that the path is alive. */
+  /** The time of the last sign of life: a datagram from the peer, or a report that the path is alive. */
   #wellAt: Millis = -never;
   #diedAt: Millis = -never;
   #isPathReported = false;
   #alive = false;
-  /** Silence does not make the peer dead before this. */
+  /** Before this time, silence does not make the peer count as dead. */
   #pardonedUntil: Millis = -never;
 
   get alive(): boolean {
@@ -32,12 +32,12 @@ export class Liveness {
     return this.#heardAt !== -never;
   }
 
-  /** When an authenticated datagram last came directly from the peer; undefined: never yet. */
+  /** When an authenticated datagram last came directly from the peer. Undefined if none has come yet. */
   get heardAt(): Millis | undefined {
     return this.wasHeard ? this.#heardAt : undefined;
   }
 
-  /** Its datagrams arrive, but ours stay unanswered: it lost the session that we send on, or one direction is cut. */
+  /** Whether the peer's datagrams arrive but ours stay unanswered: it lost our session, or one direction is blocked. */
   get isDeaf(): boolean {
     return this.#diedAt !== -never && this.#heardAt >= this.#diedAt + deafAfterMs;
   }
@@ -47,29 +47,32 @@ export class Liveness {
     this.well(at);
   }
 
-  /** The process reports that the direct path is alive. */
+  /** Records a sign of life, such as the datapath process's report that the direct path is alive. */
   well(at: Millis): void {
     this.#wellAt = Math.max(this.#wellAt, at);
   }
 
-  /** The direct path died or lives again. */
+  /** Records the datapath process's event that the direct path has died, or is alive again. */
   path(now: Millis, lives: boolean): void {
     this.#isPathReported = true;
     this.#diedAt = lives ? -never : now;
     if (lives) this.heard(now);
   }
 
-  /** The counters show a dead path. The process reports a death only once, so an earlier router may have got the report. */
+  /**
+   * Records that the periodic counters show a dead path. The datapath process sends the event for a dead path only
+   * once, possibly to an earlier router. So the counters are used until this router has received such an event.
+   */
   foundDead(now: Millis): void {
     if (!this.#isPathReported) this.path(now, false);
   }
 
-  /** This router was late. */
+  /** Gives the peer extra time before it counts as dead, because this router woke up late. */
   pardon(now: Millis): void {
     this.#pardonedUntil = Math.min(now + pardonMs, this.#wellAt + 2 * deadAfterMs);
   }
 
-  /** True when `alive` changed. */
+  /** Recomputes `alive`, and returns whether it has changed. */
   update(now: Millis): boolean {
     const was = this.#alive;
     const wellSinceDeath = this.#wellAt > this.#diedAt;
@@ -82,7 +85,10 @@ export class Liveness {
     return this.#alive ? this.#deadAt() : never;
   }
 
-  /** The check and the deadline share this sum: with different rounding the machine would wake for ever. */
+  /**
+   * Returns the time at which silence makes the peer dead. `update` and `deadline` must use this same value: if they
+   * rounded differently, the router could wake up at the deadline, find nothing due, and repeat that endlessly.
+   */
   #deadAt(): Millis {
     return Math.max(this.#wellAt + deadAfterMs, this.#pardonedUntil);
   }

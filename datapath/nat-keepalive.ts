@@ -1,8 +1,9 @@
 /**
- * NAT keepalive: the interval at which idle paths are probed. NATs and firewalls forget a mapping after some silence, some after
- * half a minute, others after two. The router measures how long, with one peer at a time that answers only after a silence
- * (native/nat_keepalive.h). All paths use the longest interval that worked. It grows in steps, and shrinks when a step no longer
- * works or when a peer observes us at another address than before.
+ * Chooses the NAT keepalive interval, at which idle paths are probed. NATs and firewalls forget a mapping after some
+ * silence: some after half a minute, others after two minutes. The router measures this timeout by asking one peer at a
+ * time to answer only after a given silence (native/nat/nat_keepalive.h). All paths use the longest interval that
+ * worked. The interval grows in steps. It shrinks when a step no longer works, or when a peer observes us at another
+ * address than before.
  *
  * Pure; the control machine passes the process's reports in and the commands out.
  */
@@ -12,16 +13,16 @@ import type { Millis } from "../base/time.ts";
 import type { FromProcess, PeerCounters, ToProcess } from "./process-messages.ts";
 
 /**
- * The first is safe everywhere. 25 s keeps a path through a NAT that forgets after 30 s below 1 MB a day. Beyond the last little
- * would be gained, and status would be outdated.
+ * The keepalive intervals that are tried, in order. The first is safe everywhere. With 25 s, a path through a NAT that
+ * times out after 30 s costs less than 1 MB a day. Longer intervals would gain little, and make the status outdated.
  */
 export const keepaliveSteps: readonly Millis[] = [2_000, 5_000, 10_000, 15_000, 20_000, 25_000, 30_000];
-/** The silence measured is longer than the interval, because an idle process checks its timers only twice a second. */
+/** The tested silence exceeds the interval by this margin: an idle process checks its timers only twice a second. */
 const marginMs: Millis = 1_000;
-/** Networks change, and one lost datagram looks like a forgotten mapping. */
+/** Measurements repeat after this time, because networks change and one lost datagram looks like an expired mapping. */
 const againAfterMs: Millis = 10 * 60_000;
 const otherPeerAfterMs: Millis = 10_000;
-/** Longer than any measurement: the process was replaced in the meantime. */
+/** How long to wait for a measurement's result. It fails to come only if the datapath process was replaced. */
 const givenUpAfterMs: Millis = 60_000;
 
 type Outcome = Extract<FromProcess, { readonly kind: "nat-timeout" }>;
@@ -33,7 +34,7 @@ export class NatKeepalive {
   /** The index of the interval that is measured now, or next. */
   #tried = 1;
   #measureAt: Millis = 0;
-  /** The interval that the process has. */
+  /** The keepalive interval that was last sent to the datapath process. */
   #pushedMs: Millis | undefined;
   /** Our address as each peer observes it. */
   #seenAt = new Map<number, string>();
@@ -46,14 +47,17 @@ export class NatKeepalive {
     return keepaliveSteps[this.#step] as Millis;
   }
 
-  /** A process connected. It may have the interval of an earlier router. */
+  /** Restarts the measurements when a datapath process connects, which may still have an earlier router's interval. */
   begin(now: Millis): readonly ToProcess[] {
     this.#restart(now);
     this.#pushedMs = undefined;
     return this.#push();
   }
 
-  /** The counters of all peers, each second. `isIdle`: there was no traffic for so long that the path is probed seldom. */
+  /**
+   * Takes the counters of all peers each second, and returns the commands for the datapath process.
+   * `isIdle` tells whether a peer has had no traffic for so long that its path is probed rarely.
+   */
   counted(now: Millis, peers: readonly PeerCounters[], isIdle: (peer: number) => boolean): readonly ToProcess[] {
     if (this.#hasOurAddressChanged(peers)) this.#restart(now);
     const measurement = now < this.#measureAt ? undefined : this.#measurement(peers, isIdle);
@@ -62,20 +66,26 @@ export class NatKeepalive {
   }
 
   measured(now: Millis, { silenceMs, outcome }: Outcome): void {
-    if (silenceMs !== this.#silenceMs) return; // of before a restart
+    if (silenceMs !== this.#silenceMs) return; // The result is of a measurement from before a restart.
     if (outcome === "unknown") this.#measureAt = now + otherPeerAfterMs;
     else if (outcome === "kept") {
       this.#step = this.#tried;
       this.#goOn(now, this.#step + 1);
     } else if (this.#tried > this.#step) this.#rest(now);
-    else this.#goOn(now, --this.#step);
+    else {
+      this.#step--;
+      this.#goOn(now, this.#step);
+    }
   }
 
   get #silenceMs(): Millis {
     return (keepaliveSteps[this.#tried] as Millis) + marginMs;
   }
 
-  /** Prefers a peer beyond a NAT, because paths to the others do not cross the NAT. */
+  /**
+   * Returns the command for the next measurement. It prefers a peer whose path crosses a NAT, because the other paths
+   * cannot show the NAT's timeout.
+   */
   #measurement(peers: readonly PeerCounters[], isIdle: (peer: number) => boolean): ToProcess | undefined {
     const idle = peers.filter(({ peer, path }) => path === "alive" && isIdle(peer));
     const isBeyond = peers.some(({ isBehindNat }) => isBehindNat);
@@ -93,7 +103,7 @@ export class NatKeepalive {
     }
   }
 
-  /** The next measurement begins with the interval in use. */
+  /** Pauses the measurements for `againAfterMs`. The next measurement then tests the interval in use. */
   #rest(now: Millis): void {
     this.#tried = Math.max(1, this.#step);
     this.#measureAt = now + againAfterMs;
@@ -104,7 +114,9 @@ export class NatKeepalive {
     this.#goOn(now, 1);
   }
 
-  /** When a peer observes us at another address, there is another NAT between us, or the NAT forgot the mapping. */
+  /**
+   * Whether a peer now sees us at another address. Then there is a different NAT between us, or the mapping expired.
+   */
   #hasOurAddressChanged(peers: readonly PeerCounters[]): boolean {
     let hasMoved = false;
     const seenAt = new Map<number, string>();

@@ -1,6 +1,7 @@
 /**
- * The table by which the datapath process checks and forwards frames (native/ownership.h). It names hosts by their keys, so it
- * does not depend on the topology: a router that restarts has it at once. The process keeps it while no router runs. Pure.
+ * Builds the table of address ownership by which the datapath process checks and forwards frames
+ * (native/tables/ownership.h). It names hosts by their keys, so a router that restarts can build it before it has
+ * learned the mesh's topology. The process keeps the table while no router runs. Pure.
  */
 import { type Cidr, cidrContains, cidrSize, type Ipv4 } from "../base/address.ts";
 import { toHex } from "../base/bytes.ts";
@@ -11,20 +12,26 @@ import { getOrCreate } from "../base/maps.ts";
 export interface AddressOwnership {
   readonly range: Cidr;
   readonly ipv6Prefix: Uint8Array;
-  /** From the ring (`ipam-crdt/address-users.ts`): sorted and disjoint, their ends excluded. */
+  /** The address blocks and the hosts that may use them (`ipam-crdt/address-users.ts`). Sorted; `end` is exclusive. */
   readonly blocks: readonly { readonly start: Ipv4; readonly end: Ipv4; readonly hosts: readonly PeerKey[] }[];
-  /** The networks for which an admin lets a host route. Only those within the range count here. */
+  /** The subnets for which an admin has approved a host as a gateway. Only those within the mesh's range count here. */
   readonly approvals: readonly { readonly host: PeerKey; readonly network: Cidr }[];
-  /** Confined hosts may use the addresses behind routes only where they are `permitted`. */
+  /** The addresses behind announced routes. A confined host may use them only where `permitted` lists it. */
   readonly behindRoutes: readonly { readonly start: Ipv4; readonly end: Ipv4 }[];
   readonly permitted: readonly { readonly start: Ipv4; readonly end: Ipv4; readonly host: PeerKey }[];
-  /** The sources of packets that a host may bring into the mesh's range, because it publishes ports (decision 0134). */
+  /**
+   * The sources of packets that a host may bring into the mesh's range, because it publishes ports
+   * (features/publish/README.md#published-ports).
+   */
   readonly clients: AddressOwnership["permitted"];
 }
 
 export type OwnershipMessage = ReturnType<typeof ownershipMessage>;
 
-/** The whole table. Each row has its first address and its last one, as numbers, and then indexes of `hosts`. O(blocks). */
+/**
+ * Encodes the whole ownership table for the datapath process. Each row has its first and last address as numbers,
+ * followed by indexes into `hosts`. O(blocks).
+ */
 export function ownershipMessage(self: string, ownership: AddressOwnership) {
   const { range, ipv6Prefix } = ownership;
   const indexes = new Map<string, number>();

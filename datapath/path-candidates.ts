@@ -1,8 +1,10 @@
 /**
- * All paths to a peer, each with its state and the reason in one sentence, for `weave trace`. A pure view of the control machine's
- * state, made on request; O(hops) for each peer. The packet thread selects the path (native/path_choice.h); this explains its choice.
+ * Lists all paths to a peer, each with its state and the reason in one sentence, for `weave trace`. The list is a pure
+ * function of the router's state for the peer, computed on request in O(hops). The packet thread selects the path
+ * (native/paths/path_choice.h); this module explains its choice.
  *
- * In this order: the kernel's own path, the sleeve to the peer's endpoint, the peer's other addresses, relays in the order of the routes.
+ * The order is: the fast path (the kernel's VXLAN), the sleeve (weave's UDP tunnel) to the peer's endpoint, the peer's
+ * other addresses, then the relays by preference.
  */
 
 import { type Endpoint, formatEndpoint } from "../base/address.ts";
@@ -25,7 +27,7 @@ export interface CandidateSources {
   readonly devices: ReadonlyMap<string, string>;
 }
 
-/** `echoMs`: since the peer answered a heartbeat directly; undefined: never. */
+/** Lists all paths to a peer. `echoMs` is the time since it answered a heartbeat directly, or undefined if never. */
 export function pathCandidates(
   sources: CandidateSources,
   control: ControlPeer,
@@ -48,13 +50,16 @@ export function pathCandidates(
   return withPathInUse(candidates, control).toSpliced(2, 0, ...otherAddresses(sources, control));
 }
 
-/** Corrects the states for the fast path, and for a pair whose last frame is older than the state of its paths. */
+/**
+ * Corrects which path is shown as in use. The packet thread reports the path of its last frame, which misleads if the
+ * fast path is active, or if the paths have changed since that frame.
+ */
 function withPathInUse(candidates: readonly PathCandidate[], { sessions }: ControlPeer): readonly PathCandidate[] {
   if (candidates[0]?.state === "in-use") return candidates.map(besideTheFastPath);
   if (candidates[1]?.state === "ready" && candidates[1].blocked === undefined)
     return candidates.map(untilTheNextPacket);
   if (candidates.some(({ state }) => state === "in-use") || !sessions.current) return candidates;
-  // No frame was sent yet, so the packet thread has not named a hop. It will take the first one that works.
+  // No frame was sent yet, so the packet thread has not reported a hop. It will take the first path that works.
   const first = candidates.findIndex(({ state }) => state === "ready");
   return candidates.map((candidate, at) =>
     at === first && candidate.kind === "relay"
@@ -63,19 +68,21 @@ function withPathInUse(candidates: readonly PathCandidate[], { sessions }: Contr
   );
 }
 
-/** Unicast takes the kernel's path; floods still take the sleeve. */
+/**
+ * Marks a path that seems in use as only ready, because unicast takes the fast path. Floods still take the UDP tunnel.
+ */
 function besideTheFastPath(candidate: PathCandidate): PathCandidate {
   if (candidate.kind === "fast" || candidate.state !== "in-use") return candidate;
   return { ...candidate, state: "ready", why: `${candidate.why}; the fast path is preferred` };
 }
 
-/** The direct path works again, but the last packet took the relay. */
+/** Rewords the reason of a relay that took the last packet, although the direct path works again. */
 function untilTheNextPacket(candidate: PathCandidate): PathCandidate {
   if (candidate.kind !== "relay" || candidate.state !== "in-use") return candidate;
   return { ...candidate, why: "the last packets took it; the direct path works again, and the next packets take that" };
 }
 
-/** The kernel's path crosses the same network as the direct one, so the packet thread leaves both. */
+/** Describes the fast path. It crosses the same network as the direct path, so it is avoided whenever that path is. */
 function fast(sources: CandidateSources, control: ControlPeer): Omit<PathCandidate, "kind" | "via"> {
   const { counters, peer } = control;
   const reason = sources.fastPath.reasonOf(peer.key);
@@ -83,7 +90,7 @@ function fast(sources: CandidateSources, control: ControlPeer): Omit<PathCandida
   return reason.state === "in-use" ? { ...measuredDirect(sources, control), rttMicros: undefined, ...reason } : reason;
 }
 
-/** Where datagrams for a neighbour go by UDP, and by which interface. */
+/** Returns the UDP endpoint and the egress interface of the datagrams to a next hop. */
 function firstHop(
   { devices }: CandidateSources,
   hop: ControlPeer | undefined,
@@ -138,8 +145,8 @@ function otherAddresses({ devices }: CandidateSources, control: ControlPeer): re
   ];
 }
 
-function isSame(endpoint: Endpoint | undefined, other: Endpoint | undefined): boolean {
-  return endpoint !== undefined && endpoint.host === other?.host && endpoint.port === other.port;
+function isSame(a: Endpoint | undefined, b: Endpoint | undefined): boolean {
+  return a !== undefined && a.host === b?.host && a.port === b.port;
 }
 
 function numbersOf(path: PathCounters): Pick<PathCandidate, "rttMicros" | "loss"> {
@@ -192,16 +199,18 @@ export function tcpFallbackWhy(counters: PeerCounters, inUse: boolean): string {
   return `UDP does not pass both ways between the two hosts${direction && ` (${direction})`}, so the routers' control connection (TCP) ${inUse ? "carries" : "would carry"} the packets, slowly`;
 }
 
-/** The one direction in which datagrams pass; empty when they pass in neither, or that is unknown. */
+/**
+ * For each blocked direction, the text that says which datagrams pass. It is empty if none pass, or that is unknown.
+ */
 const oneWay: Readonly<Record<BlockedUdp, string>> = {
-  out: "its datagrams arrive here, ours do not get there",
-  in: "ours arrive there, its do not get here",
+  out: "the peer's datagrams arrive here, but ours do not reach the peer",
+  in: "our datagrams reach the peer, but the peer's do not arrive here",
   both: "",
 };
 
-/** The blocked direction, as far as the two ends know. */
+/** Returns the direction in which UDP is blocked, as far as the two hosts know. */
 function blockedIn({ isHeard = false, hearsUsMs = -1 }: Partial<PeerCounters> = {}): BlockedUdp {
-  // The peer reports it with each hole punch, which may be minutes apart.
+  // The peer reports that it hears us with each attempt at hole punching, and these attempts may be minutes apart.
   const hearsUs = hearsUsMs >= 0 && hearsUsMs < 300_000;
   if (isHeard === hearsUs) return "both";
   return isHeard ? "out" : "in";
@@ -211,7 +220,7 @@ function mtuFound(counters: PeerCounters | undefined): string {
   return counters?.mtuState === "complete" ? `, packets of up to ${counters.mtu} bytes` : "";
 }
 
-/** Between hosts with IPv4 and IPv6, UDP may pass over only one of them. */
+/** Returns a note for users if both hosts have IPv4 and IPv6, but UDP passes over only one of the two families. */
 function familyFound(told: Endpoint, counters: PeerCounters | undefined): string {
   const { endpoint, configuredAnswers } = counters ?? {};
   if (!endpoint || configuredAnswers || isIpv6(endpoint) === isIpv6(told)) return "";
@@ -221,7 +230,9 @@ function familyFound(told: Endpoint, counters: PeerCounters | undefined): string
 
 const isIpv6 = ({ host }: Endpoint) => familyOf(host) === "IPv6";
 
-/** As the packet thread decides: heard, and not known to be dead. */
+/**
+ * Whether the direct path works, by the packet thread's rule: the peer was heard on it, and it is not declared dead.
+ */
 export function answersDirectly({ counters, liveness }: Pick<ControlPeer, "counters" | "liveness">): boolean {
   return liveness.alive && counters?.path !== "dead";
 }
@@ -255,10 +266,12 @@ function relay(sources: CandidateSources, control: ControlPeer, via: PeerKey): R
   const numbers = isCut ? { isSilent: true } : measured && numbersOf(measured);
   if (counters?.hop === hop.peer.shortId) {
     const isChosen = counters.isDetour === true && answersDirectly(control);
-    const why = isChosen ? detourReason(counters) : isCut ? relayUnproven : relayInUse(measured);
+    let why = relayInUse(measured);
+    if (isChosen) why = detourReason(counters);
+    else if (isCut) why = relayUnproven;
     return { state: "in-use", why, ...numbers };
   }
-  // The peer may be unreachable through all relays.
+  // Blame this relay only if another relay works, because the peer may be unreachable through all relays.
   if (isCut && relays.some(({ state }) => state === "alive"))
     return { state: "down", why: "the relay answers, and the peer does not answer through it" };
   const preferred = counters?.hop === peer.shortId ? "the direct path" : "another path";

@@ -1,15 +1,15 @@
-/** Puts the packet thread's comparison of paths (native/path_choice.h) into words, each without a full stop. Pure. */
+/** Puts the packet thread's comparison of paths (native/paths/path_choice.h) into sentences without a full stop. Pure. */
 import type { PathCounters, PeerCounters } from "./process-messages.ts";
 
-/** With fewer requests, a share of loss would say more about chance than about the path. */
+/** The minimum number of probes for a loss rate. With fewer, the rate would say more about chance than the path. */
 const requestsMin = 3;
 
-/** The share of the last minute's requests that did not reach the peer, 0 to 1; undefined: not measured. */
+/** Returns the share of the last minute's probes that did not reach the peer, 0 to 1, or undefined if too few. */
 export function lossOf({ requests, lost }: PathCounters): number | undefined {
   return requests < requestsMin ? undefined : Math.min(1, lost / requests);
 }
 
-/** Why a path is not the one in use. */
+/** Explains to users why a path is not the path in use. */
 export function verdictText(path: PathCounters, { paths }: PeerCounters): string {
   const inUse = paths.find(({ verdict }) => verdict === "in-use");
   const isBehindPrivate = inUse?.kind === "private" && path.kind !== "private";
@@ -28,7 +28,7 @@ export function verdictText(path: PathCounters, { paths }: PeerCounters): string
       return "it only seems better: this host's own traffic fills the path in use, and a move did not help";
     case "slower":
       return isBehindPrivate ? "a private network is preferred" : "it is slower than the path in use";
-    // A path is not measured if it could not win even at its best.
+    // The packet thread does not measure a path that could not beat the path in use even in the best case.
     case "unmeasured":
     case "similar":
     case "in-use":
@@ -36,7 +36,7 @@ export function verdictText(path: PathCounters, { paths }: PeerCounters): string
   }
 }
 
-/** Why the direct path in use has won; undefined if it has won nothing but by answering. */
+/** Explains why the direct path in use was preferred. Undefined if the only reason is that the peer answers on it. */
 export function directReason(counters: PeerCounters | undefined): string | undefined {
   const others =
     counters?.paths.filter(({ verdict, endpoint }) => verdict !== "in-use" && endpoint !== undefined) ?? [];

@@ -1,7 +1,8 @@
 /**
  * Probes: the datagrams that two members exchange without a session (docs/design/protocol-sleeve.md, "Probes").
  *
- *     0 version, 1 type, 2 kind, 3 reserved, 4 receiver's index, 8 sender's short id, 12 cookie, 20 echo, 28 content, then the MAC
+ *     0 version, 1 type, 2 kind, 3 reserved, 4 receiver's index, 8 sender's short id, 12 cookie, 20 echo, 28 content,
+ *     then the MAC (message authentication code)
  *
  * Index and MAC differ between the two directions, so a datagram that is sent back to its sender is not valid.
  */
@@ -9,27 +10,27 @@ import { concatBytes, secretsEqual, utf8Encode } from "../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 
-/** A session's message travels in two halves, because it may be longer than the path's MTU. */
+/** The kinds of probes. A handshake message travels in two halves, because it may be longer than the path's MTU. */
 export const probeKinds = ["request", "answer", "first-half", "second-half"] as const;
 export const cookieBytes = 8;
 const headerBytes = 28;
 const macBytes = 16;
-/** As in native/wire.h. */
+/** The first two bytes of a probe: the protocol version and the datagram type, as in native/wire.h. */
 const versionAndType = [1, 3];
 
 export interface Probe {
   readonly kind: (typeof probeKinds)[number];
   readonly shortId: number;
-  /** The sender's challenge for the endpoint to which it sends. */
+  /** A value that the receiver must send back in `echo`, to prove that it gets datagrams at the probed endpoint. */
   readonly cookie: Uint8Array;
-  /** The receiver's cookie; zeros in a request. */
+  /** The cookie that the receiver sent earlier, echoed back. It is all zeros in a request. */
   readonly echo: Uint8Array;
   readonly content: Uint8Array;
 }
 
-/** One direction of a pair. */
+/** The key for the probes in one direction between two hosts. */
 export interface ProbeKey {
-  /** Lets the kernel and the datapath process drop strangers' datagrams. Not 0. */
+  /** An index in each probe, never 0, by which the kernel and the datapath process can drop strangers' datagrams. */
   readonly index: number;
   readonly macKey: Uint8Array;
 }
@@ -47,7 +48,7 @@ export function encodeProbe(crypto: Crypto, key: ProbeKey, probe: Probe): Uint8A
   return concatBytes(body, macOf(crypto, key, body));
 }
 
-/** Undefined: the datagram is malformed, or was not made with this key. */
+/** Authenticates and decodes a probe. Returns undefined if it is malformed, or was not made with this key. */
 export function decodeProbe(crypto: Crypto, key: ProbeKey, datagram: Uint8Array): Probe | undefined {
   if (datagram.length < headerBytes + macBytes || viewOf(datagram).getUint32(4) !== key.index) return undefined;
   const body = datagram.subarray(0, -macBytes);

@@ -1,7 +1,7 @@
 /**
- * The router's side of the datapath process: starts it when none is running (detached, in a session of its own, so that it
- * outlives the router), connects, sends commands and receives events, as process-messages.ts describes them. A process
- * whose events are not valid is stopped, and the router starts another.
+ * The router's side of the datapath process: starts it when none is running (detached, in a session of its own, so that
+ * it outlives the router), connects, sends commands and receives events, as process-messages.ts describes them. A
+ * process whose events are not valid is stopped, and the router starts another.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -10,36 +10,44 @@ import { createRequire } from "node:module";
 import { connect, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { WeaveError } from "../base/error.ts";
-import { ignoreError } from "../base/ignored-errors.ts";
+import { fallBackTo, ignoreError } from "../base/ignored-errors.ts";
 import { isServed } from "../base/unix-socket.ts";
 import { type FromProcess, readEvent, type ToProcess } from "./process-messages.ts";
 import { encodeBatch, MessageReader } from "./process-stream.ts";
 
-/** A line from the process: counters of the largest mesh fit in it. */
+/** The maximum length of a JSON line from the datapath process. The counters of the largest mesh fit in it. */
 const lineBytesMax = 16 << 20;
-/** Characters of a parser's message, which may quote the line. */
+/** The maximum number of characters reported from a parse error, whose message may quote the whole invalid line. */
 const reasonLengthMax = 200;
-/** Backpressure: datagrams that came over control connections are dropped when this much waits. After a loss TCP delivers a whole window at once. */
+/**
+ * Datagrams of the TCP fallback are dropped while more than this many bytes wait to be written to the datapath process.
+ * The limit is large, because after a loss TCP delivers a whole window at once.
+ */
 const unsentBytesMax = 2 << 20;
-/** How long a process that is to stop may keep its connection. */
+/** How long a datapath process that was told to stop may keep its connection open. */
 const stopWithinMs = 5_000;
 const connectRetryMs = 25;
 const startPatienceMs = 10_000;
-/** A log that is longer when a process starts becomes `<name>.1`; a process writes at most 4 MiB, so both stay small. */
+/**
+ * When a datapath process is started, a log file of more than this many bytes is renamed to `<name>.1`. One process
+ * writes at most 4 MiB, so both files stay small.
+ */
 const logBytesKept = 1 << 20;
 
 export interface ProcessOptions {
-  /** Path of its unix socket. */
+  /** The path of the unix socket on which the datapath process listens. */
   readonly socket: string;
   readonly tap: string;
   readonly port: number;
-  /** Datagrams are made to fit it; 576 to 9216. */
+  /** The underlay's MTU in bytes, from 576 to 9216. The datapath process sizes its datagrams to fit it. */
   readonly underlayMtu: number;
-  /** Gives it a packet socket for the kernel's own path. An attacker who took the process over could send any frame by it. */
+  /**
+   * Gives the process a packet socket for the fast path. An attacker who controls the process can then send any frame.
+   */
   readonly fastPath?: boolean;
-  /** Receives the process's few log lines. */
+  /** The file that receives the few log lines of the datapath process. */
   readonly logFile: string;
-  /** The path of the program; this installation's by default. */
+  /** The path of the executable. The default is `weave-datapath` of this installation. */
   readonly program?: string;
 }
 
@@ -49,7 +57,7 @@ export interface ProcessEvents {
   closed(reason: string): void;
 }
 
-/** Starts the process unless one serves the socket. The error `DATAPATH_NOT_STARTED` names its log. */
+/** Starts the datapath process unless one serves the socket. @throws DATAPATH_NOT_STARTED with the fact `logFile` */
 export async function ensureProcess(options: ProcessOptions): Promise<{ readonly started: boolean }> {
   if (await isServed(options.socket)) return { started: false };
   const child = spawnDetached(options);
@@ -84,7 +92,9 @@ export async function ensureProcess(options: ProcessOptions): Promise<{ readonly
 export async function stopProcess(socket: string): Promise<void> {
   const gone = Promise.withResolvers<boolean>();
   const listener = { message() {}, closed: () => gone.resolve(true) };
-  const client = await ProcessClient.connect(socket, listener).catch(() => undefined);
+  const client = await ProcessClient.connect(socket, listener).catch(
+    fallBackTo(undefined, "datapath-process-is-not-running"),
+  );
   if (client === undefined) return;
   client.send({ kind: "stop" });
   const timers = [setTimeout(killProcess, stopWithinMs, socket), setTimeout(gone.resolve, 2 * stopWithinMs, false)];
@@ -101,7 +111,9 @@ export function killProcess(socket: string): boolean {
   return addon().killListener(socket) === "";
 }
 
-/** native/addon.cc. A string is an error message, or "". */
+/**
+ * Loads the native addon (native/addon/addon.cc). Functions that return a string return an error message, or "" on success.
+ */
 function addon() {
   return createRequire(import.meta.url)(fileURLToPath(new URL("../build/datapath.node", import.meta.url))) as {
     handOverTap(socket: string, tap: string, network: number): string;
@@ -113,8 +125,8 @@ function addon() {
 }
 
 /**
- * Opens the TAP device of a separate network and sends its queues to the process that serves `socket`. The command `take-taps`
- * must follow.
+ * Opens the TAP device of a separate network and sends its queues to the process that serves `socket`. The command
+ * `take-taps` must follow.
  * @throws an Error that names the step that failed
  */
 export function handOverTap(socket: string, tap: string, network: number): void {
@@ -122,26 +134,26 @@ export function handOverTap(socket: string, tap: string, network: number): void 
   if (problem !== "") throw new Error(problem);
 }
 
-/** The process's second socket, as native/options.h names it. */
+/** Returns the path of the socket on which the datapath process receives TAP devices, as native/process/options.h names it. */
 export function tapSocketOf(socket: string): string {
   return `${socket}.taps`;
 }
 
-/** The process's third socket (native/socket_holder.h). */
+/** Returns the path of the socket through which the process holds the DNS server's sockets (native/process/socket_holder.h). */
 export function holderSocketOf(socket: string): string {
   return `${socket}.held`;
 }
 
 export interface HolderConnection {
-  /** Copies of the descriptors that the process holds. Blocks for a second at most. */
+  /** Returns copies of the descriptors that the datapath process holds. It blocks for at most a second. */
   fetch(): readonly number[];
-  /** The process holds copies of these in place of the former ones. False: close the connection. */
+  /** Gives the process copies of the descriptors, replacing the former ones. If it returns false, call `close`. */
   deposit(descriptors: readonly number[]): boolean;
-  /** The process keeps the descriptors for 10 more seconds. */
+  /** Closes the connection. The datapath process keeps the descriptors for 10 more seconds. */
   close(): void;
 }
 
-/** Undefined: no process serves `socket`. */
+/** Connects to the socket holder of the datapath process. Returns undefined if no process serves `socket`. */
 export function connectToHolder(socket: string): HolderConnection | undefined {
   const native = addon();
   const [connection] = native.connectToHolder(holderSocketOf(socket));
@@ -153,7 +165,7 @@ export function connectToHolder(socket: string): HolderConnection | undefined {
   };
 }
 
-/** Why it did not start; empty when it wrote nothing. */
+/** Returns the last line of the process's log, which says why it did not start. Empty if the log has no line. */
 function lastLineOf(file: string): string {
   try {
     return readFileSync(file, "utf8").trimEnd().split("\n").at(-1)?.slice(-500) ?? "";
@@ -162,7 +174,7 @@ function lastLineOf(file: string): string {
   }
 }
 
-/** The program's arguments. */
+/** Returns the command-line arguments of the datapath process. */
 export function processFlags({ socket, tap, port, underlayMtu, fastPath }: ProcessOptions): readonly string[] {
   const flags = ["--socket", socket, "--tap", tap, "--port", String(port), "--underlay-mtu", String(underlayMtu)];
   return fastPath === true ? [...flags, "--fast-path"] : flags;
@@ -187,12 +199,12 @@ function rotate(logFile: string): void {
   try {
     if (statSync(logFile).size > logBytesKept) renameSync(logFile, `${logFile}.1`);
   } catch {
-    // There is none yet, or it is a device.
+    // The log file does not exist yet, or it is a device.
     ignoreError("datapath-log-is-missing");
   }
 }
 
-/** One connection to the process. It belongs to the router that sent the last first command. */
+/** A connection to the datapath process. The process serves one router: a new connection's first command takes over. */
 export class ProcessClient {
   readonly #socket: Socket;
   readonly #events: ProcessEvents;

@@ -3,7 +3,7 @@
  * changes of tables. The process keeps the tables while no router runs, and reports them to one that connects
  * (`state`), so that the router pushes only the differences.
  *
- * Neither side trusts the other. The process checks commands in native/commands.cc. The router checks events by the
+ * Neither side trusts the other. The process checks commands in native/process/commands.cc. The router checks events by the
  * schema here: the process parses data from the network, and an attacker who took it over must not be able to end the
  * router.
  */
@@ -12,29 +12,32 @@ import { listOf } from "../base/wire-fields.ts";
 import type { OwnershipMessage } from "./ownership-table.ts";
 import type { DataSuite } from "./suite.ts";
 
-/** Changes with the messages; the router replaces a process that has another one. The same as in native/reports.h. */
+/**
+ * The version of the messages in this file, which must equal the number in native/process/reports.h. Raise it when they change.
+ * The router replaces a datapath process that has another version.
+ */
 export const processProtocol = 6;
 
-/** A batch of datagrams: each follows its length in two bytes. */
+/** A batch of datagrams. Each datagram is preceded by its length in two bytes. */
 export type DatagramBatch = Uint8Array;
 
 export interface SessionEntry {
-  /** Random; the peer puts it into the headers that it sends. */
+  /** This host's random index of the session. The peer puts it into the header of each datagram that it sends. */
   readonly localIndex: number;
   readonly remoteIndex: number;
   /** The peer's short id. */
   readonly peer: number;
   readonly suite: DataSuite;
-  /** 32 bytes, hex. */
+  /** The key for sending. Like `receiveKey`, it is 32 bytes in hex. */
   readonly sendKey: string;
   readonly receiveKey: string;
   /**
-   * False until the peer is known to have the session. The peer's newest `sending` session is used; the others still
-   * receive until they are removed. For an entry whose `localIndex` the process knows only `sending` changes: its keys,
-   * counters and replay window stay, because a counter that starts again would repeat nonces.
+   * Whether the process may send on this session. False until the peer is known to have it. The newest `sending`
+   * session is used, and the others still receive until they are removed. If the process already knows `localIndex`,
+   * only `sending` changes: keys, counters and replay window stay, because a restarted counter would repeat nonces.
    */
   readonly sending: boolean;
-  /** MTU of the peer's overlay, if it is known: longer packets are refused. */
+  /** The MTU of the containers' interfaces on the peer, if it is known. The process refuses to send longer packets. */
   readonly peerMtu?: number;
   /** Whether the peer relays traffic of others. */
   readonly relays: boolean;
@@ -42,14 +45,14 @@ export interface SessionEntry {
   readonly lifetimeMs: number;
 }
 
-/** A peer with which both routers agreed on the kernel's own path. The process probes it and uses it while it works. */
+/** A peer that has agreed to use the fast path. The datapath process probes the path, and uses it while it works. */
 export interface FastPathEntry {
   readonly peer: number;
   /** The MAC of the peer's bridge, to which probes go. */
   readonly mac: string;
-  /** Container traffic passed lately, so it is probed often. */
+  /** Whether container traffic has passed lately. If so, the fast path is probed often. */
   readonly busy: boolean;
-  /** The peer's underlay address is IPv6, which needs the other device. */
+  /** Whether the peer's underlay address is IPv6, which needs the IPv6 VXLAN device. */
   readonly ipv6: boolean;
 }
 
@@ -64,23 +67,23 @@ export interface FastPathDevicesEntry {
 /** The multicast groups that have listeners on a host, in one network. */
 export interface NetworkGroups {
   readonly network: number;
-  /** IP addresses. Absent: any group may have listeners. */
+  /** The groups' IP addresses. If the field is absent, any group may have listeners. */
   readonly groups?: readonly string[] | undefined;
 }
 
-/** An address of this host in the underlay. `isTunnel`: its interface belongs to a VPN or another tunnel. */
+/** An underlay address of this host. `isTunnel` is set if its interface belongs to a VPN or another tunnel. */
 export interface OwnAddress {
   readonly address: string;
   readonly isTunnel: boolean;
 }
 
-/** Commands of the router. */
+/** The commands that the router sends to the datapath process. */
 export type ToProcess =
   /** Asks for `state`, `counters` and `macs`. */
   | { readonly kind: "query" }
   /**
-   * Our own short id (0: none yet, and nothing is forwarded), whether unsealed data frames are dropped, and the rate limit
-   * for relayed unicast in kbit/s (0: nothing is relayed; absent: no limit).
+   * Sets this host's short id (0 if it has none yet; nothing is forwarded then), whether unencrypted data frames are
+   * dropped, and the rate limit for relayed unicast in kbit/s (0: nothing is relayed; absent: no limit).
    */
   | {
       readonly kind: "configure";
@@ -93,13 +96,13 @@ export type ToProcess =
   | { readonly kind: "floods"; readonly set: readonly FloodEntry[]; readonly remove: readonly number[] }
   | OwnershipMessage
   /**
-   * `mtu`: the largest of the interfaces towards peers, 576 to 9216, which no datagram exceeds. `addresses`: at most 256 at which
-   * peers may reach this host, best first.
+   * Describes the underlay. `mtu` (576 to 9216) is the largest MTU of the interfaces towards peers, and no datagram
+   * exceeds it. `addresses` lists at most 256 addresses at which peers may reach this host, best first.
    */
   | { readonly kind: "underlay"; readonly mtu: number; readonly addresses: readonly OwnAddress[] }
   /**
-   * The kernel's own path (native/fast_path.h). `devices` when they are there or changed: interface indexes (0: none), the
-   * MTU of containers' interfaces, and the MAC of our bridge.
+   * Changes the fast path's peers (native/liveness/fast_path.h). `devices` is sent at first and after a change. It has the
+   * interface indexes (0 for a missing device), the MTU of containers' interfaces, and the MAC of our bridge.
    */
   | {
       readonly kind: "fast-paths";
@@ -108,18 +111,21 @@ export type ToProcess =
       readonly remove: readonly number[];
     }
   /**
-   * For a process whose `state` has `multicast`: become the querier of each bridge, and report `groups` now and at each change
-   * (native/multicast.h). Until then it floods all multicast.
+   * Makes the process the multicast querier of each bridge, and makes it report `groups` now and at each change
+   * (native/multicast/multicast.h). Until this command it floods all multicast.
    */
   | { readonly kind: "start-multicast" }
-  /** The peer gets the frames of these groups only. Without `networks`, as at first, it gets all. */
+  /**
+   * Limits the multicast sent to the peer to these groups. Without `networks`, as initially, the peer gets all groups.
+   */
   | { readonly kind: "groups"; readonly peer: number; readonly networks?: readonly NetworkGroups[] | undefined }
-  /** The indexes of all probes that the process passes on (native/probes.h). */
+  /** Sets the indexes of the probes that the process passes on to the router (native/nat/probes.h). */
   | { readonly kind: "probe-indexes"; readonly indexes: readonly number[] }
   | ProbeMessage
   /**
-   * The choice among the host's uplinks (native/uplinks.h), valid for 60 s. A backup is an interface index; 0: the kernel chooses.
-   * Each list has at most 4,096 entries.
+   * Selects the backup uplinks on which datagrams leave in place of the default route (native/io/uplinks.h). The choice
+   * is valid for 60 s. A backup is an interface index, or 0 to let the kernel choose. Each list has at most 4,096
+   * entries.
    */
   | {
       readonly kind: "uplinks";
@@ -130,7 +136,7 @@ export type ToProcess =
     }
   /** How often idle paths are probed so that NATs keep their mappings; 2 s at first. */
   | { readonly kind: "keep-alive"; readonly intervalMs: number }
-  /** Measures whether the way from the peer to us stays open through this silence, in whole seconds. */
+  /** Tests whether the NAT mapping from the peer to us survives `silenceMs` (whole seconds) without traffic. */
   | { readonly kind: "measure-nat-timeout"; readonly peer: number; readonly silenceMs: number }
   /** Probes the direct path now, and often for 3 s, so that a dead peer is found within 1.5 s. */
   | { readonly kind: "probe-path"; readonly peer: number }
@@ -138,7 +144,7 @@ export type ToProcess =
   | { readonly kind: "tcp-fallback"; readonly peer: number; readonly datagrams: DatagramBatch }
   /** A segment of a control connection, up to 1024 bytes in hex. It takes the direct UDP path, or is lost. */
   | { readonly kind: "segment"; readonly peer: number; readonly payload: string }
-  /** Takes the TAP devices that the router handed over (native/tap_handover.h), and answers with `networks`. */
+  /** Takes the TAP devices that the router handed over (native/io/tap_handover.h), and answers with `networks`. */
   | { readonly kind: "take-taps" }
   /** Ends the process; the TAP device stays. */
   | { readonly kind: "stop" };
@@ -150,14 +156,14 @@ const text = (pattern: RegExp) => v.pipe(v.string(), v.regex(pattern));
 
 const entriesMax = 65_536;
 const count = integer(0, Number.MAX_SAFE_INTEGER);
-/** Milliseconds or microseconds; -1: never or unknown. */
+/** A duration in milliseconds or microseconds. -1 means never, or unknown. */
 const time = integer(-1, Number.MAX_SAFE_INTEGER);
-/** Short ids and session indexes. */
+/** A peer's short id, or a session's index. */
 const id = integer(1, 0xffffffff);
-/** 0: this host, or none. */
+/** A peer's short id, or 0, which stands for this host or for no peer. */
 const idOrNone = integer(0, 0xffffffff);
 const mac = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/);
-/** In a separate network `@` and the network's number follow (datapath/kernel/network-mac.ts). */
+/** A MAC. In a separate network it is followed by `@` and the network's number (datapath/kernel/network-mac.ts). */
 const macInNetwork = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}(@[1-9][0-9]{0,4})?$/);
 /** The separate networks whose TAP devices the process has. */
 const networks = listOf(integer(1, 65_535), 1_024);
@@ -168,23 +174,23 @@ const group = text(/^[0-9a-f:.]{2,39}$/);
 const counts = v.record(text(/^[a-zA-Z]{1,40}$/), count);
 const pathState = v.picklist(["unknown", "alive", "dead"]);
 /**
- * `base`: no probe has passed yet, so packets have the size that passes everywhere; `searching`; `complete`: found, and
- * probed again while there is traffic.
+ * The state of path MTU discovery. `base`: no probe has passed yet, so packets have a size that passes everywhere.
+ * `searching`: larger sizes are being probed. `complete`: the MTU is found, and is probed again while there is traffic.
  */
 const mtuState = v.picklist(["base", "searching", "complete"]);
 export type MtuState = v.InferOutput<typeof mtuState>;
 
 const peerEntry = v.object({
   shortId: id,
-  /** `aa:bb:..`, for logs and counters. */
+  /** The peer's host id, such as `aa:bb:..`, for logs and counters. */
   name: text(/^[0-9A-Za-z:._-]{0,64}$/),
-  /** Its public key. A peer that is set with another key is another host, and loses its sessions. */
+  /** The peer's public key. If the key of a short id changes, it is another host, and the old sessions are removed. */
   key: text(/^[0-9a-f]{64}$/),
-  /** The networks that an admin confined it to; absent: all. */
+  /** The networks to which an admin has confined the peer. Absent if the peer may use all networks. */
   networks: v.optional(listOf(network, 4_096)),
-  /** Its UDP socket; absent for a peer that is reached through relays only. */
+  /** The peer's UDP address and port. Absent for a peer that is reached only through relays. */
   endpoint: v.optional(endpoint),
-  /** Short ids in order of preference; the peer's own id is the direct path. The process fails over along them. */
+  /** The next hops as short ids, in failover order. The peer's own short id stands for the direct path. */
   hops: listOf(id, 4_096),
 });
 export type PeerEntry = v.InferOutput<typeof peerEntry>;
@@ -193,17 +199,17 @@ export type PeerEntry = v.InferOutput<typeof peerEntry>;
 const floodEntry = v.object({ source: id, hops: listOf(id, 4_096) });
 export type FloodEntry = v.InferOutput<typeof floodEntry>;
 
-/** A path to a peer, as measured from end to end (native/path_choice.h). */
+/** A path to a peer, as measured from end to end (native/paths/path_choice.h). */
 const pathCounters = v.object({
-  /** `private`: direct, between two private addresses, and not through a VPN. */
+  /** The kind of path. `private` is a direct path between two private addresses that does not cross a VPN. */
   kind: v.picklist(["private", "direct", "relay"]),
-  /** The short id of its relay. */
+  /** The short id of the relay, for a relayed path. */
   relay: v.optional(id),
-  /** The peer's address and ours; only a direct path has them. */
+  /** `endpoint` is the peer's address and `source` is ours. Only a direct path has them. */
   endpoint: v.optional(endpoint),
   source: v.optional(ip),
   state: pathState,
-  /** The result of its last comparison with the path in use. */
+  /** The result of the last comparison between this path and the path in use. */
   verdict: v.picklist([
     "in-use",
     "unmeasured",
@@ -216,12 +222,12 @@ const pathCounters = v.object({
     "held-down",
     "own-traffic",
   ]),
-  /** The least of the last few; -1 never answered. */
+  /** The minimum of the last few round-trip times, or -1 if the peer has never answered on this path. */
   rttMicros: time,
-  /** The requests of the last minute, and those of them that did not reach the peer. */
+  /** `requests` counts the probes of the last minute, and `lost` those of them that did not reach the peer. */
   requests: count,
   lost: count,
-  /** Its relay's load as that reports it, in 1/255. */
+  /** The load that the path's relay reports, from 0 to 255. */
   load: integer(0, 255),
 });
 export type PathCounters = v.InferOutput<typeof pathCounters>;
@@ -233,12 +239,15 @@ const peerCounters = v.object({
   framesIn: count,
   bytesIn: count,
   relayed: count,
-  /** Bytes of other hosts' datagrams that we relayed to the peer, and for the peer. */
+  /** Bytes of other hosts' datagrams that we relayed to the peer (`relayedBytes`) and for the peer (`relayedFor`). */
   relayedBytes: count,
   relayedFor: count,
-  /** While the pair has traffic: its direct paths, and the relays that were measured. */
+  /** The direct paths to the peer, and the relays that were measured. The list is empty while there is no traffic. */
   paths: listOf(pathCounters, 64),
-  /** Then also the addresses of its interfaces that have not answered. `isUnroutable`: no private address of ours leads there. */
+  /**
+   * The peer's interface addresses that have not answered, listed only while there is traffic.
+   * `isUnroutable` is set if no private address of ours has a route to the address.
+   */
   silentAddresses: v.optional(listOf(v.object({ endpoint, isUnroutable: v.boolean() }), 64)),
   /** Frames take a relay although the direct path may work, because the relay is clearly better. */
   isDetour: v.optional(v.boolean()),
@@ -246,61 +255,61 @@ const peerCounters = v.object({
   hop: idOrNone,
   /** Round trip of the direct path; -1 unknown. */
   rttMicros: time,
-  /** `dead`: it left requests unanswered; `alive` until then, however seldom an idle path is probed. */
+  /** The direct path's state. It is `dead` after unanswered probes, and stays `alive` however rarely it is probed. */
   path: pathState,
-  /** Time since an authenticated datagram came directly from the peer; -1 never. */
+  /** Time since an authenticated datagram came directly from the peer, or -1 if none has come. */
   heardMs: time,
-  /** Time since the peer answered a heartbeat of ours, which proves both directions; -1 never. */
+  /** Time since the peer answered a heartbeat of ours, which proves both directions, or -1 if it never did. */
   echoMs: time,
   /** Heartbeats that probed the direct path, and those that were still unanswered when the next was due. */
   probes: count,
   probesLost: count,
-  /** Bytes of the largest IP packet that is sent directly to it. */
+  /** The path MTU: the size in bytes of the largest IP packet that is sent directly to the peer. */
   mtu: count,
   mtuState,
-  /** Packets dropped whose sender or destination is the peer, by the names of `totals`. */
+  /** The counts of dropped packets from or to the peer, by reason. The keys are the same as in `totals`. */
   drops: counts,
   /** No UDP reaches the peer, and the control connection transports its datagrams. */
   isTcpFallback: v.boolean(),
-  /** Its datagrams arrive here, although it answers none of ours. */
+  /** Whether the peer's datagrams arrive here although the peer answers none of ours. */
   isHeard: v.boolean(),
-  /** Time since it reported through a relay that our datagrams arrive there; -1 never. */
+  /** Time since the peer reported through a relay that our datagrams reach it, or -1 if it never did. */
   hearsUsMs: time,
-  /** Its endpoint, if it is not the configured one. */
+  /** The peer's current endpoint, if it differs from the endpoint that the router configured. */
   endpoint: v.optional(endpoint),
   /** Our address on the direct path, while the peer answers there by UDP. */
   source: v.optional(ip),
-  /** That path runs between two private addresses, and not through a VPN. */
+  /** Whether the direct path runs between two private addresses, and not through a VPN. */
   isPrivate: v.optional(v.boolean()),
-  /** The configured endpoint answered as well, when it was last probed. */
+  /** Whether the endpoint that the router configured also answered when it was last probed. */
   configuredAnswers: v.optional(v.boolean()),
   /** Our address as the peer observes it. */
   observedAddress: v.optional(endpoint),
-  /** That is not an address of this host, so there is a NAT between us. */
+  /** Whether the peer sees us at an address that is not this host's, so that there is a NAT between us. */
   isBehindNat: v.optional(v.boolean()),
-  /** An address that it used in the last two minutes without owning it. */
+  /** An IPv4 address that the peer used as a source in the last two minutes without owning it. */
   forgedAddress: v.optional(integer(0, 0xffffffff)),
-  /** The process has the peer's multicast groups. */
+  /** Whether the datapath process has the list of the peer's multicast groups. */
   hasGroups: v.optional(v.boolean()),
-  /** The kernel's own path; absent unless the process probes it. */
+  /** The state of the fast path to the peer. Absent unless the datapath process probes it. */
   fast: v.optional(
     v.object({
       state: pathState,
-      /** The kernel sends the peer's unicast this way. */
+      /** Whether the kernel sends the peer's unicast over the fast path. */
       live: v.boolean(),
       /** The peer reports that its probes are answered. */
       remoteReady: v.boolean(),
       rttMicros: time,
       probes: count,
       probesLost: count,
-      /** How many more answers in a row are needed before it is used again; 0 while it does not answer. */
+      /** How many more answers in a row are needed before the fast path is used again; 0 while it does not answer. */
       awaited: count,
     }),
   ),
 });
 export type PeerCounters = v.InferOutput<typeof peerCounters>;
 
-/** A datagram of probe-wire.ts, in hex, to or from `endpoint`. `local`: our address; absent: the kernel chooses it. */
+/** A probe (probe-wire.ts) in hex, to or from `endpoint`. `local` is our address; if absent, the kernel chooses it. */
 const probe = v.object({
   kind: v.literal("probe"),
   endpoint,
@@ -319,29 +328,30 @@ const event = v.variant("kind", [
     networks,
     port: integer(1, 65_535),
     underlayMtu: count,
-    /** Whether it has the packet socket for the kernel's own path. */
+    /** Whether the datapath process has the packet socket that the fast path needs. */
     fastPath: v.boolean(),
     cryptoLibrary: text(/^\w{1,32}$/),
-    /** As in `configure`. */
+    /** This host's short id and the relay rate limit, as last set by the command `configure`. */
     shortId: idOrNone,
     relayKbits: v.optional(count),
-    /** Each peer's oldest first. */
+    /** The sessions that the process has. Those of one peer are listed oldest first. */
     sessions: listOf(v.object({ localIndex: id, peer: id, sending: v.boolean() }), entriesMax),
     peers: listOf(peerEntry, entriesMax),
     floods: listOf(floodEntry, entriesMax),
   }),
-  /** After `take-taps`, and when the TAP device of a separate network is gone. */
+  /** Lists the process's separate networks. Sent after `take-taps`, and when a network's TAP device is gone. */
   v.object({ kind: v.literal("networks"), networks }),
-  /** Frames wait (bounded) for a session with this peer. At most one a second and peer. */
+  /** Frames are queued, up to a limit, until this peer has a session. Sent at most once a second for each peer. */
   v.object({ kind: v.literal("session-wanted"), peer: id }),
   /**
-   * The peer used this session for the first time, also one on which we send. The process sends on it from now on, with or
-   * without a router, unless it has a newer one; older ones may be removed.
+   * The peer has used this session for the first time. This is also reported for a session on which we already send.
+   * From now on the process sends on this session, even without a router, unless it has a newer session with the peer.
+   * The router may remove the peer's older sessions.
    */
   v.object({ kind: v.literal("session-confirmed"), localIndex: id }),
   /** A direct path died (no answer for 1.5 s while in use) or is alive again. */
   v.object({ kind: v.literal("path"), peer: id, alive: v.boolean() }),
-  /** The peer is reached at another endpoint than before; absent: by TCP fallback. */
+  /** The peer is now reached at another endpoint. If `endpoint` is absent, it is reached by the TCP fallback. */
   v.object({ kind: v.literal("endpoint-changed"), peer: id, endpoint: v.optional(endpoint) }),
   /** The result of `measure-nat-timeout`; `unknown`: the peer did not delay its answer, or there was other traffic. */
   v.object({
@@ -356,18 +366,18 @@ const event = v.variant("kind", [
   v.object({ kind: v.literal("path-mtu"), peer: id, mtu: count }),
   /** A MAC was learned from an authenticated frame of `peer` (0: our own bridge), or moved there. */
   v.object({ kind: v.literal("mac"), mac: macInNetwork, peer: idOrNone }),
-  /** Two hosts (0: ours) claim the MAC in turn. Once when it begins, then once a minute. */
+  /** Two hosts claim the MAC alternately (0 is this host). Sent when the flapping begins, then once a minute. */
   v.object({ kind: v.literal("mac-flapping"), mac, peers: v.tuple([idOrNone, idOrNone]) }),
-  /** The whole MAC table, after `query`, in parts. Also, with 0, the MACs of a network that this host no longer has. */
+  /** A part of the MAC table, sent after `query`. It also reports, with peer 0, the MACs of a removed network. */
   v.object({ kind: v.literal("macs"), macs: listOf(v.tuple([macInNetwork, idOrNone]), 512) }),
-  /** The kernel's own path to a peer was taken or left. */
+  /** The fast path to a peer has come into use (`live`), or is no longer used. */
   v.object({ kind: v.literal("fast-path"), peer: id, live: v.boolean() }),
   /** The groups that have listeners on this host, as `NetworkGroups`. */
   v.object({
     kind: v.literal("groups"),
     networks: listOf(v.object({ network, groups: v.optional(listOf(group, 1_024)) }), 256),
   }),
-  /** After a second with traffic of groups: bytes a second to and from other hosts. */
+  /** Each multicast group's bytes a second to and from other hosts. Sent after each second with multicast traffic. */
   v.object({
     kind: v.literal("group-rates"),
     rates: listOf(v.object({ network, group, sent: count, received: count }), 1_024),
@@ -377,13 +387,13 @@ const event = v.variant("kind", [
 ]);
 type EventOfLine = v.InferOutput<typeof event>;
 
-/** Events of the process. */
+/** The events that the datapath process sends to the router. */
 export type FromProcess =
   | EventOfLine
   /** Datagrams for the control connection with the peer, because no UDP reaches it. They may be lost. */
   | { readonly kind: "tcp-fallback"; readonly peer: number; readonly datagrams: DatagramBatch };
 
-/** An event from a line of the process, with known fields only. @throws when the line is not a valid event */
+/** Parses a JSON line from the datapath process, and drops unknown fields. @throws if it is not a valid event */
 export function readEvent(line: string): EventOfLine {
   return v.parse(event, JSON.parse(line), { abortEarly: true });
 }

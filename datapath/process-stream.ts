@@ -1,7 +1,7 @@
 /**
- * The byte stream between router and datapath process, in both directions. A message is a line of JSON, or a batch of the TCP
- * fallback: a zero byte, the peer's short id and the batch's length (4 bytes each, big-endian), then the batch.
- * native/router_socket.cc is the process's side.
+ * The byte stream between router and datapath process, in both directions. A message is a line of JSON, or a batch of
+ * the TCP fallback: a zero byte, the peer's short id and the batch's length (4 bytes each, big-endian), then the batch.
+ * native/process/router_socket.cc is the process's side.
  */
 
 export interface Batch {
@@ -40,6 +40,7 @@ export class MessageReader {
   }
 
   /**
+   * Returns the next message: a line of JSON, or a batch of datagrams.
    * @returns undefined until a message is complete
    * @throws RangeError for a message that is too long
    */

@@ -1,9 +1,11 @@
 /**
  * The router's view of the datapath process: whether it is connected, which tables and sessions it has, and which
- * changes it still needs. After connecting the router asks for the process's state. It pushes nothing before the
- * process answered and before there is an overlay, so an empty view never empties the tables. tables.ts explains the
- * entries inherited from an earlier router.
+ * changes it still needs. After connecting, the router asks for the process's state. It pushes nothing until the
+ * process has answered and the router has computed an overlay (its view of the peers and the paths to them). So a
+ * router that has just started never empties the tables. tables.ts explains the entries inherited from an earlier
+ * router.
  */
+import { isSameJson } from "../base/json/values.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { OwnershipMessage } from "./ownership-table.ts";
 import type { FromProcess, SessionEntry, ToProcess } from "./process-messages.ts";
@@ -34,17 +36,17 @@ export class ProcessTables {
     this.#requireSealed = requireSealed;
   }
 
-  /** It is connected and reported its state. */
+  /** Whether the datapath process is connected and has reported its state. */
   get isUp(): boolean {
     return this.#connection === "up";
   }
 
-  /** Its last report; undefined while it is not connected. */
+  /** The state that the datapath process reported when it connected. Undefined while it is not connected. */
   get facts(): State | undefined {
     return this.isUp ? this.#state : undefined;
   }
 
-  /** When the inherited tables are given up; never when there are none. */
+  /** When the tables inherited from an earlier router are dropped, or `never` if there are none. */
   get settlesAt(): Millis {
     return this.#graceEndsAt;
   }
@@ -65,7 +67,7 @@ export class ProcessTables {
     this.#sessionsRemove.clear();
   }
 
-  /** False for a second answer, after the question was repeated: the first one counts. */
+  /** Records the process's state. Returns false for a second answer to a repeated query, which is ignored. */
   stateReceived(now: Millis, state: State): boolean {
     if (this.#connection !== "asking") return false;
     this.#connection = "up";
@@ -74,7 +76,7 @@ export class ProcessTables {
     this.#isOwnershipDue = true;
     this.#known = {
       shortId: state.shortId,
-      requireSealed: !this.#requireSealed, // Unknown, so it is configured in any case.
+      requireSealed: !this.#requireSealed, // The process does not report it. The opposite value forces a `configure`.
       relayKbits: state.relayKbits,
       peers: new Map(state.peers.map((entry) => [entry.shortId, entry])),
       floods: new Map(state.floods.map((entry) => [entry.source, entry])),
@@ -88,22 +90,23 @@ export class ProcessTables {
     return true;
   }
 
-  /** Drops the inherited entries: from now on only our own overlay counts. */
+  /** Drops the entries inherited from an earlier router. From now on the tables hold only what this router computes. */
   dropInherited(): void {
     this.#inherited = undefined;
     this.#graceEndsAt = never;
     this.#isDirty = true;
   }
 
-  /** Hosts of these names are not inherited. The process removes their sessions and MACs with them. */
+  /** Removes these host ids from the inherited tables. The process then removes the hosts' sessions and MACs too. */
   eject(names: ReadonlySet<string>): void {
     this.#ejected = names;
     this.#isDirty ||= this.#inherited !== undefined;
   }
 
   setOwnership(table: OwnershipMessage): void {
-    // Most records change no owner: an admin's confirmation of a gift, for example.
-    this.#isOwnershipDue ||= JSON.stringify(table) !== JSON.stringify(this.#ownership);
+    // Send the table only if it differs. Many changes to the records of address ownership, such as an admin's
+    // confirmation of a transfer, do not change the table.
+    this.#isOwnershipDue ||= !isSameJson(table, this.#ownership);
     this.#ownership = table;
   }
 
@@ -128,7 +131,7 @@ export class ProcessTables {
       messages.push({ kind: "query" });
     }
     if (!this.isUp) return messages;
-    // First, so that a new process accepts no frame unchecked.
+    // The ownership table goes first, so that a new datapath process accepts no frame without checking its source.
     if (this.#isOwnershipDue && this.#ownership) messages.push(this.#ownership);
     this.#isOwnershipDue = false;
     if (this.#isDirty && this.#desired) {

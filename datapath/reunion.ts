@@ -1,17 +1,22 @@
 /**
- * Finds missing members again without a third host (decision 0123). This host sends requests to the endpoint at which it last
- * reached each of them. They also keep its own NAT open for the member's requests.
+ * Finds missing members again without a third host (docs/design/paths.md#reconnecting-without-a-server). This host
+ * sends *probes*, datagrams that need no session (probe-wire.ts), as requests to the endpoint at which it last reached
+ * each member. These requests also keep this host's NAT open for the member's requests.
  *
- * A request proves nothing, because it may be a replay: it gets an answer of the same size, and changes no state. A probe that echoes
- * our recent cookie for its source proves that the member is there now, and begins a *meeting*. During a meeting the member is in the
- * overlay, and the messages of its sessions travel in probes. They are signed, as in gossip.
+ * A request proves nothing, because it may be a replay: it gets an answer of the same size, and changes no state. Each
+ * of our probes carries a *cookie*, a value that is specific to the endpoint to which it goes. A probe from that
+ * endpoint that echoes a recent cookie proves that the member is there now, and begins a *meeting*. During a meeting
+ * the member is in the overlay, the router's list of peers and paths, and its session handshakes travel in probes.
+ * These messages are signed, as in gossip.
  *
- * Pure. The process's counters are its clock, since nothing can be sent without a process. O(contacts) a second and a probe.
+ * Pure. The datapath process's counter reports serve as this module's clock, since nothing can be sent without a
+ * process. The cost is O(contacts) each second and for each received probe.
  */
 import { type Endpoint, formatEndpoint } from "../base/address.ts";
 import { bytesEqual, concatBytes, fromHex, toHex, utf8Encode } from "../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
+import { areSameItems } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
 import { hostIdOf, type Identity } from "../crypto/identity.ts";
 import { pairKeyOf } from "../crypto/pair-keys.ts";
@@ -21,12 +26,15 @@ import type { DatapathDeps, DatapathOutput, Overlay, OverlayPeer } from "./datap
 import { cookieBytes, decodeProbe, encodeProbe, type Probe } from "./probe-wire.ts";
 import type { ProbeMessage } from "./process-messages.ts";
 
-/** Requests are a fifth of the absence apart, within these limits. The longest leaves a margin to NATs that forget after 30 s. */
+/**
+ * The interval between requests is a fifth of the member's absence, within these limits.
+ * The maximum leaves a margin for NATs whose mappings expire after 30 s.
+ */
 const intervalMsMin: Millis = 1_000;
 const intervalMsMax: Millis = 20_000;
-/** After the member's last probe. The mesh needs this time to connect through the new session. */
+/** How long a found member stays in the overlay after its last probe. The mesh needs this time to connect to it. */
 const meetingMs: Millis = 20_000;
-/** A meeting moves to another endpoint at most this often, because each move changes the overlay. */
+/** A found member's endpoint changes at most this often, because each change rebuilds the overlay. */
 const moveEveryMs: Millis = 1_000;
 /** A cookie is valid in its own period and in the next one. */
 const cookiePeriodMs: Millis = 30_000;
@@ -34,14 +42,14 @@ const signatureLabel = utf8Encode("weave probe 1, message\0");
 const signatureBytes = 64;
 const none = new Uint8Array(0);
 
-/** The two ends of a probe. */
+/** The remote endpoint and the local address of a probe. */
 type Way = Pick<ProbeMessage, "endpoint" | "local">;
 
 interface Meeting {
   readonly way: Way;
   readonly movedAt: Millis;
   readonly shortId: number;
-  /** The member's latest. */
+  /** The latest cookie that the member sent. Our probes echo it. */
   readonly cookie: Uint8Array;
   readonly endsAt: Millis;
   readonly halves: Partial<Record<Probe["kind"], Uint8Array>>;
@@ -50,9 +58,9 @@ interface Meeting {
 /** The result of a probe that proved the member's presence. */
 export interface Heard {
   readonly peer: PeerKey;
-  /** The meeting began, or moved to another endpoint. */
+  /** Whether the member was just found, or has moved to another endpoint. */
   readonly isNew: boolean;
-  /** A complete message of a session. */
+  /** A session handshake message, if this probe completed one. */
   readonly payload: Uint8Array | undefined;
 }
 
@@ -63,12 +71,12 @@ export class Reunion {
   readonly #contacts: Contacts;
   readonly #absences = new Map<PeerKey, { readonly since: Millis; requestAt: Millis }>();
   readonly #meetings = new Map<PeerKey, Meeting>();
-  /** By the peer's state, so that each is derived once. */
+  /** A cache of the key shared with each peer, so that it is derived only once for each `ControlPeer`. */
   readonly #pairKeys = new WeakMap<ControlPeer, Uint8Array | undefined>();
   #cookieSecret: Uint8Array | undefined;
   #shortId = 0;
-  /** The indexes that the process has, joined. */
-  #pushed: string | undefined;
+  /** The probe indexes that were last sent to the datapath process. */
+  #pushed: readonly number[] | undefined;
 
   constructor(deps: DatapathDeps, identity: Identity, emit: (output: DatapathOutput) => void) {
     this.#deps = deps;
@@ -77,13 +85,13 @@ export class Reunion {
     this.#contacts = new Contacts(deps.crypto, deps.durable, identity.key);
   }
 
-  /** A process connected. It may have the indexes of an earlier router. */
+  /** Sends the probe indexes to a datapath process that has just connected. It may have those of an earlier router. */
   begin(): void {
     this.#pushed = undefined;
     this.#pushIndexes();
   }
 
-  /** The overlay with the members that we meet, at the endpoints where they answer. */
+  /** Returns the overlay with the members that probes have found, at the endpoints where they answer. */
   withMet(overlay: Overlay): Overlay {
     this.#shortId = overlay.self.shortId;
     if (this.#meetings.size === 0) return overlay;
@@ -102,7 +110,10 @@ export class Reunion {
     return this.#meetings.has(peer);
   }
 
-  /** Call it with each report of counters. `busy`: at least the peers that have a session. True when a meeting has ended. */
+  /**
+   * Updates the contacts, and sends the requests that are due. Call it with each report of counters. `busy` must
+   * include all peers that have a session. Returns true if a meeting has ended, so that the overlay must be rebuilt.
+   */
   advance(now: Millis, peers: ReadonlyMap<PeerKey, ControlPeer>, busy: Iterable<ControlPeer>): boolean {
     for (const peer of busy) this.#remember(peer);
     for (const contact of this.#contacts.all.values()) {
@@ -131,9 +142,10 @@ export class Reunion {
     return undefined;
   }
 
-  /** Sends a message of a session, if we meet its receiver. */
+  /** Sends a session handshake message in two probes, if there is a meeting with its receiver. */
   carry(now: Millis, to: PeerKey, payload: Uint8Array): void {
-    const [meeting, contact] = [this.#meetings.get(to), this.#contacts.all.get(to)];
+    const meeting = this.#meetings.get(to);
+    const contact = this.#contacts.all.get(to);
     if (!meeting || !contact) return;
     const signed = concatBytes(this.#deps.crypto.sign(this.#identity.seed, signedText(to, payload)), payload);
     const { way, cookie: echo } = meeting;
@@ -152,7 +164,7 @@ export class Reunion {
   }
 
   #seek(now: Millis, contact: Contact): void {
-    // The first request waits, because an ordinary connection mostly comes sooner.
+    // Delay the first request, because a normal control connection usually comes back sooner.
     const absence = this.#absences.get(contact.peer) ?? { since: now, requestAt: now + intervalMsMin / 2 };
     this.#absences.set(contact.peer, absence);
     const absentMs = now - absence.since;
@@ -166,7 +178,10 @@ export class Reunion {
     }
   }
 
-  /** A copy of a host has the keys of its pairs, and would take its sessions. */
+  /**
+   * Whether this host may search for members. It must not while it is fenced, that is, while another host has the same
+   * identity: with the same keys, it would take over that host's sessions.
+   */
   get #maySeek(): boolean {
     return this.#deps.isMember(this.#identity.key) && !this.#deps.isFenced();
   }
@@ -184,11 +199,12 @@ export class Reunion {
     return { peer, isNew, payload };
   }
 
-  /** Undefined while a half is missing, or belongs to another message. */
+  /** Joins the two halves of a message, and verifies its signature. Undefined if a half is missing or does not fit. */
   #messageIn({ "first-half": first, "second-half": second }: Meeting["halves"], peer: PeerKey): Uint8Array | undefined {
     if (!first || !second) return undefined;
     const signed = concatBytes(first, second);
-    const [signature, payload] = [signed.slice(0, signatureBytes), signed.slice(signatureBytes)];
+    const signature = signed.slice(0, signatureBytes);
+    const payload = signed.slice(signatureBytes);
     if (payload.length === 0) return undefined;
     return this.#deps.crypto.verify(keyBytes(peer), signedText(this.#identity.key, payload), signature)
       ? payload
@@ -215,15 +231,17 @@ export class Reunion {
 
   #pushIndexes(): void {
     const indexes = Array.from(this.#contacts.all.values(), ({ receiving }) => receiving.index);
-    if (indexes.join() === this.#pushed) return;
-    this.#pushed = indexes.join();
+    if (this.#pushed !== undefined && areSameItems(indexes, this.#pushed)) return;
+    this.#pushed = indexes;
     this.#emit({ kind: "process", message: { kind: "probe-indexes", indexes } });
   }
 }
 
 /**
- * Whether to probe for a member. That it is present says too little: after a launch it is, through links that are only remembered.
- * A kept path is probed also when gossip passes, because its hops may have such links.
+ * Whether to probe for a member. A path to it in the overlay does not prove that it is reachable: after a launch the
+ * topology has links that are only remembered from before. A working control connection to one of the member's next
+ * hops is normally enough. It is not if we keep a direct path to the member (kept-paths.ts), because the links behind
+ * that hop may be only remembered too.
  */
 export function isMissing(member: PeerKey, peers: ReadonlyMap<PeerKey, ControlPeer>): boolean {
   const control = peers.get(member);
@@ -233,6 +251,7 @@ export function isMissing(member: PeerKey, peers: ReadonlyMap<PeerKey, ControlPe
   return control.isKept || !control.peer.hops.some((hop) => carriesGossip(peers.get(hop)));
 }
 
+/** Whether this host has a control connection to the peer over TCP, as opposed to one inside the UDP session. */
 export function hasOrdinaryLink({ linked, byDatagrams }: OverlayPeer): boolean {
   return linked && !byDatagrams;
 }

@@ -1,7 +1,8 @@
 /**
  * Agrees on sessions with all peers: starts handshakes, handles their messages, and gives the keys to the datapath
- * process. session.ts has the sessions of one peer, and session-handshake.ts one peer's handshake. Keys are never given
- * to a process twice: for a lost session a new one is agreed.
+ * process. A handshake consists of an *init* and its reply. session.ts has the sessions of one peer, and
+ * session-handshake.ts one peer's handshake. Keys are never given to a process twice: for a lost session a new one is
+ * agreed.
  */
 import { bytesEqual, toHex } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -21,24 +22,32 @@ import { encodeSettings } from "./session-settings.ts";
 import { decode, encode, type SessionMessage } from "./wire.ts";
 
 /**
- * With a new neighbour the side that was dialled waits this long for the other side's init. The initiator sends the first
- * datagram, and only the side that dialled is known to get through the other's NAT or firewall.
+ * After a new control connection, the side that accepted it waits this long, so that the side that dialled starts the
+ * handshake. The handshake's initiator sends the first datagram, and only the side that dialled is known to get through
+ * the other's NAT or firewall.
  */
 const secondSideWaitMs = 1_000;
-/** Wait after an unanswered handshake, with a peer that should always have a session. */
+/**
+ * The wait after an unanswered or refused handshake, before the next try with a peer that needs a permanent session.
+ */
 const retryAfterMs = 10_000;
-/** The process may ask for a session just before it gets one. Requests within this time are ignored. */
+/**
+ * For this long after a new session, the datapath process's requests for a session with that peer are ignored. The
+ * process may have asked just before it got the new session.
+ */
 const overtakenMs = 1_500;
 
-/** Changes of our settings wait this long and share one handshake, because the view of the mesh changes often at first. */
+/**
+ * Changes of our settings wait this long and share one handshake, because the view of the mesh changes often at first.
+ */
 const announceAfterMs = 1_000;
 
-/** Inits that wait for the process or the overlay, at most one of each member. */
+/** The maximum number of handshake inits kept until the datapath process or the overlay is ready, one per member. */
 const earlyInitsMax = 1_024;
 
 interface SessionDeps extends Pick<DatapathDeps, "crypto" | "random"> {
   readonly tables: ProcessTables;
-  /** The fast path's part of the settings: ours for a peer, and the peer's. */
+  /** Exchange the fast path offers in a session's settings: `offerTo` returns ours, and `offered` takes the peer's. */
   offerTo(peer: PeerKey): FastPathOffer | undefined;
   offered(peer: PeerKey, offer: FastPathOffer | undefined): void;
   emit(output: DatapathOutput): void;
@@ -47,19 +56,22 @@ interface SessionDeps extends Pick<DatapathDeps, "crypto" | "random"> {
 type Close = Extract<SessionMessage, { readonly kind: "close" }>;
 
 export class SessionControl {
-  /** 16 bytes, or empty while there is none. */
+  /** The mesh's id: 16 bytes, or empty before the mesh is founded. */
   meshId: Uint8Array;
   readonly #deps: SessionDeps;
   readonly #options: DatapathOptions;
   /**
-   * Inits that came before our process was up, or before the overlay showed their sender. Without them hosts that start together
-   * would wait for a retransmission. An older init is useless: its sender has given up.
+   * Handshake inits that came before our datapath process was up, or before the overlay showed their sender. They are
+   * answered later, or hosts that start together would wait for a retransmission. An init is kept only for the longest
+   * retransmission interval, because after that its sender has repeated it or given up.
    */
   readonly #earlyInits = new RecentMap<PeerKey, Uint8Array>(earlyInitsMax, Math.max(...initBackoffMs));
-  /** By the local index of each session, including inherited ones. */
+  /** The peer of each session, including inherited sessions, by the session's local index. */
   readonly #owners = new Map<number, ControlPeer>();
   readonly #pairShare: Uint8Array;
-  /** Announced in place of the MTU of our containers. */
+  /**
+   * An MTU above that of this host's containers. If it is set, handshakes announce it as the largest accepted packet.
+   */
   #largerMtu: number | undefined;
 
   constructor(deps: SessionDeps, options: DatapathOptions) {
@@ -69,7 +81,7 @@ export class SessionControl {
     this.meshId = options.meshId;
   }
 
-  /** The next `advance` plans a handshake for it. */
+  /** Lets peers send packets of up to `mtu` bytes. The next `advance` plans a handshake that announces the change. */
   acceptMtu(mtu = 0): void {
     this.#largerMtu = mtu > (this.#options.overlayMtu ?? mtu) ? mtu : undefined;
   }
@@ -79,7 +91,9 @@ export class SessionControl {
     return this.#owners.get(localIndex);
   }
 
-  /** A message on the channel `session`. `peer`: the sender's state; undefined: the overlay does not show it. */
+  /**
+   * Handles a handshake message from gossip's channel `session`. `peer` is undefined if the overlay lacks the sender.
+   */
   received(now: Millis, source: PeerKey, peer: ControlPeer | undefined, payload: Uint8Array): void {
     const message = decode(payload);
     if (!message.ok) this.#drop(source, message.error);
@@ -109,7 +123,7 @@ export class SessionControl {
     this.#event("debug", "session-message-dropped", { peer, why });
   }
 
-  /** The process has frames for the peer and no session. */
+  /** Plans a handshake, because the datapath process has frames for the peer but no session. */
   wanted(now: Millis, peer: ControlPeer): void {
     peer.trafficAt = now;
     const newest = peer.sessions.all.at(-1);
@@ -123,10 +137,11 @@ export class SessionControl {
     if (peer.sessions.current === undefined && !peer.handshake.underWay) this.wanted(now, peer);
   }
 
-  /** The remote used the session. */
+  /** Confirms a session after the peer has used it for the first time. */
   used(now: Millis, peer: ControlPeer, localIndex: number): void {
     this.#event("debug", "session-confirmed", { peer: peer.peer.id });
-    // Otherwise each side would retire the session on which the other sends.
+    // If both hosts completed a handshake at the same time, start a third. Otherwise each host would retire the session
+    // on which the other sends.
     if (peer.sessions.isOvertaken(localIndex)) peer.plan(now);
     const session = peer.sessions.confirm(now, localIndex);
     if (!session) return;
@@ -148,7 +163,7 @@ export class SessionControl {
     for (const session of peer.sessions.all) {
       const kept = there.get(session.localIndex);
       if (kept?.sending && !session.sending)
-        this.used(now, peer, session.localIndex); // we were away when it was
+        this.used(now, peer, session.localIndex); // The peer first used it while the router was disconnected.
       else if (!kept) {
         lost++;
         peer.sessions.drop([session]);
@@ -206,7 +221,8 @@ export class SessionControl {
   #reconcileSettings(now: Millis, peer: ControlPeer): void {
     if (!peer.announced || !peer.sessions.current || peer.handshake.underWay || peer.handshakeAt !== never) return;
     if (bytesEqual(peer.announced, this.#settingsFor(peer))) return;
-    // Our reply may have carried them already, which counts when the peer uses that session.
+    // If we have answered a handshake whose session the peer has not used yet, our reply may already carry the new
+    // settings. So give the peer time to use that session.
     const { awaited } = peer.sessions;
     peer.plan(Math.max(now + announceAfterMs, awaited ? awaited.since + retryAfterMs : now));
   }
@@ -225,7 +241,10 @@ export class SessionControl {
     }
   }
 
-  /** The init may be a replay, so refusing it must not end a session. Only a refusal of our own init does. */
+  /**
+   * Handles a handshake that failed for lack of a common suite. Our sessions end only if the peer refused our init.
+   * Refusing the peer's init must not end a session, because that init may be a replay.
+   */
   #refusal(now: Millis, peer: ControlPeer, { payload, theirs }: Extract<HandshakeStep, { kind: "refused" }>): void {
     if (payload) this.#unicast(peer, payload);
     else this.#close(peer);
@@ -248,7 +267,10 @@ export class SessionControl {
     peer.refusal = refusal;
   }
 
-  /** `sending`: the peer is known to have the session's keys. Its settings count only then, because an init alone may be a replay. */
+  /**
+   * Gives a session's keys to the datapath process. `sending` means that the peer is known to have the keys.
+   * Only then do the peer's settings take effect, because an init alone may be a replay.
+   */
   #tellProcess(peer: ControlPeer, agreed: AgreedSession, sending: boolean): void {
     const { localIndex, remoteIndex, suite, keys, theirSettings, ourSettings } = agreed;
     const { overlayMtu: peerMtu, relays } = theirSettings;

@@ -1,12 +1,14 @@
 /**
- * The handshake of sessions with one peer: our own init with its retransmissions, and our answers to the peer's inits.
- * At most one init of ours is under way. A lost message is sent again after a back-off with jitter, and a repeated init
- * gets the same answer again. If two inits cross, the one of the side with the smaller key wins: that side sends it
- * again, and the other side drops its own and answers. An init without a common suite is refused.
+ * The session handshake with one peer. One host sends an *init*, and the other answers with a reply. This class handles
+ * our own init with its retransmissions, and our replies to the peer's inits. At most one init of ours is under way. A
+ * lost message is sent again after a back-off with jitter, and a repeated init gets the same reply again. If both hosts
+ * send an init at the same time, the host with the smaller key wins: it sends its init again, and the other host drops
+ * its own and replies. An init without a common cipher suite is refused.
  *
- * A member can send an init again that it once relayed. So inits and replies have a rising sequence, and an init is refused unless
- * its sequence is above all that the peer has used. The sequence follows the wall clock, to rise over restarts. The refusal
- * names the highest one, so a host whose clock was put back continues above it (decision 0107).
+ * A member can replay an init that it once relayed. So inits and replies have a rising sequence number, and an init is
+ * refused unless its number is above all that the peer has used. The number follows the wall clock, so that it also
+ * rises across restarts. The refusal names the highest number, so a host whose clock was set back can continue above it
+ * (docs/design/datapath.md#replayed-session-handshakes).
  *
  * The caller sends the messages and installs the sessions that the methods return.
  */
@@ -28,13 +30,13 @@ import { decodeSettings, type SessionSettings } from "./session-settings.ts";
 import { agreedSuite, type DataSuite } from "./suite.ts";
 import { encode, type SessionMessage } from "./wire.ts";
 
-/** Waits between retransmissions of an init; the last one repeats. Each is lengthened by up to a half. */
+/** The waits between retransmissions of an init. The last wait repeats, and jitter lengthens each by up to a half. */
 export const initBackoffMs: readonly Millis[] = [500, 1_000, 2_000, 4_000, 8_000, 15_000];
 /** The handshake fails after this number of attempts. */
 export const initAttemptsMax = 8;
 /** Minimum time between two answers to new inits of a peer, because each answer costs two key agreements. */
 export const initIntervalMs = 200;
-/** The latest replies are kept, to be sent again. Older inits are not repeated any more, and a reply takes more than a kilobyte. */
+/** The number of recent replies kept for retransmission. Older inits are not repeated, and a reply takes over 1 kB. */
 const repliesMax = 2;
 /** After this number of unanswered attempts our init no longer has priority over the peer's. */
 const firstForAttempts = 3;
@@ -48,17 +50,19 @@ export interface AgreedSession {
   readonly keys: DirectionalKeys;
   readonly initiator: boolean;
   readonly theirSettings: SessionSettings;
-  /** Encoded, as we sent them. */
+  /** This host's session settings, encoded exactly as they were sent. */
   readonly ourSettings: Uint8Array;
 }
 
-/** `dropped`: the message had no effect; `why` is a stable word for events. */
+/** The result of a handshake operation. `dropped` means that a message had no effect; its `why` is a stable text. */
 export type HandshakeStep =
   | { readonly kind: "send"; readonly payload: Uint8Array }
   | { readonly kind: "agreed"; readonly session: AgreedSession; readonly reply: Uint8Array | undefined }
-  /** There is no common suite. With `payload` this is our answer to the peer's init; without, the peer's answer to ours. */
+  /**
+   * There is no common suite. If `payload` is set, we refuse the peer's init with it; otherwise the peer refused ours.
+   */
   | { readonly kind: "refused"; readonly payload: Uint8Array | undefined; readonly theirs: readonly string[] }
-  /** The peer took our init for a replay. The next one has a higher sequence. */
+  /** The peer refused our init as a replay. Our next init will have a higher sequence number. */
   | { readonly kind: "start-again" }
   | { readonly kind: "unanswered" }
   | { readonly kind: "dropped"; readonly why: string };
@@ -79,7 +83,7 @@ interface Answered {
 export interface HandshakeDeps {
   readonly crypto: Crypto;
   readonly random: Random;
-  /** The wall clock, which may be wrong. */
+  /** Converts monotonic time to Unix time in milliseconds. The wall clock may be wrong. */
   readonly unixMs: (now: Millis) => number;
 }
 
@@ -91,12 +95,17 @@ export class SessionHandshake {
   readonly #deps: HandshakeDeps;
   readonly #parties: SessionParties;
   #outgoing: Outgoing | undefined;
-  /** Our init after it lost its priority. On a slow link the peer has answered it already, and dropped its own. */
+  /**
+   * Our init, after we gave it up to answer the peer's. A reply to it is still accepted, because on a slow link the
+   * peer may have answered it already and dropped its own init.
+   */
   #yielded: Outgoing | undefined;
-  /** Newest first. */
+  /** The peer's inits that we answered most recently, with our replies, newest first. */
   #answered: readonly Answered[] = [];
   #nextInitAt = -never;
-  /** Old inits have a limit of their own, so that they do not use up that of new ones. */
+  /**
+   * When the next replayed init may get a refusal. Replays have their own rate limit, so they cannot block new inits.
+   */
   #refusesOldAgainAt = -never;
   #ourSequence = 0;
   #theirSequence = 0;
@@ -115,8 +124,8 @@ export class SessionHandshake {
   }
 
   /**
-   * Sends an init, unless one is under way. `suites`: those that we support, best first, at least one. `settings`:
-   * ours, encoded.
+   * Starts a handshake and returns its init, unless a handshake is under way. `suites` lists the suites that we
+   * support, best first, and must not be empty. `settings` are our encoded session settings.
    */
   start(
     now: Millis,
@@ -133,7 +142,7 @@ export class SessionHandshake {
     return this.#sendOutgoing(now, this.#outgoing);
   }
 
-  /** Call this when `deadline()` has passed. */
+  /** Retransmits our init, or gives up after `initAttemptsMax` attempts. Call it when `deadline()` has passed. */
   wake(now: Millis): HandshakeStep | undefined {
     const outgoing = this.#outgoing;
     if (!outgoing || outgoing.nextAt > now) return undefined;
@@ -150,8 +159,8 @@ export class SessionHandshake {
     meshId: Uint8Array,
     settings: Uint8Array = nothing,
   ): HandshakeStep {
-    // Search all answered inits, not only the newest: the peer may not have received the answer yet, and a twin of it
-    // may have sent an init since.
+    // Search all answered inits, not only the newest. The peer may not have received our answer yet, while a cloned
+    // machine with the same identity has sent a newer init.
     const answered = this.#answered.find(({ ephemeral }) => bytesEqual(ephemeral, init.ephemeral));
     if (answered) return { kind: "send", payload: answered.reply };
     if (init.sequence <= this.#theirSequence) return this.#refuseOld(now, init);
@@ -160,12 +169,12 @@ export class SessionHandshake {
     if (!isSameMesh(init.meshId, meshId)) return dropped("other mesh");
     const suite = agreedSuite(suites, init.suites);
     if (suite === undefined) return this.#refuse(init, suites);
-    // Send ours again, because the peer may not have received it.
+    // The two inits crossed and ours has priority. Send ours again, because the peer may not have received it.
     if (this.#outgoing && this.#goesFirst(this.#outgoing)) return { kind: "send", payload: this.#outgoing.payload };
     return this.#answer(now, init, index, suite, settings);
   }
 
-  /** `suites`: those that we support now. A new datapath process may support others than when our init was sent. */
+  /** Handles the reply to our init. `suites` are those supported now, which a new datapath process may have changed. */
   replyReceived(initIndex: number, reply: SessionReply, suites: readonly DataSuite[]): HandshakeStep {
     const outgoing = this.#outgoing ?? this.#yielded;
     if (!outgoing || outgoing.started.init.index !== initIndex) return dropped("reply to no init of ours");
@@ -244,7 +253,7 @@ export class SessionHandshake {
   }
 }
 
-/** An empty id fits all: one of the two hosts is about to adopt the other's mesh. */
+/** Whether two mesh ids match. An empty id matches any, because that host is about to adopt the other host's mesh. */
 function isSameMesh(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === 0 || b.length === 0 || bytesEqual(a, b);
 }

@@ -3,15 +3,17 @@
  * signed message, so both ends know the reason.
  */
 
-/** A stable code for programs. */
+/** The stable code, for programs, of a session that is refused because the hosts have no cipher suite in common. */
 export const noCommonSuite = "no-common-suite";
 
-/** One sentence without a full stop, with the code. The suites are listed best first. */
+/**
+ * Explains the refusal in a sentence that ends with its code, without a full stop. Both lists are ordered best first.
+ */
 export function refusalText(ours: readonly string[], theirs: readonly string[]): string {
   return `the hosts have no cipher in common: this one accepts ${listed(ours)} and the peer ${listed(theirs)}. On both, run \`weave set cipher=auto\` (${noCommonSuite})`;
 }
 
-/** The names come from the network, so replace everything that a terminal could interpret. */
+/** Joins suite names. They come from the network, so every character that a terminal could interpret is replaced. */
 function listed(suites: readonly string[]): string {
   return suites.length === 0 ? "none that it can use" : suites.map((name) => name.replace(/[^\w-]/g, "?")).join(", ");
 }

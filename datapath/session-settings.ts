@@ -1,6 +1,6 @@
 /**
- * The settings that a host announces in the handshake of a session. They stay encoded in the init and the reply, so that the
- * transcript also covers fields that the receiver does not know.
+ * The settings that a host announces in the handshake of a session. They stay encoded in the init and the reply, so
+ * that the handshake's transcript, which authenticates them, also covers fields that the receiver does not know.
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { weave_session as wire } from "../base/generated/datapath.js";
@@ -8,15 +8,15 @@ import { encodeAs } from "../base/wire-fields.ts";
 import type { FastPathOffer } from "./fast-path-types.ts";
 
 export interface SessionSettings {
-  /** The largest packet that the sender accepts, 576 to 65,535 bytes; undefined: unknown. */
+  /** The largest packet that the sender accepts, 576 to 65,535 bytes. Undefined if it is unknown. */
   readonly overlayMtu: number | undefined;
   /** The sender forwards unicast traffic of other hosts. */
   readonly relays: boolean;
-  /** Undefined: the sender has no fast path. */
+  /** The sender's fast path offer. Undefined if the sender has no fast path. */
   readonly fastPath: FastPathOffer | undefined;
-  /** See crypto/pair-keys.ts. */
+  /** The sender's X25519 share of the long-term key that the two hosts share (crypto/pair-keys.ts). */
   readonly pairShare?: Uint8Array;
-  /** See kept-paths.ts. */
+  /** Whether the sender keeps the session without traffic, so that the receiver does not close it (kept-paths.ts). */
   readonly keepsPath?: boolean;
 }
 
@@ -28,7 +28,7 @@ export function encodeSettings({ relays, fastPath, ...others }: SessionSettings)
   return encodeAs(wire.Settings, { ...others, relayOff: !relays, fastPath: fastPath && { ...fastPath, tunnels } });
 }
 
-/** Undefined: the bytes are malformed. An MTU outside its limits counts as unknown. */
+/** Decodes a peer's settings, or returns undefined if they are malformed. An MTU out of range counts as unknown. */
 export function decodeSettings(bytes: Uint8Array): SessionSettings | undefined {
   const decoded = decodeSafely(bytes, (input) => wire.Settings.decode(input));
   if (!decoded.ok) return undefined;

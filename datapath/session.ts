@@ -12,29 +12,34 @@ import type { DataSuite } from "./suite.ts";
 /** Keys are never used longer than this. A router that restarts within this time loses no session. */
 export const sessionLifetimeMs = 30 * 60_000;
 const rekeyAfterMs = 10 * 60_000;
-/** For keys that sealed no traffic. Each handshake costs an idle pair as much as ten minutes of keepalives. */
+/** The rekey interval of a session without traffic. A handshake costs as much traffic as ten minutes of keepalives. */
 const rekeyUnusedAfterMs = 20 * 60_000;
 /** The responder waits longer than the initiator, so that both do not start a handshake at once. */
 const responderWaitsMs = 60_000;
 /** Bytes sent on one session before new keys are agreed. */
 export const rekeyAfterBytes = 2 ** 38;
-/** Packets on their way may still use the older session. */
+/** How long a replaced session still receives, because packets in flight may use it. */
 const retireAfterMs = 30_000;
-/** One in use, its successor, one that retires, and one from a handshake that the peer gave up. */
+/**
+ * The most sessions with one peer: the session in use, its successor, a replaced session that still receives, and a
+ * session that the peer abandoned.
+ */
 const sessionsMax = 4;
 
 export interface Session {
   readonly localIndex: number;
-  /** 0 for an inherited one. */
+  /** The peer's index of the session. It is 0 for a session that is inherited from an earlier router. */
   readonly remoteIndex: number;
-  /** Undefined for an inherited one. */
+  /** The session's cipher suite. Undefined for a session that is inherited from an earlier router. */
   readonly suite: DataSuite | undefined;
   readonly initiator: boolean;
   readonly since: Millis;
   readonly expiresAt: Millis;
   /** The bytes sent to the peer on all sessions before this one began. */
   readonly bytesOutBefore: number;
-  /** The keys and settings of a session that we answered, until the peer uses it. */
+  /**
+   * The keys and settings of a session whose handshake the peer started. They are kept until the peer uses the session.
+   */
   unused?: AgreedSession | undefined;
   sending: boolean;
   confirmed: boolean;
@@ -49,17 +54,17 @@ export class PeerSessions {
     return this.#sessions;
   }
 
-  /** The newest one used for sending. */
+  /** The newest session that is used for sending. */
   get current(): Session | undefined {
     return this.#sessions.findLast((session) => session.sending);
   }
 
-  /** The newest one for sending that is not inherited. */
+  /** The newest session that is used for sending and is not inherited from an earlier router. */
   get own(): Session | undefined {
     return this.#sessions.findLast((session) => session.sending && session.suite !== undefined);
   }
 
-  /** The newest one, if we are its responder and the initiator has not used it yet. */
+  /** The newest session, if we are its responder and the initiator has not used it yet. */
   get awaited(): Session | undefined {
     const newest = this.#sessions.at(-1);
     return newest && !newest.sending && newest.suite !== undefined ? newest : undefined;
@@ -70,8 +75,9 @@ export class PeerSessions {
   }
 
   /**
-   * Whether we answered this session, have not heard the peer on it yet, and have completed a handshake of our own since. If the
-   * peer uses it after all, the two handshakes crossed, and each side may take its own for the newer one.
+   * Whether the peer started this session's handshake but has not used the session yet, and we have completed a
+   * handshake of our own since. If the peer uses the session after all, the two handshakes overlapped, and each host
+   * may consider its own session the newer one.
    */
   isOvertaken(localIndex: number): boolean {
     const at = this.#sessions.findIndex((session) => session.localIndex === localIndex);
@@ -80,7 +86,10 @@ export class PeerSessions {
     return this.#sessions.slice(at + 1).some(({ initiator }) => initiator);
   }
 
-  /** Adds a new session. Earlier ones that the initiator has not used yet retire. */
+  /**
+   * Adds a new session, and returns the sessions that are removed because they exceed the limit. Earlier sessions that
+   * were never used are scheduled for removal.
+   */
   add(now: Millis, session: Omit<Session, "confirmed" | "retiresAt">): readonly Session[] {
     for (const older of this.#sessions) {
       if (!older.sending && !older.confirmed) older.retiresAt = Math.min(older.retiresAt, now + retireAfterMs);
@@ -91,7 +100,9 @@ export class PeerSessions {
     return this.drop(this.#sessions.filter((older) => older !== current).slice(0, spare));
   }
 
-  /** Adds a session of an earlier router. It is older than all others, and retires if one of them is confirmed. */
+  /**
+   * Adds a session of an earlier router. It counts as the oldest, and is removed soon after a newer one is confirmed.
+   */
   inherit(now: Millis, localIndex: number, sending: boolean): void {
     const replaced = this.#sessions.some((session) => session.suite !== undefined && session.confirmed);
     this.#sessions.unshift({
@@ -108,7 +119,10 @@ export class PeerSessions {
     });
   }
 
-  /** The peer used this session, so older ones retire. Returns it if it begins to send, which it does unless a newer one is in use. */
+  /**
+   * Records that the peer has used a session, and retires the older sessions. Returns the session if we begin to send
+   * on it now, which is the case unless we already send on it or on a newer session.
+   */
   confirm(now: Millis, localIndex: number): Session | undefined {
     const at = this.#sessions.findIndex((session) => session.localIndex === localIndex);
     const session = this.#sessions[at];
@@ -117,9 +131,9 @@ export class PeerSessions {
     for (const older of this.#sessions.slice(0, at)) {
       older.retiresAt = Math.min(older.retiresAt, now + retireAfterMs);
     }
-    const newer = this.#sessions.slice(at + 1).some((other) => other.sending);
+    const newer = this.#sessions.slice(at + 1).some((later) => later.sending);
     if (newer) return undefined;
-    // `add` let this session retire for a newer one, but the peer uses this one.
+    // `add` may have scheduled this session's removal when a newer one arrived. Cancel that, since the peer uses it.
     session.retiresAt = never;
     if (session.sending) return undefined;
     session.sending = true;
@@ -145,7 +159,7 @@ function deadlineOf(session: Session): Millis {
   return Math.min(session.expiresAt, session.retiresAt);
 }
 
-/** When a session must be replaced because of its age. `bytesOut`: sent to the peer on all sessions. */
+/** Returns when a session must be replaced for its age. `bytesOut` is the total sent to the peer on all sessions. */
 export function rekeyAt(session: Session, bytesOut: number): Millis {
   const ageMs = bytesOut === session.bytesOutBefore ? rekeyUnusedAfterMs : rekeyAfterMs;
   return session.since + ageMs + (session.initiator ? 0 : responderWaitsMs);

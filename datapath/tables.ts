@@ -1,37 +1,42 @@
 /**
- * The tables of the datapath process: those that the overlay needs, those that the process has, and the difference as commands.
- * Pure; O(peers) for a change of the overlay.
+ * The tables of the datapath process: those that the overlay needs, those that the process has, and the difference as
+ * commands. Pure; O(peers) for a change of the overlay.
  *
- * After a restart the process still forwards by the tables of the earlier router, while the new router's topology is incomplete.
- * So for `settleMs` the *inherited* tables are kept and only extended: hops and floods are joined, nothing is removed. Receivers
- * drop repeated floods. A host does not stop relaying before then either, because its peers learn that from new sessions.
+ * After a restart the process still forwards by the tables of the earlier router, while the new router's topology is
+ * incomplete. So for `settleMs` these *inherited* tables are kept and only extended: the old and new lists of next hops
+ * are merged, for unicast and for floods, and nothing is removed. If a flood then arrives twice, the receiver drops the
+ * duplicate. A host does not stop relaying within that time either, because its peers learn of such a change only from
+ * new sessions.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { Overlay } from "./datapath-types.ts";
 import type { FloodEntry, PeerEntry, ToProcess } from "./process-messages.ts";
 
-/** How long an inherited table is kept beside ours: the default restart window of the mesh. */
+/**
+ * How long an earlier router's tables are kept beside ours. It equals the default time that the mesh allows a router
+ * for a restart.
+ */
 export const settleMs = 120_000;
 /** The most alternative hops to one peer that are sent to the process. */
 export const peerHopsMax = 8;
-/** Entries in one message, so that a line stays below about 64 KiB. */
+/** The maximum number of entries in one message to the datapath process, so that a line stays below about 64 KiB. */
 export const entriesPerMessageMax = 256;
 
 export interface Tables {
   readonly shortId: number;
   readonly requireSealed: boolean;
-  /** As in `configure`. */
+  /** The rate limit for relayed unicast, in kbit/s. 0 disables relaying, and undefined means no limit. */
   readonly relayKbits?: number | undefined;
   readonly peers: ReadonlyMap<number, PeerEntry>;
-  /** By source. */
+  /** The flooding table, by the short id of the host from which a flooded frame originates. */
   readonly floods: ReadonlyMap<number, FloodEntry>;
 }
 
 export const emptyTables: Tables = { shortId: 0, requireSealed: true, peers: new Map(), floods: new Map() };
 
 /**
- * The tables that the process should have. Peers whose short id is missing or collides are left out until it is
- * resolved.
+ * Returns the tables that the process should have. A peer is left out while it has no short id, or while its short id
+ * collides with that of another host.
  */
 export function tablesOf(overlay: Overlay, requireSealed: boolean, relayKbits?: number): Tables {
   const shortIds = shortIdsOf(overlay);
@@ -65,7 +70,7 @@ export function withOwnShortIds(overlay: Overlay): Overlay {
   return { ...overlay, peers: overlay.peers.filter(({ key }) => shortIds.has(key)) };
 }
 
-/** Includes this host's id. */
+/** Returns the short ids by key, including this host's. If peers claim the same id, the smallest key gets it. */
 function shortIdsOf(overlay: Overlay): ReadonlyMap<PeerKey, number> {
   const taken = new Set([0, overlay.self.shortId]);
   const shortIds = new Map([[overlay.self.key, overlay.self.shortId]]);
@@ -77,7 +82,7 @@ function shortIdsOf(overlay: Overlay): ReadonlyMap<PeerKey, number> {
   return shortIds;
 }
 
-/** `desired`, with whatever `inherited` has and `desired` lacks. */
+/** Returns the `desired` tables, extended by the entries and hops that only the `inherited` tables have. */
 export function joinInherited(desired: Tables, inherited: Tables): Tables {
   const peers = new Map(inherited.peers);
   for (const [shortId, entry] of desired.peers) {
@@ -129,20 +134,23 @@ function changes<Entry>(known: ReadonlyMap<number, Entry>, desired: ReadonlyMap<
   return { set, remove };
 }
 
-/** Entries are JSON, a few fields deep; a field that is undefined is as good as none. Asked for every entry at each change. */
+/** Compares two table entries deeply, treating an undefined field as absent. It runs for every entry at each change. */
 function isSameEntry(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
   if (Array.isArray(a) && Array.isArray(b)) {
     return a.length === b.length && a.every((element, index) => isSameEntry(element, b[index]));
   }
-  const [mine, theirs] = [a, b] as [Readonly<Record<string, unknown>>, Readonly<Record<string, unknown>>];
+  const mine = a as Readonly<Record<string, unknown>>;
+  const theirs = b as Readonly<Record<string, unknown>>;
   for (const field in mine) if (!isSameEntry(mine[field], theirs[field])) return false;
   for (const field in theirs) if (!(field in mine) && theirs[field] !== undefined) return false;
   return true;
 }
 
-/** Slices of at most `entriesPerMessageMax`. Removals come first: a short id may have changed hands. */
+/**
+ * Splits changes into parts of at most `entriesPerMessageMax`. Removals come first, as a short id may be reassigned.
+ */
 export function parts<Entry>(changed: Changes<Entry>): Changes<Entry>[] {
   const slices: Changes<Entry>[] = [];
   for (let at = 0; at < changed.remove.length; at += entriesPerMessageMax) {

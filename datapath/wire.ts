@@ -1,9 +1,9 @@
 /**
- * The messages of the sessions' handshake, carried by gossip's unicast channel `session`, decoded and bounded. Invalid
- * input never throws: `decode` returns a Result.
+ * Encodes and decodes the messages of the session handshake, which gossip's unicast channel `session` carries. Decoding
+ * checks the limits of the fields. Invalid input never throws: `decode` returns a Result.
  *
- * Indexes are never 0. Fields of newer versions are skipped and are not in the transcript, except those inside `settings`
- * (session-settings.ts).
+ * Session indexes are never 0. Fields of newer versions are skipped, so the handshake's transcript does not
+ * authenticate them. The exception is the fields inside `settings` (session-settings.ts).
  */
 import * as v from "valibot";
 import { decodeSafely } from "../base/bytes.ts";
@@ -16,14 +16,14 @@ export const sessionMessageBytesMax = 2048;
 const suitesMax = 8;
 const suiteNameMax = 32;
 const settingsBytesMax = 256;
-/** Leaves room to count on in a JavaScript number. */
+/** The highest sequence number that is accepted. It leaves room to count further in a JavaScript number. */
 const sequenceMax = 2 ** 52;
 
 // wire.proto explains the fields.
 const index = numberIn(1, 0xffff_ffff);
 const suite = v.pipe(v.string(), v.maxLength(suiteNameMax));
 const suites = listOf(suite, suitesMax);
-// The decoder returns an object for 64 bits.
+// The protobuf decoder returns a `Long` object for a 64-bit field, so the schema converts it to a number.
 const sequenceFrom = (least: number) => v.pipe(v.unknown(), v.transform(Number), numberIn(least, sequenceMax));
 const common = { index, sequence: sequenceFrom(1), ephemeral: bytesOf(32), settings: bytesUpTo(settingsBytesMax) };
 

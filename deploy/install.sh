@@ -1,6 +1,6 @@
 #!/bin/sh
-# Adds weave's signed repository to apt or dnf, and installs the package. The last line starts everything, so a download of this
-# script that breaks off does nothing.
+# Adds weave's signed repository to apt or dnf, and installs the package. Only the last line runs anything, so a
+# truncated download of this script does nothing.
 set -eu
 
 # deploy/release/repositories.sh fills these in: the URL of the source repository, and the public key of its releases.
@@ -51,7 +51,7 @@ main() {
   report
 }
 
-# fail STATUS LINE...
+# fail STATUS LINE...: prints the lines to standard error, and exits with STATUS.
 fail() {
   status=$1
   shift
@@ -65,7 +65,8 @@ has() { command -v "$1" >/dev/null; }
 check_host() {
   # shellcheck source=/dev/null
   system=$([ ! -r /etc/os-release ] || . /etc/os-release && echo "${PRETTY_NAME:-$(uname -s)}")
-  # Each family also offers the other's package manager. uname would not show a 32-bit system on a 64-bit kernel.
+  # Debian can have dnf and RHEL can have apt, so the distribution decides. The architecture comes from the package
+  # manager, because uname would not show a 32-bit system on a 64-bit kernel.
   if [ -e /etc/debian_version ] && has apt-get; then
     manager=apt architecture=$(dpkg --print-architecture)
   elif has dnf; then
@@ -83,7 +84,7 @@ check_host() {
   [ "$(id -u)" = 0 ] || fail 77 "run this as root, for example with: sudo sh"
 }
 
-# write_file FILE LINE...
+# write_file FILE LINE...: writes the lines to FILE, and keeps a copy of the old file for restore_files.
 write_file() {
   file=$1
   shift
@@ -93,7 +94,7 @@ write_file() {
   printf '%s\n' "$@" >"$file"
 }
 
-# After a failure: a repository that does not work would make the host's other updates fail.
+# Undoes write_file after a failure, because a repository that does not work would make the host's other updates fail.
 restore_files() {
   for file in $written; do
     if [ -e "$work/${file##*/}" ]; then cp "$work/${file##*/}" "$file"; else rm -f "$file"; fi
@@ -109,7 +110,7 @@ install_with_apt() {
   write_file /etc/apt/apt.conf.d/52weave 'Unattended-Upgrade::Origins-Pattern { "origin=weave"; };'
   apt_get update --error-on=any --no-list-cleanup -o Dir::Etc::SourceList=$list -o Dir::Etc::SourceParts=- || manager_failed
   set -- install --no-install-recommends --no-remove --allow-downgrades "weave${version:+=$version}"
-  # Update the other lists only if they are insufficient. One of them may fail without harm.
+  # Update the host's other package lists only if the first attempt fails. An error in that update is ignored.
   apt_get "$@" || { apt_get update; apt_get "$@"; } || manager_failed
 }
 
@@ -133,13 +134,15 @@ install_with_dnf() {
   add_kernel_modules
 }
 
-# rpm and dnf keep copies of a key, and would still trust a stolen one. deploy/release/new-key.sh gives keys this name.
+# Removes weave's previous signing keys. rpm and dnf keep their own copies of a key, and would still trust a stolen one.
+# deploy/release/new-key.sh names each key "weave releases".
 forget_rpm_keys() {
   rpm --query --queryformat '%{NVR} %{SUMMARY}\n' gpg-pubkey | sed -n 's/ .*weave releases.*//p' | xargs -r rpm --erase
   rm -rf /var/cache/dnf/weave-*/pubring /var/cache/libdnf5/weave-*/pubring
 }
 
-# Cloud images of RHEL 10 lack br_netfilter. A dependency of the rpm would bring it for the newest kernel, not the running one.
+# Installs br_netfilter, which cloud images of RHEL 10 lack. A dependency in the rpm would install the module for the
+# newest kernel, not for the running one.
 add_kernel_modules() {
   modules=/lib/modules/$(uname -r)
   if [ ! -d "$modules" ] || grep -qs /br_netfilter.ko "$modules/modules.dep" "$modules/modules.builtin"; then return; fi
@@ -148,7 +151,7 @@ add_kernel_modules() {
 }
 
 report() {
-  # Weave Net's command has the same name.
+  # Warn if another `weave` comes first in PATH, such as the command of Weave Net.
   first=$(command -v weave || true)
   [ "$(readlink -f "$first")" = /usr/libexec/weave/weave ] ||
     echo "Warning: $first is another program and comes first in PATH. Remove it, or run /usr/bin/weave" >&2
@@ -173,7 +176,7 @@ Installed weave $(installed_version). It does not run yet. Open TCP and UDP port
 END
 }
 
-# Empty if there is none.
+# Prints the installed version of weave, or nothing if it is not installed.
 installed_version() {
   case $manager in
     apt) dpkg-query --show --showformat '${db:Status-Status} ${Version}\n' weave ;;
@@ -181,7 +184,8 @@ installed_version() {
   esac 2>/dev/null | sed -n 's/^installed //p'
 }
 
-# A new host often updates itself just now. apt-get can wait for only one of its three locks, and has no exit code for them.
+# Runs apt-get, and retries while another program holds apt's lock, as the automatic updates of a new host often do.
+# apt-get itself can wait for only one of its three locks, and has no exit code for a held lock.
 apt_get() {
   for attempt in $(seq 200); do
     if quietly env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get --yes "$@"; then return; fi
@@ -197,7 +201,7 @@ manager_failed() {
   fail 69 "$manager failed. Fix the problem above, then run this again"
 }
 
-# Standard input may be this script, so the command must not read it.
+# Runs a command with its output in $work/log. It gets no standard input, which may be this script piped into sh.
 quietly() { "$@" </dev/null >"$work/log" 2>&1; }
 
 main "$@"

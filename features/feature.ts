@@ -12,9 +12,9 @@ import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { DatapathStatus } from "../datapath/datapath-types.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
-import type { Attachment } from "../host/attachment.ts";
+import type { Attachment } from "../host/containers/attachment.ts";
 import type { Kernel } from "../host/kernel/state.ts";
-import type { Task } from "../host/periodic.ts";
+import type { Task } from "../host/system/periodic.ts";
 import type { AddressUsers } from "../ipam-crdt/address-users.ts";
 import type { IpamRequest, IpamStatus, Ownership, ReplyOf } from "../ipam-crdt/ipam-types.ts";
 import type { MembersStatus } from "../mesh/members/members-types.ts";
@@ -22,59 +22,71 @@ import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { PeerView } from "../mesh/mesh-types.ts";
 import type { SharingDeps } from "./shared-value.ts";
 
-/** A part of the router. The router calls each member for all features, in the order of `router/features.ts`. */
+/** A part of the router. The router calls each method on all features, in the order of `router/features.ts`. */
 export interface Feature extends Partial<AttachHooks> {
-  /** For the log, and the label of the status line. */
+  /** The feature's name in the log, and the label of its line in `weave status`. */
   readonly name: string;
   /** Called before the router connects to other hosts, and before any feature begins. */
   beforeConnect?(): void;
-  /** An exception ends the launch. */
+  /** Starts the feature. An exception aborts the router's launch. */
   begin?(): void | Promise<void>;
-  /** Stops timers and closes sockets. The kernel's state stays, so that a restart loses no packet. `isFinal`: no router will follow. */
+  /**
+   * Stops timers and closes sockets. The kernel's state stays, so that a restart loses no packet.
+   * @param isFinal true if no other router will take over
+   */
   close?(isFinal: boolean): void;
-  /** Repeated after all features have begun. */
+  /** Periodic tasks. They start after all features have begun. */
   readonly tasks?: readonly Task[];
 
   /** Handlers for operations in `api/routes.ts`. */
   readonly handlers?: Partial<Handlers>;
-  /** One line for `weave status`; undefined: none. */
+  /** Returns the feature's line for `weave status`, or undefined to show none. */
   statusLine?(): string | undefined | Promise<string | undefined>;
   /** Problems for `weave status`, a sentence each. */
   warnings?(): readonly string[];
-  /** The kind under which the metrics count the feature's warnings. Absent: `other`. */
+  /** The kind under which the metrics count the feature's warnings. The default is `other`. */
   readonly warningKind?: WarningKind;
-  /** Called for each scrape. */
+  /** Returns the feature's Prometheus metrics. It is called for each scrape. */
   metrics?(): Promise<readonly Metric<void>[]>;
 
-  /** Hosts changed or withdrew the shared values with these names. */
+  /** Called when hosts have changed or withdrawn the shared values with these names. */
   update?(names: ReadonlySet<string>): void;
-  /** Addresses of the mesh have other owners (`IpamStatus.addressOwners`). */
+  /** Called when addresses of the mesh have changed their owning host (`IpamStatus.addressOwners`). */
   ownersChanged?(): void;
-  /** Hosts became reachable or unreachable (`MeshContext.present`). */
+  /** Called when hosts have become reachable or unreachable (`MeshContext.present`). */
   presentChanged?(): void;
-  /** Hosts joined, left, or got other rights. */
+  /** Called when hosts have joined or left, or when their rights have changed, such as the node role. */
   membersChanged?(): void;
-  /** The datapath process sent a message. */
+  /** Called for each message from the datapath process. */
   processMessage?(message: FromProcess): void;
-  /** The connection to the datapath process ended. The next process begins with the message `state`. */
+  /** Called when the connection to the datapath process has ended. The next process begins with the message `state`. */
   processDown?(): void;
-  /** Lists of subnets that allocations in a wider subnet avoid. A later list is the fallback if an earlier one leaves no address. */
+  /**
+   * Returns lists of subnets that allocations in a wider subnet should avoid. A later list is the fallback if an
+   * earlier list leaves no free address.
+   */
   avoidedSubnets?(): readonly (readonly Cidr[])[];
 }
 
-/** Called when a container's interface is about to be made or changed. An exception refuses that. */
+/** Hooks that run when a container's interface is about to be created or changed. An exception refuses the change. */
 export interface AttachHooks {
   /** Called before the endpoint table has the row. It may wait, and reserve what the container needs. */
   admit(container: Attachment, signal: AbortSignal | undefined): Promise<void>;
-  /** Called when the table has the row. Returns when the feature's rules for it are in force. */
+  /**
+   * Called when the endpoint table has the row. Must resolve only when the feature's rules for the container are in
+   * force.
+   */
   prepare(container: Attachment): Promise<void>;
 }
 
-/** The endpoint table (`containers/endpoint-table.ts`): this host's containers, with a row for each interface. Keep no copy of it. */
+/**
+ * The endpoint table (`containers/endpoint-table.ts`): this host's containers, with a row for each interface. Keep no
+ * copy of it.
+ */
 export interface EndpointsView<Row extends Attachment = Attachment> {
-  /** The same array until the table changes. */
+  /** Returns all rows. The array keeps its identity until the table changes. */
   all(): readonly Row[];
-  /** By `Attachment.hostInterface`. */
+  /** Returns the row of a port, that is, of the host's end of a veth pair (`Attachment.hostInterface`). */
   get(port: string): Row | undefined;
   /** `changed` is called after each change, and must not throw. */
   watch(changed: (change: EndpointChange<Row>) => void): void;
@@ -87,8 +99,8 @@ export interface EndpointChange<Row> {
 }
 
 /**
- * The dependencies through which a feature reaches the router, the mesh and the machine. A simulator can implement all of them. It is a
- * plain object of functions, so a feature can spread it, or `Pick` a part.
+ * The dependencies through which a feature reaches the router, the mesh and the machine. A simulator can implement all
+ * of them. It is a plain object of functions, so a feature can spread it, or `Pick` a part.
  */
 export interface FeatureContext extends MeshContext {
   readonly identity: Identity;
@@ -96,9 +108,12 @@ export interface FeatureContext extends MeshContext {
   readonly mac: HostId;
   /** The MTU of containers' interfaces, in bytes. */
   readonly mtu: number;
-  /** The control port. */
+  /** The TCP port on which the router accepts control connections. */
   readonly port: number;
-  /** Keeps tables and other state in the kernel. Use the name of the feature as the owner. */
+  /**
+   * The reconciler, which keeps nftables tables and other declared state in the kernel. Use the feature's name as the
+   * owner.
+   */
   readonly kernel: Kernel;
   readonly endpoints: EndpointsView;
   readonly clock: Clock;
@@ -111,52 +126,73 @@ export interface FeatureContext extends MeshContext {
   readonly datapath: DatapathContext;
   /** Calls the hooks of all features. */
   readonly hooks: AttachHooks;
-  /** Updates the exceptions in other programs' firewalls now. */
+  /** Updates the rules that let the mesh's traffic through other programs' firewalls, such as Docker's. */
   readonly allowForwarding: () => Promise<void>;
-  /** The same, but only if they may be outdated. It is cheap enough for each container. */
+  /**
+   * Like `allowForwarding`, but acts only if those rules may be outdated. It is cheap enough to call for each
+   * container.
+   */
   readonly assureForwarding: () => Promise<void>;
 }
 
-/** The state of the protocols. */
+/** A feature's view of the mesh's protocols: addresses, topology and membership. */
 export interface MeshContext extends SharingDeps {
   /** This host's key. */
   readonly self: PeerKey;
 
   readonly ipam: () => IpamStatus;
-  /** The mesh's settings. Until there is a ring, they are those of `weave launch`. */
+  /**
+   * Returns the mesh's address settings. Until this host has received the ring (the record of which host owns which
+   * addresses), they come from the options of `weave launch`.
+   */
   readonly settings: () => { readonly range: Cidr; readonly defaultSubnet: Cidr; readonly isRouted: boolean };
   readonly request: RequestIpam;
-  /** Resolves when the mesh has a ring. In a new mesh with a password that takes until all hosts have met. */
+  /**
+   * Resolves when the mesh has an address ring. In a new mesh with a password, that happens only when all hosts have
+   * met.
+   */
   readonly awaitRing: (signal: AbortSignal | undefined) => Promise<unknown>;
   /** The address blocks of each host; undefined unless the mesh is routed. */
   readonly ownership: () => Ownership | undefined;
   /** Which hosts may use which addresses; undefined without a ring. */
   readonly addressUsers: () => AddressUsers | undefined;
 
-  /** The hosts of the topology, with this one. */
+  /** Returns the hosts in the topology, including this host. */
   readonly peers: () => ReadonlyMap<PeerKey, PeerView> | undefined;
-  /** The hosts that are reachable. The same object until the topology changes. */
+  /** Returns the reachable hosts. The set keeps its identity until the topology changes. */
   readonly present: () => ReadonlySet<PeerKey>;
   /**
-   * Reports that a decision depends on these hosts now. A dead one then leaves `present` within 10 s; otherwise that may take 90 s.
-   * Each call may send packets. Only the first 16 hosts that are not neighbours are checked.
+   * Asks for a quick liveness check of these hosts. Call it when the caller's next step depends on whether they are up.
+   * A dead host then leaves `present` within 10 s; otherwise that may take 90 s. Each call may send packets. Only the
+   * first 16 hosts that are not neighbours are checked.
    */
   readonly check: (hosts: readonly PeerKey[]) => void;
-  /** Undefined: the host is neither a member nor in the topology. */
+  /** Looks a host up by its key. Returns undefined if the host is neither a member nor in the topology. */
   readonly host: (key: PeerKey) => { readonly id: string; readonly name: string; readonly isAway: boolean } | undefined;
   /** Finds the host that a user names. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
   readonly peerKeyOf: (text: string) => PeerKey;
   /** The underlay addresses or names at which this host reaches others. O(hosts). */
   readonly underlayPeers: () => readonly string[];
 
-  /** O(hosts). */
+  /** Returns the mesh's members and invitations. O(hosts). */
   readonly members: () => MembersStatus;
   readonly isAdmin: (host: PeerKey) => boolean;
   /** Whether the host is a member that may use the network with this number. */
   readonly mayUseNetwork: (host: PeerKey, network: number) => boolean;
-  /** The Kubernetes cluster of which the host is a node, as an admin signed it; undefined: it is not a member, or not a node. O(1). */
+  /**
+   * Returns the Kubernetes cluster of which the host is a node, as an admin signed it. Undefined if the host is not a
+   * member, or not a node. O(1).
+   */
   readonly clusterOf: (host: PeerKey) => string | undefined;
-  /** The only networks that this host may use: those that an admin signed, within its own limit. Undefined: it may use all. */
+  /**
+   * Whether the host is a Kubernetes node that keeps its own router, containers and names. Other nodes are dedicated to
+   * their cluster, which runs their router. O(1).
+   */
+  readonly hasNodeRole: (host: PeerKey) => boolean;
+  /**
+   * Returns the networks to which this host is confined: those that an admin has granted and that the host's root has
+   * also accepted. Undefined if the host may use all networks.
+   */
   readonly confinement: () => readonly GrantedNetwork[] | undefined;
 }
 
@@ -170,17 +206,20 @@ export type RequestIpam = <R extends IpamRequest>(
   signal?: AbortSignal,
 ) => Promise<ReplyOf<R>>;
 
-/** The packet process and the kernel's own path to other hosts. */
+/** A feature's view of the datapath: the process that forwards packets, and the kernel's own path to other hosts. */
 export interface DatapathContext {
-  /** O(hosts). */
+  /** Returns the state of the paths to all hosts. O(hosts). */
   status(): DatapathStatus;
-  /** The message is dropped while no process runs. */
+  /** Sends a message to the datapath process. The message is dropped if no process runs. */
   send(message: ToProcess): void;
-  /** Lets other hosts send packets of this size to this one; undefined: only of the containers' size. */
+  /**
+   * Lets other hosts send packets of up to `mtu` bytes to this host. If `mtu` is undefined, the containers' MTU is the
+   * limit.
+   */
   acceptMtu(mtu: number | undefined): void;
   /** Whether the host's devices are those of a routed mesh. */
   isRouted(): boolean;
-  /** Resolves when no change of the devices to a routed mesh is under way. */
+  /** Resolves when the host's devices are not in the middle of a switch to routed mode. */
   changedOver(): Promise<void>;
   /** The bridges and TAP devices of separate networks, by number. */
   readonly devices: {

@@ -1,4 +1,7 @@
-/** Asks other hosts through the survey and waits for their answers, with retries and within the time that a client of the API waits. */
+/**
+ * Sends requests to other hosts (gossip/survey) and waits for their answers, with retries, and within the timeout of an
+ * API client.
+ */
 import type { PeerKey } from "../base/host-id.ts";
 import type { Clock, Millis } from "../base/time.ts";
 import { atMost, oneAtATime } from "../host/serialize.ts";
@@ -8,28 +11,36 @@ export interface QuestionDeps {
   present(): ReadonlySet<PeerKey>;
 }
 
-/** Calls `send` until the host answers. Undefined: the host is down or silent, or the round's time is over. */
+/**
+ * Calls `send` until the host answers. Returns undefined if the host is down or silent, or if the round's time is over.
+ */
 export type Ask<Answer> = (host: PeerKey, send: () => void) => Promise<Answer | undefined>;
 
 const hostsAtOnce = 16;
 const triesMax = 3;
-/** With one try's wait it is less than a client of the API waits. */
+/**
+ * The time limit of one round of requests. A request that is sent just before the limit is still awaited, and even then
+ * the round ends before an API client times out.
+ */
 const roundMsMax: Millis = 45_000;
 
 export class HostQuestions<Answer> {
   readonly #deps: QuestionDeps;
   readonly #patienceMs: Millis;
   readonly #waiting = new Map<PeerKey, (answer: Answer) => void>();
-  /** The survey keeps one open question for each host. */
+  /** Runs one round of requests at a time, because gossip/survey keeps only one open request for each host. */
   readonly #serialize = oneAtATime();
 
-  /** `patienceMs`: the wait for an answer before the question is repeated. */
+  /** @param patienceMs how long to wait for an answer before repeating the request */
   constructor(deps: QuestionDeps, patienceMs: Millis) {
     this.#deps = deps;
     this.#patienceMs = patienceMs;
   }
 
-  /** Runs `work` for each host, after earlier rounds have ended. The wait for those counts towards this round's time. */
+  /**
+   * Runs `work` for each host, after earlier rounds have ended. The wait for earlier rounds counts towards this round's
+   * time limit.
+   */
   round<Host, Result>(
     hosts: readonly Host[],
     work: (host: Host, ask: Ask<Answer>) => Promise<Result>,

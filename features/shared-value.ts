@@ -1,27 +1,37 @@
 /**
- * Declares a kind of shared value (`gossip/shared-values.ts`): its names, its schema, and what a confined host may write. Values are
- * JSON. Any member may have written one, so the schema must set limits; its output has only known fields. Pure.
+ * Declares a kind of shared value (`gossip/shared-values.ts`): its names, its schema, and what a confined host may
+ * write. Values are JSON. Any member may have written one, so the schema must set limits; its output has only known
+ * fields. Pure.
  */
 import * as v from "valibot";
 import { bytesEqual, utf8Encode } from "../base/bytes.ts";
-import { jsonIn } from "../base/fields.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
+import { jsonIn } from "../base/json/values.ts";
 import type { SharedValuesView } from "../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 
 interface Declaration<Name, Value> {
   /**
-   * The pattern of the names: `KEY` stands for a host's key, and a last part `NUMBER` or `NAME` for digits or any text. Only the host
-   * itself writes a name that begins with `KEY`. Only admins write the others.
+   * The pattern of the values' names. `KEY` stands for a host's key. As the last part, `NUMBER` stands for digits and
+   * `NAME` for any text. A name that begins with `KEY` can be written only by that host. All other names can be written
+   * only by admins.
    */
   readonly name: Name;
   readonly schema: v.GenericSchema<unknown, Value>;
-  /** The inverse of the schema, if the value is not its own JSON. Undefined withdraws the value. */
+  /**
+   * Converts the value to JSON, as the inverse of the schema. It is needed only if the two differ. Returning undefined
+   * withdraws the value.
+   */
   toJson?(value: NoInfer<Value>): unknown;
-  /** Whether a host that is confined to `networks` may share the value (decision 0060). Absent: it may not. */
+  /**
+   * Whether a host that is confined to `networks` may share the value (mesh/members/README.md#terms-of-membership).
+   * Without this function, a confined host may not share it.
+   */
   isWithin?(value: NoInfer<Value>, networks: readonly GrantedNetwork[]): boolean;
-  /** Does with a value what its readers will do later. If it throws, the value is not stored. */
+  /**
+   * Validates a value beyond the schema, by processing it as its readers will. If this throws, the value is not stored.
+   */
   check?(name: string, value: Uint8Array): void;
 }
 
@@ -31,7 +41,10 @@ type KeyOf<Name> = (Name extends `${string}KEY${string}` ? { readonly host: Peer
 
 export interface SharingDeps {
   readonly values: SharedValuesView;
-  /** Shares a value with all hosts, or withdraws it. Resolves when it is durable. @throws NOT_AN_ADMIN, SHARED_VALUES_FULL */
+  /**
+   * Shares a value with all hosts, or withdraws it. Resolves when it is durable.
+   * @throws NOT_AN_ADMIN, SHARED_VALUES_FULL
+   */
   readonly share: (name: string, value: Uint8Array | undefined) => Promise<unknown>;
 }
 
@@ -51,12 +64,15 @@ export class SharedValue<const Name extends string, Value> {
     return this.declaration.name.replace(/KEY|NUMBER|NAME/g, (part) => (part === "KEY" ? host : id));
   }
 
-  /** Undefined: the name is of another kind. */
+  /** Returns the variable parts of a name, or undefined if the name belongs to another kind of shared value. */
   keyOf(name: string): KeyOf<Name> | undefined {
     return this.#pattern.exec(name)?.groups as KeyOf<Name> | undefined;
   }
 
-  /** Undefined without bytes, and if they do not fit the schema. The same bytes are parsed once, and give the same object. */
+  /**
+   * Parses a value. Returns undefined if the bytes are absent or do not fit the schema. Results are cached, so the same
+   * buffer gives the same object.
+   */
   read(bytes: Uint8Array | undefined): Value | undefined {
     if (bytes === undefined || this.#read.has(bytes)) return bytes && this.#read.get(bytes);
     const { success, output } = v.safeParse(this.declaration.schema, jsonIn(bytes), { abortEarly: true });
@@ -70,7 +86,7 @@ export class SharedValue<const Name extends string, Value> {
     return json === undefined ? undefined : utf8Encode(JSON.stringify(json));
   }
 
-  /** The values of this kind on one router. */
+  /** Returns a map through which one router reads and writes the values of this kind. */
   on(deps: SharingDeps): SharedValueMap<Name, Value> {
     return new SharedValueMap(this, deps);
   }
@@ -79,7 +95,7 @@ export class SharedValue<const Name extends string, Value> {
 export class SharedValueMap<Name extends string, Value> {
   readonly #kind: SharedValue<Name, Value>;
   readonly #deps: SharingDeps;
-  /** By name. A mesh may have 65,536 values of other kinds. */
+  /** The keys of this kind's values, by name. This index saves scanning the up to 65,536 values of other kinds. */
   readonly #keys = new Map<string, KeyOf<Name>>();
 
   constructor(kind: SharedValue<Name, Value>, deps: SharingDeps) {
@@ -88,7 +104,7 @@ export class SharedValueMap<Name extends string, Value> {
     this.update(Array.from(deps.values.all(), ([name]) => name));
   }
 
-  /** Call it from `Feature.update`, so that `all` is complete. Returns the keys of the changed values of this kind. */
+  /** Updates the index of `all`; call it from `Feature.update`. Returns the keys of the changed values of this kind. */
   update(names: Iterable<string>): readonly KeyOf<Name>[] {
     return [...names].flatMap((name) => {
       const key = this.#kind.keyOf(name);
@@ -99,7 +115,7 @@ export class SharedValueMap<Name extends string, Value> {
     });
   }
 
-  /** Undefined: absent, withdrawn or invalid. */
+  /** Returns the value, or undefined if it is absent, withdrawn or invalid. */
   get(key: KeyOf<Name>): Value | undefined {
     return this.#kind.read(this.#deps.values.get(this.#kind.nameOf(key)));
   }
@@ -111,18 +127,22 @@ export class SharedValueMap<Name extends string, Value> {
     });
   }
 
-  /** Whether the stored value is this one. */
+  /** Whether the stored value equals `value`, compared in its encoded form. */
   has(key: KeyOf<Name>, value: Value | undefined): boolean {
-    const [stored, bytes] = [this.#deps.values.get(this.#kind.nameOf(key)), this.#kind.write(value)];
+    const stored = this.#deps.values.get(this.#kind.nameOf(key));
+    const bytes = this.#kind.write(value);
     return stored && bytes ? bytesEqual(stored, bytes) : stored === bytes;
   }
 
-  /** Sends the value to all hosts, also an unchanged one; undefined withdraws it. Resolves when it is durable. @throws as `SharingDeps.share` */
+  /**
+   * Sends the value to all hosts, also an unchanged one; undefined withdraws it. Resolves when it is durable.
+   * @throws as `SharingDeps.share`
+   */
   set(key: KeyOf<Name>, value: Value | undefined): Promise<unknown> {
     return this.#deps.share(this.#kind.nameOf(key), this.#kind.write(value));
   }
 
-  /** As `set`. False: it was this value already. */
+  /** Like `set`, but returns whether the value differs from the previous one. */
   async change(key: KeyOf<Name>, value: Value | undefined): Promise<boolean> {
     const isSame = this.has(key, value);
     await this.set(key, value);
@@ -134,14 +154,18 @@ export class SharedValueMap<Name extends string, Value> {
   }
 }
 
-/** True also for a withdrawn value, so that a repeated removal differs from a mistyped one. O(values). */
+/**
+ * Whether a value with this name exists or was withdrawn. This tells a repeated removal from a mistyped name.
+ * O(values).
+ */
 export function wasEverShared(values: SharedValuesView, name: string): boolean {
-  return [...values.all()].some(([one]) => one === name);
+  return [...values.all()].some(([shared]) => shared === name);
 }
 
 /**
- * A list of which the first `lengthMax` items count. An invalid item is left out, and costs no other. If items have the
- * same `identity`, the last one counts. Readers only count such a loss, so the author must refuse or report a longer list.
+ * Returns a schema for a list that keeps its first `lengthMax` items. An invalid item is dropped, and the others stay.
+ * If items have the same `identity`, the last one wins. A host that reads the list drops items silently, apart from
+ * incrementing a counter. So the host that writes it must refuse or report a list that is too long.
  */
 export function validItems<Item>(
   item: v.GenericSchema<unknown, Item>,
@@ -149,13 +173,13 @@ export function validItems<Item>(
   identity: (item: Item, at: number) => unknown = (_item, at) => at,
 ): v.GenericSchema<unknown, readonly Item[]> {
   const read = (items: unknown[]) => {
-    const results = items.slice(0, lengthMax).map((one) => v.safeParse(item, one, { abortEarly: true }));
+    const results = items.slice(0, lengthMax).map((input) => v.safeParse(item, input, { abortEarly: true }));
     const valid = results.flatMap((result) => (result.success ? [result.output] : []));
     if (valid.length < items.length) ignoreError("invalid-or-surplus-item-is-left-out");
-    return [...new Map(valid.map((one, at) => [identity(one, at), one])).values()];
+    return [...new Map(valid.map((parsed, at) => [identity(parsed, at), parsed])).values()];
   };
   return v.pipe(v.array(v.unknown()), v.transform(read));
 }
 
-/** False unless it is `true`. */
+/** The schema of a boolean that is read as false unless it is exactly `true`. */
 export const flag = v.fallback(v.boolean(), false);

@@ -1,25 +1,28 @@
 /**
  * Anti-entropy: neighbours compare their states and exchange only the differences.
  *
- *   ours                              the neighbour
+ *   this peer                         the neighbour
  *   summary (one hash)          ->
- *                               <-    the same, answer: all channels agree. Or else, in the other direction:
+ *                               <-    the same hash, as an answer: all channels agree
  *
- *   summary (a hash a channel)  ->
- *                               <-    summary, answer: all that agree are done
+ * If that hash differs, the peer that received it starts the full exchange:
+ *
+ *   summary (hash per channel)  ->
+ *                               <-    summary, as an answer: the channels that agree are done
  *                               <-    digest, round 1, of each channel that differs
  *   differences ... last        ->
  *   digest, round 2             ->                           (we may lack something as well)
  *                               <-    differences ... last
  *
  * An exchange starts each interval with about log2(n) random neighbours, at once with a new neighbour, and when a slow
- * one has drained. An exchange that changed a state soon starts another round, so after a partition heals both sides
- * converge in log(n) quick rounds. A neighbour that has confirmed our present state is left out for `agreementMs`: if
- * its own state changes, it starts the exchange.
+ * neighbour's backlog has drained. An exchange that changed a state soon starts another round, so after a partition
+ * heals both sides converge in log(n) quick rounds. A neighbour that has confirmed our present state is left out for
+ * `agreementMs`: if its own state changes, that neighbour starts the exchange.
+ *
  * Limits: a digest is answered up to round `roundsMax` (only a state with `refine` uses rounds beyond 2), at most
- * `asksMax` neighbours are asked about a channel at a time, and each neighbour's questions are rate-limited. A
- * postponed channel stays dirty and is retried. So is a channel that differs while broadcasts arrive, because most of
- * the difference is in flight. See Demers et al., "Epidemic algorithms" (1987).
+ * `asksMax` neighbours are asked about a channel at a time, and each neighbour's requests are rate-limited. A channel
+ * whose exchange is postponed is marked dirty and retried. A channel that differs while broadcasts arrive is also
+ * checked again later, because most of the difference is in flight. See Demers et al., "Epidemic algorithms" (1987).
  */
 
 import { bytesEqual, utf8Encode } from "../base/bytes.ts";
@@ -37,21 +40,28 @@ export const roundsMax = 4;
 export const retryMs: Millis = 250;
 /** Minimum time between two requests for data that a channel's owner reported missing. */
 export const lackingSpacingMs: Millis = 1_000;
-/** A channel is calm after this time without a broadcast. */
+/** A channel counts as calm, with no broadcasts in flight, after this time without a broadcast. */
 export const calmMs: Millis = 500;
-/** A channel that differs but is not calm is checked again after `recheckMs`, and requested anyway after `patienceMs`. */
+/**
+ * If a channel differs from a neighbour's while broadcasts still arrive, it is compared again after `recheckMs`.
+ * After `patienceMs` the difference is requested anyway.
+ */
 export const recheckMs: Millis = 1_000;
 export const patienceMs: Millis = 4_000;
-/** The patience grows with the mesh: more broadcasts are in flight, and they take longer. */
+/**
+ * The wait of `patienceMs` is extended to this time multiplied by the number of peers, if that is longer. In a large
+ * mesh more broadcasts are in flight, and for longer.
+ */
 export const patiencePerPeerMs: Millis = 20;
-/** The end with the higher key waits this long for the other to begin. */
+/** On a new connection, the peer with the higher key waits this long for the other peer to begin the exchange. */
 export const greetingMs: Millis = 1_000;
 /** The delay between a change and the extra round that spreads it, with jitter. */
 export const newsDelayMs: Millis = 100;
 /**
- * Paces the extra rounds: while a large mesh forms, each exchange brings changes, most of which are being broadcast
- * already. The longest wait is 1 s up to 12 peers and 8 s from 100: a lost broadcast is repaired hop by hop, and each
- * hop may have this wait.
+ * Spaces out the extra rounds that spread a change. While a large mesh forms, each exchange brings changes and would
+ * start a round, although most of these changes are being broadcast already. The longest wait is 1 s with up to 12
+ * peers, and grows to 8 s at 100 peers. It is capped because a lost broadcast is repaired hop by hop, and each hop may
+ * add this wait.
  */
 const newsPacing = { leastMs: 1_000, mostMs: 1_000, mostPerPeerMs: 80 };
 const pacedPeersMax = 100;
@@ -63,13 +73,13 @@ type Summary = Extract<Exchange, { kind: "summary" }>;
 type Digest = Extract<Exchange, { kind: "digest" }>;
 type Difference = Extract<Exchange, { kind: "difference" }>;
 
-/** In place of a channel's name: the hash is of all channels' hashes. */
+/** A pseudo channel name in a summary. Its hash covers the hashes of all channels. */
 const allChannels = "all";
 
 export class AntiEntropy {
   readonly #relay: Relay;
   readonly #channels: ReadonlyMap<string, StateChannel>;
-  /** Neighbours with a dirty channel. */
+  /** The neighbours for which the exchange of at least one channel was postponed. */
   readonly #dirty = new Set<Neighbour>();
   #roundAt: Millis = never;
   #retryAt: Millis = never;
@@ -104,7 +114,10 @@ export class AntiEntropy {
     if (now >= this.#retryAt) this.#retry(now);
   }
 
-  /** One end begins at once, or both states would travel twice; the other waits a moment in case it does not. */
+  /**
+   * Starts the first exchange with a new neighbour. Only the peer with the lower key begins at once, or both states
+   * would be sent twice. The other peer begins after `greetingMs` if nothing has happened by then.
+   */
   neighbourUp(now: Millis, neighbour: Neighbour): void {
     if (this.#roundAt === never) this.#roundAt = now + this.#jittered(this.#relay.limits.intervalMs);
     if (this.#relay.self < neighbour.peer) {
@@ -154,7 +167,8 @@ export class AntiEntropy {
       }
     }
     if (summary.answer) {
-      // The neighbour asks for the data that it lacks by itself, possibly later.
+      // This peer began the exchange, so the neighbour sends its digests next, though possibly only later. Do not wait
+      // for that if a channel has not had its initial transfer yet.
       for (const channel of differing) if (!channel.hasLearned) this.lacking(now, channel.name);
       return;
     }
@@ -211,7 +225,7 @@ export class AntiEntropy {
     this.#relay.outbox.push({ kind: "deliver", channel: name, source: neighbour.peer, mode: "exchange", payload });
   }
 
-  /** Whether the difference to a neighbour is probably a broadcast in flight. */
+  /** Whether the channel's state probably differs from the neighbour's only because a broadcast is still in flight. */
   #isOnItsWay(now: Millis, neighbour: Neighbour, channel: StateChannel): boolean {
     const differsSince = neighbour.differsSince.get(channel.name) ?? now;
     const isMoving = now - channel.broadcastAt < calmMs;
@@ -219,7 +233,10 @@ export class AntiEntropy {
     return isMoving && channel.hasLearned && now - differsSince < patientForMs;
   }
 
-  /** The channel's owner is missing data. Most neighbours have it, so only one is asked. */
+  /**
+   * Schedules a request for data that the module which owns the channel has reported missing. Only one neighbour is
+   * asked, because most neighbours have the data.
+   */
   lacking(now: Millis, name: string): void {
     const channel = this.#channels.get(name);
     if (!channel) return;
@@ -242,14 +259,18 @@ export class AntiEntropy {
     return { channel: allChannels, hash: digestHash(this.#relay.crypto, utf8Encode(hashes.toSorted().join())) };
   }
 
-  /** The first message of an exchange. */
+  /** Starts an exchange by sending a summary with the hashes in `channels`. */
   #begin(neighbour: Neighbour, channels: readonly ChannelHash[]): void {
     neighbour.dirty.clear();
     this.#dirty.delete(neighbour);
     if (channels.length > 0) this.#relay.sender.sendExchange(neighbour, { kind: "summary", channels, answer: false });
   }
 
-  /** Sends `digest` as a question, unless enough are asked already or the neighbour could not take the answers' answer. */
+  /**
+   * Sends `digest` to request the data that this peer lacks. The request is postponed if enough neighbours are being
+   * asked already. It is also postponed if this neighbour is slow: the neighbour would reply with a request of its own,
+   * and its connection has no room for that data.
+   */
   #ask(now: Millis, neighbour: Neighbour, channel: StateChannel, digest: Uint8Array, round: number): void {
     if (this.#relay.outbox.refusesOversized(channel.name, digest)) return;
     if (neighbour.slow || !channel.mayAsk(now, neighbour.peer)) {
@@ -357,13 +378,16 @@ export class AntiEntropy {
   }
 }
 
-/** Our question in reply to a digest: a refined one if the channel supports that, else our digest, once. */
+/**
+ * Returns the digest to send in reply to a neighbour's digest, or undefined if there is none. A state with `refine`
+ * computes the reply. Any other state replies with its whole digest, and only in round 1.
+ */
 function nextQuestion(channel: StateChannel, digest: Uint8Array, round: number): Uint8Array | undefined {
   if (channel.state.refine) return channel.state.refine(digest);
   return round === 1 ? channel.state.digest() : undefined;
 }
 
-/** The number of neighbours in one round: about log2 of all. */
+/** Returns how many neighbours take part in one round of anti-entropy: about log2 of the number of neighbours. */
 export function fanOut(neighbours: number): number {
   return Math.ceil(Math.log2(neighbours + 1));
 }

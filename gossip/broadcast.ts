@@ -2,11 +2,12 @@
  * Broadcasts: each router delivers a broadcast once and forwards the source's bytes along the tree that is rooted at the
  * source, never back to the sender. Channels that this router does not know are forwarded as well.
  *
- * A router without a route to the source (a new peer, whose first broadcast is the record that makes it known) names itself
- * as the root, and the next ones keep that root. So this broadcast, too, costs one message a peer.
+ * A router may have no route to the source, and so cannot compute the source's tree. An example is a new peer, whose
+ * first broadcast is the record that announces it. The router then names itself as the root of the tree, and the
+ * following routers keep that root. So such a broadcast, too, costs one message per peer.
  *
- * A broadcast is not signed: its channel's records are. A member can therefore broadcast in the name of another, but cannot
- * suppress the other's broadcasts, because duplicates are recognised by a hash of the whole message.
+ * A broadcast is not signed, but the records in it are. A member can therefore broadcast in the name of another member.
+ * It cannot suppress that member's broadcasts, because duplicates are recognised by a hash of the whole message.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
@@ -17,7 +18,7 @@ import { encodeBroadcast, encodeBroadcastFrame, type Frame, nonceBytes } from ".
 
 type BroadcastFrame = Extract<Frame, { kind: "broadcast" }>;
 
-/** Longer than any broadcast travels, because every write to a neighbour has a time limit. */
+/** How long duplicates are recognised. No broadcast travels longer, as every write to a neighbour has a time limit. */
 const rememberMs: Millis = 120_000;
 
 export class Broadcasts {
@@ -77,7 +78,10 @@ export interface BroadcastWay {
   readonly hops: readonly PeerKey[];
 }
 
-/** The neighbours that get a broadcast of `source` from us after it came from `from`, and the root that we name to them. */
+/**
+ * Returns the neighbours to which this peer forwards a broadcast of `source` that arrived from the neighbour `from`,
+ * and the tree's root to put into the forwarded frame. An undefined root means the source's own tree.
+ */
 export function broadcastWay(
   routes: GossipRoutes,
   self: PeerKey,

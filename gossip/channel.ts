@@ -1,9 +1,9 @@
 /**
- * A channel as gossip keeps it: the owner's readable state, if it has one, its counters, and the questions that are
- * under way. The owner merges; gossip only reads the digest, and hashes it again when the owner returns another array.
+ * Gossip's data about one channel: its state (if it has one), its counters, and the digests that await an answer. The
+ * module that owns the channel merges payloads. Gossip only reads the digest, and hashes it whenever the array changes.
  *
- * At most `asksMax` neighbours are asked at a time, so that a newcomer with a hundred neighbours is not sent the whole
- * state a hundred times: once the first answers are merged the others agree.
+ * At most `asksMax` neighbours are asked for differences at a time, so that a new peer with a hundred neighbours is not
+ * sent the whole state a hundred times. Once the first answers are merged, the other neighbours have nothing to send.
  */
 
 import { toHex } from "../base/bytes.ts";
@@ -13,10 +13,10 @@ import type { Crypto } from "../crypto/crypto.ts";
 import type { ChannelState, GossipChannelStatus } from "./gossip-types.ts";
 
 export const asksMax = 3;
-/** A neighbour that has not answered a digest by then no longer counts as asked. */
+/** A neighbour that has not answered a digest within this time no longer counts towards `asksMax`. */
 export const askTimeoutMs: Millis = 2_000;
 
-/** A channel whose state merges. */
+/** A channel with a replicated state, which anti-entropy reconciles. */
 export interface StateChannel extends Channel {
   readonly state: ChannelState;
 }
@@ -30,11 +30,14 @@ export class Channel {
   repeats = 0;
   /** When the last broadcast was delivered. */
   broadcastAt: Millis = Number.NEGATIVE_INFINITY;
-  /** A neighbour has answered one of our digests, so the initial transfer is over. */
+  /** Whether any neighbour has answered one of this peer's digests, so that the initial transfer is over. */
   hasLearned = false;
-  /** Its owner lacks something that neighbours have. */
+  /** Whether the module that owns the channel has reported missing data that is not requested yet. */
   isLacking = false;
-  /** The hash before the first exchange since the last check for news. */
+  /**
+   * The state's hash before an exchange delivered data. Anti-entropy later compares it with the current hash, to see
+   * whether the state changed. Undefined if no exchange has delivered data since the last comparison.
+   */
   hashBeforeNews: string | undefined;
   readonly #crypto: Crypto;
   readonly #asked = new Map<PeerKey, Millis>();
@@ -53,7 +56,7 @@ export class Channel {
     return this.#hashed.hash;
   }
 
-  /** Whether `peer` may be asked now; it then counts until it has answered, or the time-out. */
+  /** Whether a digest may be sent to `peer` now. If so, `peer` counts towards `asksMax` until an answer or timeout. */
   mayAsk(now: Millis, peer: PeerKey): boolean {
     for (const [asked, until] of this.#asked) if (until <= now) this.#asked.delete(asked);
     if (this.#asked.size >= asksMax && !this.#asked.has(peer)) return false;
@@ -74,7 +77,7 @@ export class Channel {
 
 const nothing = new Uint8Array(0);
 
-/** 16 hex digits, so that neighbours that agree exchange only a few bytes. */
+/** Returns a digest's hash as 16 hex digits. It is short, so that neighbours that agree exchange only a few bytes. */
 export function digestHash(crypto: Crypto, digest: Uint8Array): string {
   return toHex(crypto.sha256(digest).subarray(0, 8));
 }

@@ -1,6 +1,6 @@
 /**
  * Inputs and outputs of gossip. Gossip moves opaque payloads on named channels: deltas by broadcast tree, payloads to
- * one peer by unicast, and differences by anti-entropy. It knows no socket: `send` goes to a neighbour.
+ * one peer by unicast, and differences by anti-entropy. Gossip opens no socket: its output `send` names a neighbour.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
@@ -9,10 +9,10 @@ import type { Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 
-/** A payload or a digest at most; larger ones are refused and counted. */
+/** The maximum size of a payload or a digest. Larger ones are refused and counted. */
 export const payloadBytesMax = 262_144;
 
-/** The readable side of a channel's state. Merging is the owner's: gossip outputs `deliver`, the owner steps. */
+/** Gossip's read-only view of a channel's state. The module that owns the channel merges each `deliver` output. */
 export interface ChannelState {
   /**
    * A summary from which a neighbour can compute the difference, of at most `payloadBytesMax`. Equal states must give
@@ -24,20 +24,26 @@ export interface ChannelState {
   diff(remoteDigest: Uint8Array): Iterable<Uint8Array>;
   /**
    * Optional, for large states: answers `remoteDigest` with a digest that has detail only where the states differ.
-   * Returns undefined if there is nothing more to ask. Without it the answer is `digest()`, once.
+   * Returns undefined if there is nothing more to ask. Without this method, gossip answers once with `digest()`.
    */
   refine?(remoteDigest: Uint8Array): Uint8Array | undefined;
 }
 
-/** Routes as gossip needs them, derived by the mesh from links that both ends list as established. */
+/** The routes that gossip needs. The mesh derives them from links that both ends list as established. */
 export interface GossipRoutes {
   /** How many peers are reachable. */
   readonly peers: number;
-  /** The neighbour on the shortest path to `destination`; where that is `except`, or away, on the next best. */
+  /**
+   * Returns the neighbour on the shortest path to `destination`. If that neighbour is `except` or is disconnected,
+   * returns the neighbour on the next best path.
+   */
   nextHop(destination: PeerKey, except?: PeerKey): PeerKey | undefined;
-  /** The neighbours known to lead there; `nextHop` may have to guess another. If absent, `nextHop` is always right. */
+  /**
+   * Returns the neighbours that are known to lead to `destination`. `nextHop` may have to guess another neighbour.
+   * If this method is absent, every result of `nextHop` counts as known.
+   */
   nextHops?(destination: PeerKey): readonly PeerKey[];
-  /** The neighbours to which we pass on a broadcast of `source` (ourselves included as a source). */
+  /** Returns the neighbours to which this peer forwards a broadcast of `source`, which may be this peer itself. */
   broadcastHops(source: PeerKey): readonly PeerKey[];
 }
 
@@ -46,14 +52,14 @@ export type GossipInput =
   | { readonly kind: "neighbour-up"; readonly peer: PeerKey }
   | { readonly kind: "neighbour-down"; readonly peer: PeerKey }
   | { readonly kind: "routes"; readonly routes: GossipRoutes }
-  /** A payload that a neighbour sent with its own gossip's `send`. */
+  /** Bytes that arrived from a neighbour: the content of a `send` output of that neighbour's gossip. */
   | { readonly kind: "received"; readonly from: PeerKey; readonly bytes: Uint8Array }
   /** Broadcast a delta of `channel` to everyone. */
   | { readonly kind: "publish"; readonly channel: string; readonly payload: Uint8Array }
   | { readonly kind: "unicast"; readonly channel: string; readonly to: PeerKey; readonly payload: Uint8Array }
-  /** The channel's owner found that it lacks something: a neighbour is asked soon. */
+  /** The module that owns `channel` found that data is missing. Gossip soon requests the data from a neighbour. */
   | { readonly kind: "lacking"; readonly channel: string }
-  /** How many bytes wait in the connection to `peer`; above a limit gossip holds deltas back and repairs by digest. */
+  /** The bytes queued on the connection to `peer`. Above a limit, gossip drops deltas and later repairs by digest. */
   | { readonly kind: "backlog"; readonly peer: PeerKey; readonly bytes: number };
 
 export type GossipOutput =
@@ -61,7 +67,10 @@ export type GossipOutput =
   | {
       readonly kind: "deliver";
       readonly channel: string;
-      /** Unicast: the peer that signed it. Exchange: the neighbour. Broadcast: the claimed source, which is not authenticated. */
+      /**
+       * For a unicast, the peer that signed it. For an anti-entropy exchange, the neighbour. For a broadcast, the
+       * claimed source, which is not authenticated.
+       */
       readonly source: PeerKey;
       readonly mode: "broadcast" | "unicast" | "exchange";
       readonly payload: Uint8Array;
@@ -71,11 +80,11 @@ export type GossipOutput =
 export interface GossipDeps {
   readonly crypto: Crypto;
   readonly random: Random;
-  /** Channels with a state. Others, named in `unicastChannels`, carry unicast only. */
+  /** The channels that have a state, by name. `GossipOptions.unicastChannels` lists those without a state. */
   readonly channels: ReadonlyMap<string, ChannelState>;
 }
 
-/** Every field is required; `gossipDefaults` has the defaults. */
+/** Every field is required. `gossipDefaults` has the default values of `limits`. */
 export interface GossipOptions {
   readonly identity: Identity;
   /** Channels without a state, whose unicasts are delivered. */
@@ -84,15 +93,15 @@ export interface GossipOptions {
 }
 
 export interface GossipLimits {
-  /** Mean time between two rounds of anti-entropy; each is jittered by a quarter. */
+  /** Mean time between two rounds of anti-entropy. Each interval has a random jitter of up to 25 %. */
   readonly intervalMs: Millis;
-  /** Limit of the answer to one digest. The rest follows in later exchanges. */
+  /** The maximum size of the differences that answer one digest. The remainder follows in later exchanges. */
   readonly exchangeBytesMax: number;
   /** Above this backlog, deltas to the neighbour are dropped, and its channels are repaired by digest later. */
   readonly backlogBytesMax: number;
-  /** Above this backlog, unicasts are dropped too. */
+  /** When more than this many bytes are queued for a neighbour, unicasts to that neighbour are dropped too. */
   readonly backlogUnicastBytesMax: number;
-  /** Links that a broadcast or unicast may cross; a bound on loops while views differ. */
+  /** How many links a broadcast or unicast may cross. This ends routing loops while peers disagree on the topology. */
   readonly hopsMax: number;
 }
 
@@ -104,7 +113,7 @@ export const gossipDefaults: GossipLimits = {
   hopsMax: 64,
 };
 
-/** Ages are as of the last step. */
+/** A snapshot of gossip's channels, neighbours and counters, as of the machine's last step. */
 export interface GossipStatus {
   readonly channels: readonly GossipChannelStatus[];
   readonly neighbours: readonly GossipNeighbourStatus[];
@@ -113,7 +122,7 @@ export interface GossipStatus {
 
 export interface GossipChannelStatus {
   readonly channel: string;
-  /** The broadcasts that we published, and the payloads that we received by broadcast and by exchange. */
+  /** The number of broadcasts that this peer published. The next two fields count the payloads that it received. */
   readonly published: number;
   readonly broadcastsDelivered: number;
   readonly exchangesDelivered: number;
@@ -125,11 +134,11 @@ export interface GossipChannelStatus {
 export interface GossipNeighbourStatus {
   readonly peer: PeerKey;
   readonly backlogBytes: number;
-  /** Over `backlogBytesMax`: deltas are held back. */
+  /** Whether the neighbour's backlog has exceeded `backlogBytesMax`, so that deltas for it are dropped. */
   readonly slow: boolean;
-  /** Frames of it that did not decode, or broke a limit. */
+  /** The number of the neighbour's frames that did not decode, or that exceeded a limit. */
   readonly malformed: number;
-  /** Deltas held back while it was slow. */
+  /** The number of deltas that were not sent because the neighbour was slow. */
   readonly heldBack: number;
   /** The channels whose state differed from ours at the last comparison. */
   readonly differing: readonly string[];
@@ -147,7 +156,7 @@ export const noGossipCounts = {
   hopLimit: 0,
   oversized: 0,
   unicastsDropped: 0,
-  /** Unicasts to us that their source did not sign. */
+  /** Unicasts to this peer that had no valid signature of their source. */
   unicastsForged: 0,
   /** Digests not answered because a neighbour asked too often. */
   throttled: 0,

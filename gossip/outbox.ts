@@ -1,5 +1,5 @@
 /**
- * Collects the outputs of one step, and counts failures. The log limits the rate of their events:
+ * Collects the outputs of one step of gossip, and counts failures. These are the events, which the log rate-limits:
  *
  *   gossip-malformed          a neighbour's frame did not decode, or exceeded a limit
  *   gossip-oversized          our own payload or digest is too large, and dropped
@@ -29,7 +29,7 @@ export class Outbox {
     this.push(event(...about));
   }
 
-  /** True, with an event, when our own `payload` is too large to be sent. */
+  /** Whether `payload` is too large to be sent. If so, also reports the event `gossip-oversized`. */
   refusesOversized(channel: string, payload: Uint8Array): boolean {
     if (payload.length <= payloadBytesMax) return false;
     this.report("oversized", "error", "gossip-oversized", { channel, bytes: payload.length, limit: payloadBytesMax });

@@ -6,7 +6,7 @@ import type { Envelope } from "./signed-record.ts";
 
 export interface RefusedRecord {
   readonly reason: string;
-  /** Undefined: the payload was malformed. It is not proven before the signature was checked. */
+  /** The author that the record claims, whose signature may be unchecked. Undefined if the payload was malformed. */
   readonly author: PeerKey | undefined;
 }
 
@@ -17,7 +17,7 @@ export class Changes<R extends Pick<Envelope, "id" | "bytes">> {
   readonly #removed = new Map<string, R>();
   #progress = false;
 
-  /** `kind` is the prefix of the keys in the store. */
+  /** `kind` names the kind of the records. Their keys in the store begin with this name. */
   constructor(kind: string) {
     this.#kind = kind;
   }
@@ -44,7 +44,8 @@ export class Changes<R extends Pick<Envelope, "id" | "bytes">> {
     readonly refused: readonly RefusedRecord[];
     readonly writes: readonly DurableWrite[];
   } {
-    const [added, removed] = [[...this.#added.values()], [...this.#removed.values()]];
+    const added = [...this.#added.values()];
+    const removed = [...this.#removed.values()];
     const writes = [
       ...removed.map(({ id }) => ({ key: `${this.#kind}/${id}`, value: undefined })),
       ...added.map(({ id, bytes }) => ({ key: `${this.#kind}/${id}`, value: bytes })),

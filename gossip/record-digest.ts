@@ -1,7 +1,7 @@
 /**
  * Set reconciliation: two hosts find out which records each of them lacks, at a cost that grows with the difference and
- * not with the set. Records are in 256 buckets by the hash of their key; each bucket has a sum, the exclusive or of its
- * records' ids, of which it takes 8 bytes. Two messages exist:
+ * not with the set. Records are in 256 buckets by the hash of their key. Each bucket has a sum: the exclusive or of the
+ * first 8 bytes of its records' ids. Two messages exist:
  *
  *   1 sums     1 byte log2 of the number of buckets, 4 bytes number of records, 8 bytes sum of each bucket
  *   2 detail   1 byte log2, a bit for each bucket, then one entry for each record in the buckets whose bit is set
@@ -13,7 +13,7 @@
  * less gets everything at once. One difference among n records costs 8 b + 68 n / b bytes with b buckets: b is near the
  * square root of 8.5 n. All numbers are big-endian.
  *
- * Members can make records of their own whose sums are equal. That delays the repair of a lost broadcast.
+ * A member can craft records of its own whose sums collide. That delays the repair of a lost broadcast.
  */
 
 import { bytesEqual, compareBytes, concatBytes, fromHex, utf8Encode } from "../base/bytes.ts";
@@ -21,16 +21,20 @@ import { partitionPoint } from "../base/lists.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { type Envelope, orderBytes } from "./signed-record.ts";
 
-const [sumsFormat, detailFormat] = [1, 2];
+const sumsFormat = 1;
+const detailFormat = 2;
 const finestLog2 = 8;
 const coarsestLog2 = 3;
 const sumLength = 8;
 const sumsStart = 6;
 const keyHashLength = 8;
-/** Hash of the key, epoch and version. */
+/** The offset in an entry at which the key's hash, the epoch and the version end, and the id begins. */
 const ageEnd = 18;
 const entryLength = 34;
-/** Entries of one detail, in bytes: a payload has room for 64 KiB more. Buckets beyond it follow in a later exchange. */
+/**
+ * The maximum size of the entries in one detail message, which is 64 KiB less than a payload's limit.
+ * Buckets that do not fit follow in a later exchange.
+ */
 const detailBytesMax = 196_608;
 const newcomerFactor = 4;
 
@@ -74,7 +78,7 @@ export class RecordDigest<R extends Listed> {
     this.#toggle(record);
   }
 
-  /** Our sums: the same array while nothing changed. */
+  /** Returns this host's sums message. The same array is returned until a record is added or deleted. */
   sums(): Uint8Array {
     this.#digest ??= this.#encodeSums();
     return this.#digest;
@@ -89,7 +93,7 @@ export class RecordDigest<R extends Listed> {
         yield* ours.filter(({ entry }) => isNews(entry, theirs.at(-1), theirs));
   }
 
-  /** The next question for the sender of `message`, or undefined if we lack nothing. */
+  /** Returns the digest with which to reply to `message`, or undefined if there is nothing more to request. */
   questionFor(message: Uint8Array): Uint8Array | undefined {
     const remote = decode(message);
     if (remote?.kind === "sums") {
@@ -133,7 +137,7 @@ export class RecordDigest<R extends Listed> {
     return message;
   }
 
-  /** The sums of 2^log2 buckets, each of which joins adjacent buckets of ours. */
+  /** Returns the sums for a coarser division into 2^log2 buckets, each of which combines adjacent buckets. */
   #foldedSums(log2: number): Uint8Array {
     const folded = new Uint8Array(sumLength * 2 ** log2);
     for (let bucket = 0; bucket < this.#buckets.length; bucket++) {
@@ -175,7 +179,7 @@ export class RecordDigest<R extends Listed> {
     return this.#buckets.slice(joined * bucket, joined * (bucket + 1)).flat();
   }
 
-  /** Our records and the entries of `remote`, key by key. Both are in order, so one walk finds them. */
+  /** Groups this host's records and the entries of a received detail by key. Both are sorted, so one pass is enough. */
   *#byKey({ log2, buckets, entries }: Detail): Generator<{
     readonly ours: readonly R[];
     readonly theirs: readonly Uint8Array[];
@@ -183,11 +187,14 @@ export class RecordDigest<R extends Listed> {
     const mine = buckets.flatMap((bucket) => this.#recordsIn(log2, bucket));
     const theirsAt = (start: number) =>
       start < entries.length ? entries.subarray(start, start + entryLength) : undefined;
-    let [at, start] = [0, 0];
+    let at = 0;
+    let start = 0;
     while (at < mine.length || start < entries.length) {
-      const [own, other] = [mine[at]?.entry, theirsAt(start)];
-      const first = own === undefined || (other !== undefined && compareBytes(other, own) < 0) ? other : own;
-      const [ours, theirs]: [R[], Uint8Array[]] = [[], []];
+      const local = mine[at]?.entry;
+      const remote = theirsAt(start);
+      const first = local === undefined || (remote !== undefined && compareBytes(remote, local) < 0) ? remote : local;
+      const ours: R[] = [];
+      const theirs: Uint8Array[] = [];
       for (; isOfKey(mine[at]?.entry, first); at++) ours.push(mine[at] as R);
       for (; isOfKey(theirsAt(start), first); start += entryLength) theirs.push(theirsAt(start) as Uint8Array);
       yield { ours, theirs };
@@ -201,12 +208,15 @@ export function digestEntry(crypto: Crypto, key: string, { bytes, id }: Pick<Env
   return concatBytes(keyHash, orderBytes(bytes), fromHex(id) as Uint8Array);
 }
 
-/** Whether a host that has `known`, of which `newest` is the newest, lacks the record of `entry`. */
+/**
+ * Whether another host lacks the record that `entry` describes. `known` holds that host's entries for the same key, and
+ * `newest` is the newest of them.
+ */
 function isNews(entry: Uint8Array, newest: Uint8Array | undefined, known: readonly Uint8Array[]): boolean {
   if (newest === undefined) return true;
   for (let i = keyHashLength; i < ageEnd; i++)
     if (entry[i] !== newest[i]) return (entry[i] as number) > (newest[i] as number);
-  return !known.some((other) => bytesEqual(other, entry));
+  return !known.some((knownEntry) => bytesEqual(knownEntry, entry));
 }
 
 function isOfKey(entry: Uint8Array | undefined, first: Uint8Array | undefined): boolean {
@@ -215,9 +225,9 @@ function isOfKey(entry: Uint8Array | undefined, first: Uint8Array | undefined): 
   return true;
 }
 
-/** The index of the first record that is not before `record`. */
+/** Returns the index at which a record is, or belongs, in a bucket that is sorted by entry. */
 function placeIn(bucket: readonly Listed[], { entry }: Listed): number {
-  return partitionPoint(bucket, (other) => compareBytes(other.entry, entry) < 0);
+  return partitionPoint(bucket, (listed) => compareBytes(listed.entry, entry) < 0);
 }
 
 function decode(message: Uint8Array): Sums | Detail | undefined {

@@ -1,12 +1,13 @@
 /**
- * Limits of a record set (decision 0059). Each record counts for one group, normally that of its author. A group over
- * its limit loses its oldest records. A set over its total limit takes them from the largest group that is not
- * protected. So versions, which authors choose, decide only among the records of one group.
+ * Limits of a record set (gossip/README.md#full-record-sets). Each record counts for one group, normally that of its
+ * author. A group over its limit loses its oldest records. A set over its total limit evicts records from the largest group
+ * that is not protected. So versions, which authors choose, decide only among the records of one group.
  *
- * All hosts end with the same records, in whatever order they receive them. A record's *depth* is its weight plus that
- * of the newer records of its group. A record enters only if those of less depth leave room for it, and makes only
- * deeper ones leave. Proof: take the least deep record in which two hosts differ. The host that lacks it accepts it,
- * and each host can accept only so many. Cost: O(log n) comparisons a record; in a full set also O(groups).
+ * All hosts end with the same records, in whatever order they receive them. A record's *depth* is its weight plus the
+ * weight of the newer records of its group. A record is accepted only if the records of less depth leave room for it,
+ * and it evicts only deeper records. Proof: take the least deep record in which two hosts differ. The host that lacks
+ * this record accepts it, and each host can accept only a finite number of records.
+ * Cost: O(log n) comparisons per record; in a full set also O(groups).
  */
 import { partitionPoint } from "../base/lists.ts";
 import type { Envelope } from "./signed-record.ts";
@@ -23,20 +24,23 @@ export interface Limit extends Size {
 }
 
 export interface TotalLimit extends Size {
-  /** A protected group counts for the total, and never loses a record because of it. */
+  /** A protected group counts towards the total limit, but never loses a record because of that limit. */
   isProtected(group: string): boolean;
 }
 
 export type Aged = Pick<Envelope, "epoch" | "version" | "id" | "bytes">;
 
-/** Positive when `a` is newer. Equally new records have an order by their ids. */
+/** Returns a positive number if `a` is newer than `b`. Records of equal epoch and version are ordered by id. */
 export function compareRecords(a: Aged, b: Aged): number {
-  return a.epoch - b.epoch || a.version - b.version || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0);
+  const age = a.epoch - b.epoch || a.version - b.version;
+  if (age !== 0) return age;
+  if (a.id === b.id) return 0;
+  return a.id < b.id ? -1 : 1;
 }
 
 interface Group<R> {
   readonly name: string;
-  /** The newest first. */
+  /** The group's records, newest first. */
   readonly records: R[];
   bytes: number;
   weight: number;
@@ -47,7 +51,7 @@ const unlimited: TotalLimit = { records: 1, bytes: Number.POSITIVE_INFINITY, isP
 export class RecordLimits<R extends Aged> {
   readonly #limitOf: (record: R) => Limit;
   readonly #total: TotalLimit;
-  /** A small record weighs as much as this, so one sum keeps both records and bytes within the total. */
+  /** The minimum weight of a record, in bytes. With it, one sum of weights limits both the count and the bytes. */
   readonly #weightMin: number;
   readonly #groups = new Map<string, Group<R>>();
   #weight = 0;
@@ -58,7 +62,7 @@ export class RecordLimits<R extends Aged> {
     this.#weightMin = total ? Math.ceil(total.bytes / total.records) : 0;
   }
 
-  /** Whether `record` would stay. */
+  /** Whether `record` would survive the evictions that adding it causes. */
   hasRoom(record: R): boolean {
     const limit = this.#limitOf(record);
     const group = this.#groupOf(limit.group);
@@ -79,7 +83,11 @@ export class RecordLimits<R extends Aged> {
     return this.#canFree(lacking, { name: group.name, weight });
   }
 
-  /** Whether the group may get a record of `bytes`, in place of `replaced`, and loses no other at a host that does not protect it. */
+  /**
+   * Whether the group of `limit` can take a record of `bytes` bytes, in place of `replaced`, without losing any other
+   * record. `isProtected` says that all hosts protect the group from the total limit. If it is false, the record must
+   * also fit within the total limit, by evicting only records of larger groups.
+   */
   mayGrow(limit: Limit, bytes: number, replaced: R | undefined, isProtected: boolean): boolean {
     if (replaced !== undefined && bytes <= replaced.bytes.length) return true;
     const group = this.#groupOf(limit.group);
@@ -95,12 +103,12 @@ export class RecordLimits<R extends Aged> {
     return { records: records.length, bytes };
   }
 
-  /** The newest first. */
+  /** Returns the records of the group `name`, newest first. */
   recordsOf(name: string): readonly R[] {
     return this.#groupOf(name).records;
   }
 
-  /** The group that loses records next; undefined while less than 99 % of the total is used. */
+  /** Returns the group that loses records next, or undefined while less than 99 % of the total limit is used. */
   crowding(): string | undefined {
     return this.#weight >= 0.99 * this.#total.bytes ? this.#largest()?.name : undefined;
   }
@@ -119,7 +127,7 @@ export class RecordLimits<R extends Aged> {
     if (group.records.length === 0) this.#groups.delete(group.name);
   }
 
-  /** The next record that has to go, after `record` was added. */
+  /** Returns the next record to evict after `record` was added, or undefined if all limits are met. */
   excess(record: R): R | undefined {
     const limit = this.#limitOf(record);
     const group = this.#groupOf(limit.group);
@@ -127,7 +135,10 @@ export class RecordLimits<R extends Aged> {
     return this.#weight > this.#total.bytes ? this.#largest()?.records.at(-1) : undefined;
   }
 
-  /** Whether other groups have `lacking` weight in records that are deeper than the end of `requester`. */
+  /**
+   * Whether evicting records of other groups can free the weight `lacking` for the group `requester`. A group loses
+   * records only while it weighs more than `requester`.
+   */
   #canFree(lacking: number, requester: Weighed): boolean {
     let left = lacking;
     for (const { name, records, weight: whole } of this.#groups.values()) {
@@ -172,5 +183,5 @@ function isLarger(a: Weighed, b: Weighed): boolean {
 
 /** The index of the first record that is not newer than `record`. */
 function placeIn(records: readonly Aged[], record: Aged): number {
-  return partitionPoint(records, (other) => compareRecords(other, record) > 0);
+  return partitionPoint(records, (listed) => compareRecords(listed, record) > 0);
 }

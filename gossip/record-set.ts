@@ -1,17 +1,18 @@
 /**
- * A set of signed records that all hosts of a mesh end up with: the one form of state that hosts share. It verifies,
- * stores, limits and reconciles records. Their meaning is left to their kind and its views, which are functions of the
- * records alone.
+ * A set of signed records on which all hosts of a mesh converge. It is the only form of state that hosts share. The set
+ * verifies, stores, limits and reconciles records. Their meaning is left to their kind (`RecordKind`) and its views,
+ * which are functions of the records alone.
  *
  * Convergence: which records a host keeps depends on the records that it was given, not on their order or repetition. A
- * record leaves only for newer ones: of the same key, or of another key that covers it; or because of a limit
- * (record-limits.ts). Anti-entropy repairs lost broadcasts (record-digest.ts).
+ * record is removed only for a newer record of the same key, for a newer record that covers it (`Covering`), or because
+ * of a limit (record-limits.ts). Anti-entropy repairs lost broadcasts (record-digest.ts).
  *
- * Epochs and versions are at most the time since 1970, plus a day because clocks differ. So a higher one is always
- * valid a moment later, and no member can make a record that nothing replaces.
+ * Records are ordered by epoch and then by version. An epoch may be at most the current time in seconds since 1970, and
+ * a version at most that time in milliseconds, plus a day for clock skew. These bounds rise with the clock, so a higher
+ * number is always valid a moment later, and no member can write a record that can never be replaced.
  *
- * Cost of a new record: one signature check and O(log n) comparisons; for one that may cover others also a scan of its
- * cover group. Known and older ones cost a hash.
+ * A new record costs one signature check and O(log n) comparisons. If it may cover other records, it also costs a scan
+ * of its cover group. A known or outdated record costs a hash.
  */
 
 import { toHex } from "../base/bytes.ts";
@@ -52,26 +53,29 @@ export interface SignedRecord<T> extends Envelope {
 }
 
 export interface RecordKind<T> {
-  /** Used in signatures, and as the prefix of keys in the store. */
+  /** The kind's name. It is part of each signature, and is the prefix of the records' keys in the store. */
   readonly name: string;
   /**
    * Key and value of a record, or the reason why it is not valid: it is malformed, or its author may not write this
    * key. An exception refuses the record too. Must be fast, because it runs before the signature is checked.
    */
   read(envelope: Envelope): Result<{ readonly key: string; readonly value: T }>;
-  /** Checks that take longer, for signed records that would enter the set. Also of stored records. */
+  /** Runs the slower checks, only on verified records that would enter the set, and on records loaded from disk. */
   isSound?(record: SignedRecord<T>): boolean;
   /**
-   * Whether the author may write this key now; while it may not, its records wait. An answer that depends on the records
-   * in `set` may change from false to true only, and those records need limits of their own. After a change of all other
-   * answers call `reviewAuthors`.
+   * Whether the record's author may write this key now. While the author may not, the record waits outside the set.
+   * If the result depends on other records in `set`, it may only change from false to true, and those records need a
+   * limit group of their own. If the result changes for any other reason, call `reviewAuthors`.
    */
   mayWrite?(record: SignedRecord<T>, set: RecordSet<T>): boolean;
-  /** Equally new records of one key that stay, as evidence that they contradict each other. */
+  /** How many records of one key with equal epoch and version are kept, as evidence that they contradict each other. */
   readonly rivalsMax: number;
-  /** Makes newer records replace older ones of other keys. */
+  /** If set, a newer record can also replace (cover) older records that have other keys. */
   readonly covering?: Covering<T>;
-  /** The group must not change while the record is in the set. Authors that do not trust each other must not share one. */
+  /**
+   * Returns the group and the limit towards which the record counts. The group must not change while the record is in
+   * the set. Authors that do not trust each other must not share a group.
+   */
   limit(record: SignedRecord<T>): Limit;
   readonly total?: TotalLimit;
   /** Whether record-rates.ts applies to this author. If so, call `setTime` every few seconds. */
@@ -79,40 +83,43 @@ export interface RecordKind<T> {
 }
 
 export interface Covering<T> {
-  /** Only records of one group cover each other. Undefined: only a record with the same key replaces this one. */
+  /** Returns the record's cover group. Only records of one group cover each other. Undefined if it is in no group. */
   groupOf(record: SignedRecord<T>): string | undefined;
-  /** A record that replaces or covers `newer` must cover `older` too. Otherwise the order of arrival decides whether `older` stays. */
+  /**
+   * Whether `newer` makes `older` obsolete. Any record that replaces or covers `newer` must cover `older` too.
+   * Otherwise the order of arrival would decide whether `older` stays.
+   */
   covers(newer: SignedRecord<T>, older: SignedRecord<T>): boolean;
-  /** The other keys whose records can cover this one. They are looked up before the signature is checked: be brief. */
+  /** Returns the other keys whose records can cover `record`. Keep the list short: it is read before verification. */
   coveringKeys(record: SignedRecord<T>, set: RecordSet<T>): Iterable<string>;
 }
 
 interface CoverGroup<T> {
   readonly records: Set<SignedRecord<T>>;
-  /** None of them is older than this one. */
+  /** A lower bound: no record of the group is older than this record. It may itself have been removed since. */
   oldest: SignedRecord<T>;
 }
 
 export interface RecordChanges<T> {
   readonly added: readonly SignedRecord<T>[];
-  /** Replaced by those that were added, or over a limit. */
+  /** The records that were replaced by an added record, evicted by a limit, or whose author lost the right to write. */
   readonly removed: readonly SignedRecord<T>[];
   readonly refused: readonly RefusedRecord[];
-  /** To be stored before anything leaves this host. */
+  /** The writes to the store. They must be on disk before any message about these changes leaves this host. */
   readonly writes: readonly DurableWrite[];
 }
 
 export interface RecordSetStatus {
   readonly records: number;
-  /** Records that were not valid, since launch. */
+  /** The number of invalid records since launch. */
   readonly refused: number;
-  /** Records that had no room, since launch. */
+  /** The number of records since launch that did not fit within the limits. */
   readonly overLimit: number;
-  /** In a set that is full: the group that loses records next. */
+  /** The group that loses records next. Undefined unless the set is nearly full. */
   readonly crowding: string | undefined;
-  /** Records that were left for later because their author wrote too fast, since launch. */
+  /** The number of records since launch that were left for later, because their author exceeded the rate limit. */
   readonly delayed: number;
-  /** Records whose authors may not write yet. */
+  /** The number of records that wait because their authors may not write yet. */
   readonly waiting: number;
 }
 
@@ -120,7 +127,7 @@ export interface RecordSetDeps {
   readonly crypto: Crypto;
   readonly identity: Identity;
   readonly durable: DurableState;
-  /** Only for a kind whose `read` depends on nothing but the record and the set's context. */
+  /** Set this only for a kind whose `read` depends on nothing but the record and the set's context. */
   readonly decodeCache?: DecodeCache | undefined;
 }
 
@@ -131,11 +138,11 @@ export class RecordSet<T> {
   readonly channelState: ChannelState;
   readonly #kind: RecordKind<T>;
   readonly #domain: SignatureDomain;
-  /** The domain as text: see `DecodeCache`. */
+  /** The signature domain as text, which is this set's scope in the `DecodeCache`. */
   readonly #scope: string;
   readonly #deps: RecordSetDeps;
   readonly #ids = new Set<string>();
-  /** The records of one key are equally new. */
+  /** The records by key. If a key has several records, they have equal epoch and version. */
   readonly #byKey = new Map<string, readonly SignedRecord<T>[]>();
   readonly #coverGroups = new Map<string, CoverGroup<T>>();
   readonly #limits: RecordLimits<SignedRecord<T>>;
@@ -157,7 +164,8 @@ export class RecordSet<T> {
     this.#limits = new RecordLimits((record) => kind.limit(record), kind.total);
     this.channelState = {
       digest: () => this.#digest.sums(),
-      // An exchange is limited, and records that the neighbour delays must not fill it each time.
+      // An exchange has a size limit. Take records from each author in turn, so that the records of a rate-limited
+      // author, which the receiver keeps dropping, cannot fill every exchange.
       diff: (message) => payloadsOf(roundRobin(this.#digest.lackedBy(message), ({ author }) => author)),
       refine: (message) => this.#digest.questionFor(message),
     };
@@ -165,13 +173,13 @@ export class RecordSet<T> {
     const stored = deps.durable
       .keys(`${kind.name}/`)
       .flatMap((key) => this.#read(deps.durable.get(key) ?? nothing, changes) ?? []);
-    // The newest first: then none replaces another.
+    // Add the newest records first, so that no record has to replace another.
     for (const record of stored.toSorted((a, b) => compareRecords(b, a)))
       if (this.#wouldEnter(record) && this.#isSound(record, changes)) this.#enter(record, changes);
     this.#unixMs = 0;
   }
 
-  /** `unixMs`: milliseconds since 1970, by this host's clock. */
+  /** Sets the clock for the check of versions and for the rate limits. `unixMs` is in milliseconds since 1970. */
   setTime(unixMs: number): void {
     this.#rates.drain(unixMs - this.#unixMs);
     this.#unixMs = unixMs;
@@ -181,7 +189,7 @@ export class RecordSet<T> {
     return this.#ids.size;
   }
 
-  /** The records of a key: one, or equally new rivals. */
+  /** Returns the records of `key`: none, one, or several rivals with equal epoch and version. */
   at(key: string): readonly SignedRecord<T>[] {
     return this.#byKey.get(key) ?? [];
   }
@@ -190,13 +198,16 @@ export class RecordSet<T> {
     for (const records of this.#byKey.values()) yield* records;
   }
 
-  /** The wanted ones of the records whose authors may not write now. Checks the signature of each at every call. */
+  /**
+   * Returns the records that match `isWanted`, among those whose authors may not write now.
+   * Every call verifies the signatures of the matching records.
+   */
   waitingRecords(isWanted: (record: SignedRecord<T>) => boolean): readonly SignedRecord<T>[] {
     const wanted = [...this.#waiting.values()].filter(isWanted);
     return wanted.filter((record) => isSigned(this.#deps.crypto, this.#domain, record));
   }
 
-  /** The records in a limit's group, the newest first. The list changes with the set. */
+  /** Returns the records of a limit's group, newest first. The list is not a copy, and changes with the set. */
   inGroup(group: string): readonly SignedRecord<T>[] {
     return this.#limits.recordsOf(group);
   }
@@ -206,7 +217,10 @@ export class RecordSet<T> {
     return this.#limits.usage(group);
   }
 
-  /** Whether all hosts keep a record with this key and content, and all others of its group. `isProtected`: by all hosts. */
+  /**
+   * Whether all hosts would keep a record with this key and content, without evicting another record of its group.
+   * `isProtected` says whether all hosts protect the group from the total limit.
+   */
   hasRoomFor(limit: Limit, key: string, content: Uint8Array, isProtected: boolean): boolean {
     return this.#limits.mayGrow(limit, envelopeBytes + content.length, this.at(key)[0], isProtected);
   }
@@ -222,7 +236,7 @@ export class RecordSet<T> {
     };
   }
 
-  /** Takes a payload that gossip delivered. */
+  /** Verifies and adds the records of a payload that gossip delivered. */
   merge(payload: Uint8Array): RecordChanges<T> {
     const changes = new Changes<SignedRecord<T>>(this.#kind.name);
     const received = decodeRecords(payload);
@@ -234,7 +248,10 @@ export class RecordSet<T> {
     return changes.finished();
   }
 
-  /** Call it when `mayWrite` may answer differently: removes records of authors that lost the right, and adds waiting ones. */
+  /**
+   * Removes the records of authors that lost the right to write, and adds waiting records whose authors gained it.
+   * Call this whenever the kind's `mayWrite` may answer differently.
+   */
   reviewAuthors(): RecordChanges<T> {
     const changes = new Changes<SignedRecord<T>>(this.#kind.name);
     for (const record of this.records()) {
@@ -275,13 +292,13 @@ export class RecordSet<T> {
     else this.#waiting.add(record);
   }
 
-  /** Adds those whose authors may write by now. Each record that enters may give others the right. */
+  /** Adds the waiting records whose authors may write by now. Repeats, as an added record may authorise others. */
   #mergeWaiting(changes: Changes<SignedRecord<T>>, isDue: boolean = changes.takeProgress()): void {
     for (let due = isDue; due; due = changes.takeProgress())
       for (const record of this.#waiting.values()) {
         if (!this.#mayWrite(record)) continue;
         this.#waiting.delete(record);
-        // It may have come again, after the answer changed and before this call.
+        // The record may be in the set already, if it arrived again after its author gained the right to write.
         if (!this.#ids.has(record.id) && this.#wouldEnter(record)) this.#verifyAndEnter(record, changes);
       }
   }
@@ -310,7 +327,7 @@ export class RecordSet<T> {
     return record.value;
   }
 
-  /** Undefined: the size is not that of a record. */
+  /** Decodes a record without verifying its signature. Returns undefined if `bytes` is too short or too long. */
   #decode(bytes: Uint8Array): { readonly envelope: Envelope; readonly record: Result<SignedRecord<T>> } | undefined {
     const { crypto } = this.#deps;
     const envelope = openRecord(crypto, bytes);
@@ -332,7 +349,8 @@ export class RecordSet<T> {
   #verifyAndEnter(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
     if (!isSigned(this.#deps.crypto, this.#domain, record)) this.#refuse(changes, "signature", record.author);
     else if (this.#isSound(record, changes)) {
-      // A host whose disk is an old copy must learn its own records at once.
+      // This host's own records are not rate-limited: after its disk was restored from a backup, the host must get its
+      // newer records back from its neighbours at once.
       if (record.author !== this.#deps.identity.key && this.#kind.isRateLimited?.(record.author))
         this.#rates.count(record);
       this.#enter(record, changes);
@@ -343,7 +361,7 @@ export class RecordSet<T> {
     try {
       if (this.#kind.isSound?.(record) !== false) return true;
     } catch {
-      // Refused like every other record that is not valid.
+      // A record that makes `isSound` throw is refused like any other invalid record.
       ignoreError("unreadable-record-is-refused");
     }
     this.#refuse(changes, "unsound", record.author);
@@ -355,7 +373,7 @@ export class RecordSet<T> {
     changes.refused.push({ reason, author });
   }
 
-  /** Whether no record that it would have to replace is newer, and there is room for it. */
+  /** Whether `record` is not outdated by a record of the same key or by a covering record, and fits the limits. */
   #wouldEnter(record: SignedRecord<T>): boolean {
     const known = this.at(record.key);
     const [first] = known;
@@ -367,8 +385,8 @@ export class RecordSet<T> {
     }
     const { covering } = this.#kind;
     for (const key of covering?.coveringKeys(record, this) ?? [])
-      for (const other of this.at(key))
-        if (compareAge(other, record) > 0 && covering?.covers(other, record)) return false;
+      for (const existing of this.at(key))
+        if (compareAge(existing, record) > 0 && covering?.covers(existing, record)) return false;
     if (this.#limits.hasRoom(record)) return true;
     this.#overLimit++;
     return false;
@@ -376,8 +394,8 @@ export class RecordSet<T> {
 
   #enter(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
     const { rivalsMax } = this.#kind;
-    for (const other of this.at(record.key)) if (compareAge(record, other) > 0) this.#remove(other, changes);
-    for (const other of this.#coveredBy(record)) this.#remove(other, changes);
+    for (const existing of this.at(record.key)) if (compareAge(record, existing) > 0) this.#remove(existing, changes);
+    for (const existing of this.#coveredBy(record)) this.#remove(existing, changes);
     this.#add(record, changes);
     const rivals = this.at(record.key);
     if (rivals.length > rivalsMax) this.#remove(oldestOf(rivals), changes);
@@ -390,7 +408,9 @@ export class RecordSet<T> {
     const name = covering?.groupOf(record);
     const group = name === undefined ? undefined : this.#coverGroups.get(name);
     if (group === undefined || compareAge(record, group.oldest) <= 0) return [];
-    return [...group.records].filter((other) => compareAge(record, other) > 0 && covering?.covers(record, other));
+    return [...group.records].filter(
+      (existing) => compareAge(record, existing) > 0 && covering?.covers(record, existing),
+    );
   }
 
   #add(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
@@ -410,7 +430,7 @@ export class RecordSet<T> {
 
   #remove(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
     this.#ids.delete(record.id);
-    const left = this.at(record.key).filter((other) => other !== record);
+    const left = this.at(record.key).filter((existing) => existing !== record);
     if (left.length > 0) this.#byKey.set(record.key, left);
     else this.#byKey.delete(record.key);
     this.#digest.delete(record);

@@ -3,10 +3,10 @@
  * of all its bytes, so a forged message is never mistaken for an authentic one that is still to come.
  *
  * Only 48 bits of the hash are kept: among the messages that are remembered, two are equal by accident with a
- * probability of 1 in 100,000. An attacker would have to find such a message while the authentic one travels.
+ * probability of 1 in 100,000. An attacker would have to find a collision while the authentic message is in flight.
  *
- * A message is remembered for `rememberMs` at least, or until `generationMax` others came after it. Memory: at most
- * twice `generationMax` entries of about 40 bytes. O(1) a message.
+ * A message is remembered for at least `rememberMs`, or until `generationMax` other messages came after it. Memory: at
+ * most twice `generationMax` entries of about 40 bytes. Cost: O(1) per message.
  */
 import type { Millis } from "../base/time.ts";
 
@@ -26,7 +26,7 @@ export class SeenMessages {
     return this.#recent.size + this.#older.size;
   }
 
-  /** True at the first call with `hash`, which has 6 bytes or more. */
+  /** Remembers a message, and returns true if it is new. `hash` identifies it, and must have at least 6 bytes. */
   admit(now: Millis, hash: Uint8Array): boolean {
     if (now >= this.#recentUntil || this.#recent.size >= generationMax) {
       this.#older = this.#recent;

@@ -1,12 +1,13 @@
 /**
- * Sends to each neighbour, with pacing and back-pressure. A single delta (a broadcast of changes) is sent at once. While more
- * keep coming they are sent together, at a pace (base/pacing.ts), so that a host that relays a hundred a second writes only a few
- * times a second.
+ * Sends to each neighbour, with pacing and back-pressure. A single delta (a broadcast of changes) is sent at once.
+ * While more deltas keep coming they are sent in paced batches (base/pacing.ts), so that a host that relays a hundred
+ * deltas per second writes only a few times per second.
  *
- * There is no further queue here: the connection has one, and reports how many bytes wait in it. Above `backlogBytesMax` the
- * neighbour is slow: deltas for it are dropped, and their channels are marked dirty. When half of the limit has drained, one
- * exchange brings it all differences. Above `backlogUnicastBytesMax` unicasts are dropped as well. So the memory for a neighbour
- * is bounded by the size of the states, not by the rate of changes, and a slow neighbour does not delay others. O(1) a message.
+ * There is no further queue here: the connection has a queue, and reports its size in bytes (the backlog). Above
+ * `backlogBytesMax` the neighbour counts as slow: deltas for it are dropped, and their channels are marked dirty. When
+ * the backlog has fallen to half of the limit, one exchange sends the neighbour all differences. Above
+ * `backlogUnicastBytesMax` unicasts are dropped as well. So the memory for a neighbour is bounded by the size of the
+ * states, not by the rate of changes, and a slow neighbour does not delay others. Cost: O(1) per message.
  */
 
 import type { PeerKey } from "../base/host-id.ts";
@@ -19,10 +20,10 @@ import { type Exchange, encodeExchange } from "./wire.ts";
 
 /** The time between two writes of deltas. */
 export const relayPacing = { leastMs: 10, mostMs: 200, mostPerPeerMs: 0.5 };
-/** Deltas are sent early when this many bytes wait. */
+/** A batch of deltas is sent before it is due if it exceeds this size. */
 const heldBytesMax = 262_144;
 
-/** How many digests of one neighbour are answered at once, and how many more a second. */
+/** The token bucket for one neighbour's digests and summaries: its burst size, and its refill rate per second. */
 export const questionBurst = 40;
 export const questionsPerSecond = 20;
 
@@ -32,9 +33,9 @@ export class Neighbour {
   slow = false;
   malformed = 0;
   heldBack = 0;
-  /** The hash of all channels that both ends have, and since when. Undefined after any sign of a difference. */
+  /** The hash of all channels on which both peers last agreed, and when. Undefined after any sign of a difference. */
   agreement: { readonly hash: string; readonly at: Millis } | undefined;
-  /** Channels whose state it may lack a part of. */
+  /** The channels of which the neighbour may lack data, so that they need an exchange. */
   readonly dirty = new Set<string>();
   /** The channels whose digests differed at the last comparison, and since when. */
   readonly differsSince = new Map<string, Millis>();
@@ -46,7 +47,7 @@ export class Neighbour {
     this.#refilledAt = now;
   }
 
-  /** Whether a digest of this neighbour is answered now: a token bucket. */
+  /** Takes a token from the neighbour's bucket. Returns false if it is empty: the request must not be answered. */
   mayQuestion(now: Millis): boolean {
     const refill = ((now - this.#refilledAt) / 1_000) * questionsPerSecond;
     this.#questions = Math.min(questionBurst, this.#questions + refill);
@@ -73,9 +74,10 @@ interface Delta {
 export class Sender {
   readonly neighbours = new Map<PeerKey, Neighbour>();
   readonly #pacing = new Pacing(relayPacing);
-  /** Deltas that wait, and when the last ones were sent. */
+  /** The deltas that wait for the next batch. */
   #held: Delta[] = [];
   #heldBytes = 0;
+  /** When the last batch was sent. Further deltas that arrive with this same timestamp are sent without delay. */
   #momentAt: Millis = never;
   readonly #outbox: Outbox;
   readonly #limits: GossipLimits;
@@ -90,7 +92,7 @@ export class Sender {
     return this.#held.length > 0 ? this.#pacing.notBefore : never;
   }
 
-  /** `peers`: the number of peers that may send deltas. */
+  /** Sends the waiting deltas if they are due. `peers` is the number of peers that may send deltas, for the pacing. */
   wake(now: Millis, peers: number): void {
     if (this.#held.length > 0 && now >= this.#pacing.notBefore) this.#release(now, peers);
   }
@@ -112,7 +114,7 @@ export class Sender {
     for (const delta of held) this.#sendNow(delta);
   }
 
-  /** Or a mark that the neighbour lacks it. */
+  /** Sends a delta. If the neighbour is slow, drops the delta and marks its channel dirty instead. */
   #sendNow({ to, channel, hasState, frame }: Delta): void {
     const neighbour = this.neighbours.get(to);
     if (!neighbour) return;
@@ -136,12 +138,12 @@ export class Sender {
     });
   }
 
-  /** Part of an exchange. The caller looks at `slow`. */
+  /** Sends a message of an anti-entropy exchange, whatever the backlog. The caller must check `neighbour.slow`. */
   sendExchange(neighbour: Neighbour, exchange: Exchange): void {
     this.#send(neighbour, encodeExchange(exchange));
   }
 
-  /** Takes the connection's report; true when a slow neighbour has drained. */
+  /** Records how many bytes are queued on the neighbour's connection. Returns true if it has stopped being slow. */
   backlog(neighbour: Neighbour, bytes: number): boolean {
     const { peer } = neighbour;
     neighbour.backlogBytes = bytes;

@@ -1,16 +1,16 @@
 /**
- * Small values under names that all hosts of a mesh share: names of containers, labels, policies. The newest value of a
- * name holds. A host that joins gets all of them; a change is broadcast, and anti-entropy repairs what that misses.
+ * A key-value store that all hosts of a mesh share, for small values: names of containers, labels, policies. The newest
+ * value of a name wins. A host that joins gets all values. A change is broadcast, and anti-entropy repairs any loss.
  *
- * A name that begins with a key belongs to the host with that key. The dependency `authors` decides which hosts may write the
- * others, and the answer may change: then values of authors that may not write leave. The newest value of each author
- * stays, so an older value of another author holds again, and hosts with the same answers end with the same values.
+ * A name that begins with a host's key belongs to that host. The dependency `authors` decides which hosts may write all
+ * other names. When an author loses that right, its values are removed. The newest value of each author is kept, so an
+ * older value of another author then applies again, and hosts that agree on the rights end with the same values.
  *
- * A name such as `route/KEY/...` is about the host with that key. While that host is not a member, readers see no value. The record
- * stays, because an ejection can be undone.
+ * A name such as `route/KEY/...` is about the host with that key. While that host is not a member, readers see no
+ * value. The record stays, because an ejection can be undone.
  *
- * A value is read by the dependency `validate` before it is stored, in the same way as its users read it later. If that throws,
- * the value is refused, so no stored value can end a router or keep it from starting.
+ * Before a value is stored, the dependency `validate` parses it in the same way as its readers will. If `validate`
+ * throws, the value is refused. So no stored value can crash a router or keep it from starting.
  */
 
 import { bytesEqual, concatBytes, utf8Encode } from "../base/bytes.ts";
@@ -41,15 +41,15 @@ import { authorOf, decodeRecords, type Envelope, encodeRecords, type SignatureDo
 
 export type SharedValuesInput =
   | Wake
-  /** A payload of the channel `values`. */
+  /** A payload that gossip delivered on the channel `values`. */
   | { readonly kind: "merge"; readonly payload: Uint8Array }
   /** Give `name` a value; undefined withdraws it. If that fails, the only output is `refused`. */
   | { readonly kind: "share"; readonly name: string; readonly value: Uint8Array | undefined }
-  /** Answers of the dependency `authors` changed, or the router starts: they may have changed since the values were stored. */
+  /** The authors' rights (`Authors`) have changed. Also sent at start: they may have changed since the last run. */
   | { readonly kind: "authors-changed" }
-  /** Sign all values that belong to no host, so that they stay when their authors may not write any more. */
+  /** Re-sign, with this host's key, all values that no host owns, so that they stay if their authors lose rights. */
   | { readonly kind: "sign-again" }
-  /** Another host has our key, or has it no longer. */
+  /** Another host uses this host's key (`fenced`), or has stopped using it (`fence-lifted`). */
   | { readonly kind: "fenced" | "fence-lifted" }
   /** Milliseconds since 1970, by this host's clock. */
   | { readonly kind: "unix-time"; readonly unixMs: number };
@@ -72,49 +72,54 @@ export interface SharedValuesDeps {
   readonly durable: DurableState;
   /** Reads a value as its users will. If it throws, the value is refused. Absent: every value is accepted. */
   readonly validate?: ((name: string, value: Uint8Array) => void) | undefined;
-  /** Absent: every host may write every name that does not belong to another host. */
+  /** Decides who may write what. If absent, every host may write every name that does not belong to another host. */
   readonly authors?: Authors | undefined;
 }
 
 export interface Authors {
   mayWrite(author: PeerKey, name: string): boolean;
-  /** No other author can displace an admin's values. */
+  /** Whether `author` is an admin. An admin's values are never evicted to make room for those of another author. */
   isAdmin(author: PeerKey): boolean;
   /** Whether the name is about a host that is not a member. */
   isVoid?(name: string): boolean;
   /**
-   * The test that each value of a confined host must pass; undefined: the host is not confined. It must be the same function while
-   * its answers are the same. It may throw, and gets values whose signature is not checked yet.
+   * If `author` is a confined host, returns the test that each of its values must pass, and otherwise undefined. The
+   * test's results are cached, so return the same function while they stay the same. The test may throw, and it gets
+   * values whose signature is not checked yet.
    */
   confinementOf?(author: PeerKey): Confinement | undefined;
 }
 
 export type Confinement = (name: string, value: Uint8Array) => boolean;
 
-/** A name with its value; undefined: withdrawn. */
+/** A name with its value. The value is undefined if it was withdrawn. */
 export type NamedValue = readonly [name: string, value: Uint8Array | undefined];
 
 export interface SharedValuesView {
-  /** Undefined: the name never had a value, or it was withdrawn. */
+  /** Returns the current value of `name`. Undefined if the name never had a value, or if the value was withdrawn. */
   get(name: string): Uint8Array | undefined;
-  /** Withdrawn ones too. */
+  /** Returns all names with their values, including the names whose value was withdrawn. */
   all(): Iterable<NamedValue>;
-  /** The host that wrote the value that holds. */
+  /** Returns the host that wrote the current value of `name`. */
   authorOf?(name: string): PeerKey | undefined;
 }
 
-/** Letters, digits and the few that names of Kubernetes' objects have; at most 512. */
+/** A valid name: at most 512 letters, digits and the punctuation that the names of Kubernetes objects need. */
 const namePattern = /^[\w.:/-]{1,512}$/;
 const ownedName = /^([0-9a-f]{64})(?:\/|$)/;
 const nameAboutHost = /^[\w-]+\/([0-9a-f]{64})\//;
 export const valueBytesMax = 131_072;
 /** Maximum nesting of lists and objects. A NetworkPolicy has 13 levels. */
 const depthMax = 32;
-/** One member cannot use up the memory and disks of all hosts. */
+/** Limits for each author and for the whole set, so that no member can use up the memory and disks of all hosts. */
 const authorLimit = { records: 4_096, bytes: 4_194_304 };
 const totalLimit = { records: 65_536, bytes: 268_435_456 };
 
-/** Two clones that are not fenced would displace each other's values for ever. */
+/**
+ * How many times this host shares a value again after another record that is signed with this host's key has replaced
+ * it. Without a limit, two machines with the same key (clones) that have not detected each other would overwrite each
+ * other's values for ever.
+ */
 const repeatsMax = 3;
 
 export const valuesDomain: SignatureDomain = { kind: "value", context: new Uint8Array(0) };
@@ -128,13 +133,16 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   readonly #self: PeerKey;
   readonly #authors: Authors | undefined;
   readonly #set: RecordSet<Named>;
-  /** By name, a record of each author, the newest last. */
+  /** For each name, the record of each author that wrote it, newest last. */
   readonly #byName = new Map<string, readonly SignedRecord<Named>[]>();
-  /** All values are reviewed after each change of members, and reading them again would take long. */
+  /** Caches the confinement tests: each membership change reviews all values, and parsing them again would be slow. */
   readonly #verdicts = new WeakMap<Named, { readonly confinement: Confinement; readonly passes: boolean }>();
-  /** By name, the version of our record that left when we lost a right. Hosts that do not know that yet still have the record. */
+  /**
+   * For each name, the version of this host's record that was removed when this host lost the right to write it.
+   * A later write must exceed that version, because hosts that have not learned of the loss still have the record.
+   */
   readonly #lostVersions = new Map<string, number>();
-  /** The values that this launch shared, and how often each may still be shared again. */
+  /** The values that this router has shared since its launch, and how often each may still be shared again. */
   readonly #repeatsLeft = new WeakMap<Named, number>();
   /** The names whose values readers do not see (`Authors.isVoid`). */
   readonly #void = new Set<string>();
@@ -155,7 +163,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       mayWrite: ({ author, value }) => this.#mayWrite(author, value.name) && this.#isWithinConfinement(author, value),
       rivalsMax: 1,
       limit: ({ author }) => ({ group: author, ...authorLimit }),
-      // Without its own labels a host would not protect its containers.
+      // This host's own values are never evicted: without its labels, it could not enforce its containers' policies.
       total: { ...totalLimit, isProtected: (author) => author === this.#self || this.#isAdmin(author as PeerKey) },
       isRateLimited: () => true,
     };
@@ -219,7 +227,11 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     for (const name of this.#byName.keys()) yield [name, this.get(name)];
   }
 
-  /** A twin withdraws our containers' names and labels. Its records wait at the neighbours until we may answer them. */
+  /**
+   * Removes the records that are signed with this host's key from a payload. This is for a fenced host, whose key
+   * another machine (a clone) uses too. The clone withdraws the names and labels of this host's containers, and this
+   * host must not apply that. The neighbours keep the clone's records until this host may overwrite them.
+   */
   #withoutOwn(payload: Uint8Array): Uint8Array {
     return encodeRecords(
       (decodeRecords(payload) ?? []).flatMap((bytes) => (authorOf(bytes) === this.#self ? [] : { bytes })),
@@ -233,7 +245,10 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return outputs;
   }
 
-  /** A restored store has forgotten records of ours. They may have a higher version than a value that this launch shared later. */
+  /**
+   * Whether a value that was shared since this launch has just been replaced by another record of this host. A store
+   * that was restored from a backup has forgotten some of this host's records, and their versions may be higher.
+   */
   #isDisplacedByForgotten(record: SignedRecord<Named>, added: readonly SignedRecord<Named>[]): boolean {
     if (!this.#repeatsLeft.has(record.value) || this.#newest(record.value.name) !== record) return false;
     return added.some(({ key }) => key === record.key);
@@ -243,14 +258,18 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return keptOrReported(named, this.#shareAndKeep(named, (this.#repeatsLeft.get(named) ?? 0) - 1));
   }
 
-  /** The values may be an attacker's. So they displace none of ours, and the small ones come first. */
+  /**
+   * Re-signs, with this host's key, all values that no host owns, such as policies. An attacker may have written large
+   * ones to use up this host's limit. So these values never evict this host's own, and the smallest are signed first.
+   */
   #signAgain(): readonly SharedValuesOutput[] {
     const values = [...this.#byName]
-      // A withdrawal is needed only while it hides a value.
+      // A withdrawn value needs a new signature only while the withdrawal hides another author's older value.
       .filter(([name, records]) => ownerOf(name) === undefined && records.some(({ value }) => value.value))
       .map(([name]) => ({ name, value: this.#newest(name)?.value.value }))
       .toSorted((a, b) => (a.value?.length ?? 0) - (b.value?.length ?? 0));
-    // With the same version: the author may have chosen the highest valid one, and its next change must still win.
+    // Do not raise the version. The original author may have chosen the highest valid one, and that author's next
+    // change must still replace this host's copy.
     return values.flatMap((named) => keptOrReported(named, this.#share(named, 0)));
   }
 
@@ -258,7 +277,8 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     const { name } = named;
     if (!this.#mayWrite(this.#self, name)) return [notAdmin];
     if (!this.#isWithinConfinement(this.#self, named)) return [confined];
-    const [key, content] = [keyOf(this.#self, name), contentOf(named)];
+    const key = keyOf(this.#self, name);
+    const content = contentOf(named);
     const limit = { group: this.#self, ...authorLimit };
     if (!this.#set.hasRoomFor(limit, key, content, this.#isAdmin(this.#self))) return [full];
     const version = versionsAhead + (this.#newest(name)?.version ?? this.#lostVersions.get(name) ?? 0);
@@ -281,7 +301,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     try {
       passes = isShallow(named.value) && confinement(named.name, named.value);
     } catch {
-      // Refused like a value that fails the test.
+      // A value that makes the confinement test throw is refused like a value that fails the test.
       ignoreError("unreadable-value-is-refused");
     }
     this.#verdicts.set(named, { confinement, passes });
@@ -292,7 +312,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return this.#authors?.isAdmin(author) === true;
   }
 
-  /** A host keeps its own names also when it is not a member: it answers for its containers. */
+  /** Whether `author` may write `name`. This host may write its own names even as a non-member, for its containers. */
   #mayWrite(author: PeerKey, name: string): boolean {
     const isOwn = author === this.#self && ownerOf(name) === author;
     return isOwn || this.#authors?.mayWrite(author, name) !== false;
@@ -317,7 +337,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
 
   #remove(record: SignedRecord<Named>): void {
     const { name } = record.value;
-    const left = (this.#byName.get(name) ?? []).filter((other) => other !== record);
+    const left = (this.#byName.get(name) ?? []).filter((existing) => existing !== record);
     if (left.length > 0) this.#byName.set(name, left);
     else {
       this.#byName.delete(name);
@@ -337,7 +357,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   }
 }
 
-/** For writes that no request waits for. */
+/** Turns refusals into the event `value-not-kept`. Used for writes that have no API request to report a refusal to. */
 function keptOrReported({ name }: Named, outputs: readonly SharedValuesOutput[]): readonly SharedValuesOutput[] {
   return outputs.map((output) => (output.kind === "refused" ? event("error", "value-not-kept", { name }) : output));
 }
@@ -367,8 +387,8 @@ const full: Refusal = {
 };
 
 /**
- * The authors of a mesh: a member writes the names that begin with its key, and an admin all that belong to no host,
- * such as policies.
+ * Returns the write permissions of a mesh: a member may write the names that begin with its key, and an admin may
+ * write all names that belong to no host, such as policies.
  */
 export function authorsOf(members: { isMember(peer: PeerKey): boolean; isAdmin(peer: PeerKey): boolean }): Authors {
   return {
@@ -389,12 +409,12 @@ export function needsAdmin(name: string): boolean {
   return ownerOf(name) === undefined;
 }
 
-/** The host that alone may write this name. */
+/** Returns the key of the only host that may write `name`, or undefined if the name belongs to no host. */
 function ownerOf(name: string): string | undefined {
   return ownedName.exec(name)?.[1];
 }
 
-/** The key in the record set. A name that several hosts write has a record for each of them. */
+/** Returns a value's key in the record set. A name that several hosts may write has one record for each author. */
 function keyOf(author: PeerKey, name: string): string {
   return ownerOf(name) === undefined ? `${name} ${author}` : name;
 }
@@ -404,24 +424,26 @@ function readNamed({ author, epoch, version, content }: Envelope): ReturnType<Re
   const name = String.fromCharCode(...content.subarray(0, end === -1 ? content.length : end).subarray(0, 513));
   const value = end === -1 ? undefined : content.subarray(end + 1);
   if (!namePattern.test(name) || (value?.length ?? 0) > valueBytesMax) return failed("name-or-length");
-  if (![undefined, author].includes(ownerOf(name) as PeerKey)) return failed("name-of-another-host");
+  const owner = ownerOf(name);
+  if (owner !== undefined && owner !== author) return failed("name-of-another-host");
   if (epoch !== 0 || version < 1) return failed("version");
   return ok({ key: keyOf(author, name), value: { name, value } });
 }
 
-/** Whether other hosts accept it: a host shares no others. */
+/** Whether the name's form and the value's size and nesting are within the limits that other hosts enforce. */
 export function isShareable(name: string, value: Uint8Array | undefined): boolean {
   return namePattern.test(name) && (value === undefined || (value.length <= valueBytesMax && isShallow(value)));
 }
 
-/** The name, and after a zero byte the value. Exported for tests that write records as another host. */
+/** Encodes a record's content: the name, a zero byte and the value. Exported for tests that write as another host. */
 export function contentOf({ name, value }: Named): Uint8Array {
   return value === undefined ? utf8Encode(name) : concatBytes(utf8Encode(name), Uint8Array.of(0), value);
 }
 
 /**
- * Whether JSON has at most `depthMax` levels. Functions that handle nested data call themselves for each level, and how many levels
- * they survive depends on the stack at that moment: a value that was read without an exception once may end the process later.
+ * Whether the JSON text in `value` has at most `depthMax` levels. Functions that handle nested data are recursive, and
+ * the depth at which they overflow depends on the stack at that moment. So a deeply nested value that was parsed once
+ * without an exception could still crash the process later.
  */
 function isShallow(value: Uint8Array): boolean {
   let depth = 0;
@@ -429,9 +451,12 @@ function isShallow(value: Uint8Array): boolean {
   for (let at = 0; at < value.length; at++) {
     const character = String.fromCharCode(value[at] as number);
     if (character === '"') isInText = !isInText;
-    else if (isInText) at += character === "\\" ? 1 : 0;
-    else if ("[{".includes(character) && ++depth > depthMax) return false;
-    else if ("]}".includes(character)) depth--;
+    else if (isInText) {
+      if (character === "\\") at++;
+    } else if ("[{".includes(character)) {
+      depth++;
+      if (depth > depthMax) return false;
+    } else if ("]}".includes(character)) depth--;
   }
   return true;
 }

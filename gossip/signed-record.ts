@@ -14,14 +14,17 @@ import { type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 
-/** Leaves room for the envelope in one gossip payload. */
+/** The maximum size of a record's content. It leaves room for the record's header in one gossip payload. */
 export const contentBytesMax = 196_608;
 /** A payload may exceed this size by one record. */
 const payloadBytesSoftMax = 32_768;
-/** A higher version is not a valid one. */
+/** The highest version that the 6 bytes in a record's header can hold. */
 export const versionMax: number = 2 ** 48 - 1;
 
-const [signatureLength, keyLength, epochLength, versionLength] = [64, 32, 4, 6];
+const signatureLength = 64;
+const keyLength = 32;
+const epochLength = 4;
+const versionLength = 6;
 const epochStart = signatureLength + keyLength;
 const versionStart = epochStart + epochLength;
 const contentStart = versionStart + versionLength;
@@ -33,7 +36,7 @@ const idLength = 16;
 /** The scope of a signature: it is valid only for this kind and this context. */
 export interface SignatureDomain {
   readonly kind: string;
-  /** For example the id of a mesh. Its length is the same for all records of a kind. */
+  /** Further signed bytes, for example the id of a mesh. Their length is the same for all records of a kind. */
   readonly context: Uint8Array;
 }
 
@@ -72,7 +75,7 @@ export function joinRecord(
   return concatBytes(signature, publicKey, new Uint8Array(order.buffer), content);
 }
 
-/** Undefined: too short or too long. The signature is checked by `isSigned`. */
+/** Parses a record's header. Returns undefined if the record is too short or too long. `isSigned` verifies it. */
 export function openRecord(crypto: Crypto, received: Uint8Array): Envelope | undefined {
   if (received.length < contentStart || received.length > contentStart + contentBytesMax) return undefined;
   const bytes = plain(received);
@@ -87,7 +90,7 @@ export function openRecord(crypto: Crypto, received: Uint8Array): Envelope | und
   };
 }
 
-/** Whether the author signed it for this domain. */
+/** Whether the record has a valid signature of its author for `domain`. */
 export function isSigned(crypto: Crypto, domain: SignatureDomain, { bytes }: Pick<Envelope, "bytes">): boolean {
   const publicKey = bytes.subarray(signatureLength, epochStart);
   const message = concatBytes(prefixOf(domain), bytes.subarray(signatureLength));
@@ -103,12 +106,12 @@ export function authorOf(bytes: Uint8Array): PeerKey {
   return peerKeyOf(bytes.subarray(signatureLength, epochStart));
 }
 
-/** Epoch and version, 10 bytes: the greater the newer. */
+/** Returns the 10 bytes of a record's epoch and version. Compared bytewise, the greater value is the newer record. */
 export function orderBytes(bytes: Uint8Array): Uint8Array {
   return bytes.subarray(epochStart, contentStart);
 }
 
-/** Positive when `a` is newer; zero for equally new ones. */
+/** Returns a positive number if `a` is newer than `b`, and zero if both have the same epoch and version. */
 export function compareAge(a: Envelope, b: Envelope): number {
   return a.epoch - b.epoch || a.version - b.version;
 }
@@ -134,12 +137,13 @@ export function* payloadsOf(records: Iterable<Envelope>): Generator<Uint8Array> 
     bytes += record.bytes.length;
     if (bytes < payloadBytesSoftMax) continue;
     yield encodeRecords(open);
-    [open, bytes] = [[], 0];
+    open = [];
+    bytes = 0;
   }
   if (open.length > 0) yield encodeRecords(open);
 }
 
-/** The bytes of each record; undefined when a length is wrong. */
+/** Splits a payload into the bytes of its records. Returns undefined if a length prefix is invalid. */
 export function decodeRecords(payload: Uint8Array): readonly Uint8Array[] | undefined {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
   const records: Uint8Array[] = [];

@@ -2,13 +2,13 @@
  * Unicasts: a payload for one peer, signed by its source and forwarded from next hop to next hop. The destination alone
  * checks the signature, which covers source, destination, channel and payload.
  *
- * A unicast may be lost; the channel's owner asks again. A relay that sends one again within ten minutes is ignored, unless very
- * many others came since (`seen-messages.ts`). After that a replay is possible, so an answer must contain the number or nonce of its
- * question.
+ * A unicast may be lost, and then the module that owns the channel asks again. A unicast that a relay replays within
+ * ten minutes is ignored, unless very many others came since (`seen-messages.ts`). After that a replay is possible, so
+ * a reply must contain the number or nonce of its request.
  *
- * While views differ, next hops may form a loop. A unicast never returns to the neighbour that it came from, and the hop
- * limit ends the loop; a hop that is not known to lead to the destination counts as `detourHops`. O(1), and one signature or
- * verification at each end.
+ * While peers disagree on the topology, next hops may form a loop. A unicast never returns to the neighbour that it
+ * came from, and the hop limit ends the loop. A hop normally lowers that limit by 1, but by `detourHops` if the next
+ * hop is only a guess. Cost: O(1), and one signature or verification at each end.
  */
 import { concatBytes, utf8Encode } from "../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
@@ -27,7 +27,7 @@ type UnicastFrame = Extract<Frame, { kind: "unicast" }>;
 
 const signatureLabel = utf8Encode("weave unicast 1\0");
 
-/** `identity` is the unicast's source. */
+/** Encodes and signs a unicast. `identity` must be the identity of the unicast's source. */
 export function signUnicast(crypto: Crypto, identity: Identity, unicast: Unicast): SignedUnicast {
   const original = encodeUnicast(unicast);
   return { original, signature: crypto.sign(identity.seed, concatBytes(signatureLabel, original)) };
@@ -62,14 +62,14 @@ export class Unicasts {
     this.#forward(from, unicast, signed, hopLimit);
   }
 
-  /** True once for each unicast that its source signed. */
+  /** Whether the unicast has a valid signature of its source and is not a replay. Reports a forged signature. */
   #admit(now: Millis, from: PeerKey, { source, channel }: Unicast, signed: SignedUnicast): boolean {
     if (isSignedBy(this.#relay.crypto, source, signed)) return this.#seen.admit(now, signed.signature);
     this.#relay.outbox.report("unicastsForged", "warn", "gossip-unicast-forged", { source, from, channel });
     return false;
   }
 
-  /** `hopLimit`: how many more links it may cross. */
+  /** Sends a unicast to the next hop. `hopLimit` is the number of links that the unicast may still cross. */
   #forward(from: PeerKey | undefined, unicast: Unicast, signed: SignedUnicast, hopLimit: number): void {
     const { source, destination, channel } = unicast;
     const { routes } = this.#relay;

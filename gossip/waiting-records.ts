@@ -15,7 +15,7 @@ export class WaitingRecords<R extends Pick<Envelope, "id" | "bytes">> {
     return this.#records.size;
   }
 
-  /** The oldest first. */
+  /** Returns the waiting records in the order of their arrival. */
   values(): Iterable<R> {
     return this.#records.values();
   }

@@ -36,7 +36,7 @@ export const nonceBytes = 8;
 const signatureBytes = 64;
 
 export interface Broadcast {
-  /** Not authenticated. */
+  /** The peer that the broadcast claims to come from. The claim is not authenticated. */
   readonly source: PeerKey;
   readonly nonce: Uint8Array;
   readonly channel: string;
@@ -59,11 +59,11 @@ export interface SignedUnicast {
 
 export interface ChannelHash {
   readonly channel: string;
-  /** 16 hex digits. */
+  /** The hash of the channel's digest, as 16 hex digits. */
   readonly hash: string;
 }
 
-/** `original` are the source's bytes. */
+/** A decoded message from a neighbour. `original` holds the bytes as the source encoded them, for forwarding. */
 export type Frame =
   | Exchange
   | {
@@ -90,7 +90,7 @@ export function encodeUnicast({ source, destination, ...others }: Unicast): Uint
   return encodeAs(gossip.Unicast, { ...others, source: keyBytes(source), destination: keyBytes(destination) });
 }
 
-/** The frame for one more link; `original` is from `encodeBroadcast`, or as received. */
+/** Encodes the frame that carries a broadcast over one link. `original` is from `encodeBroadcast`, or as received. */
 export function encodeBroadcastFrame(original: Uint8Array, hopLimit: number, root: PeerKey | undefined): Uint8Array {
   return encodeAs(gossip.Envelope, { hopLimit, root: root && keyBytes(root), broadcast: original });
 }
@@ -105,7 +105,7 @@ export function encodeExchange(exchange: Exchange): Uint8Array {
   return encodeAs(gossip.Envelope, { summary: { channels, answer: exchange.answer } });
 }
 
-/** The decoded payload is a view of `bytes`, which must not change afterwards. Copy what you keep. */
+/** Decodes a neighbour's message. Its payload is a view of `bytes`, which must not change. Copy what you keep. */
 export function decodeFrame(bytes: Uint8Array): Result<Frame> {
   if (bytes.length > gossipFrameBytesMax) return failed("frame-length");
   const decoded = decodeSafely(bytes, (input) => gossip.Envelope.decode(input));

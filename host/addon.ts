@@ -1,18 +1,30 @@
-/** The native half of this module (`native/`): kernel interfaces that Node lacks. */
+/**
+ * The native addon (`native/`), for kernel interfaces that Node lacks. A parameter `netns` is the path of a network
+ * namespace, or empty for the process's own. A parameter `device` is an interface index.
+ */
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 
 interface Addon {
-  /** 0, or an errno. Call it once. `changed` is called when `takeChanges` has something to report. */
+  /**
+   * Subscribes to the kernel's netlink notifications. Call it once. `changed` is called when `takeChanges` has
+   * something to report. Returns 0, or an errno.
+   */
   openWatch(changed: () => void): number;
-  /** Bits, which kernel/watch.ts names; netlink messages about interfaces; the nftables tables that other programs changed. */
+  /**
+   * Returns the changes since the last call: a bit mask of their kinds (kernel/watch.ts), the raw netlink messages
+   * about interfaces, and the names of the nftables tables that other programs changed.
+   */
   takeChanges(): readonly [bits: number, messages: Buffer, ...tables: string[]];
   /**
-   * A descriptor, or a negative errno. `netns`: a path, empty for our own namespace. `isForChanges`: `takeChanges` does
-   * not report changes made through it.
+   * Opens a netlink socket. With `isForChanges`, `takeChanges` does not report the nftables changes that are made
+   * through this socket. Returns a descriptor, or a negative errno.
    */
   openNetlink(netns: string, protocol: number, isForChanges: boolean): number;
-  /** A descriptor, or a negative errno. With an empty `peer` it does not connect, and a TCP socket listens. */
+  /**
+   * Opens and binds a TCP or UDP socket, and connects it to `peer`. If `peer` is empty, a TCP socket listens instead.
+   * Returns a descriptor, or a negative errno.
+   */
   openSocket(
     netns: string,
     isStream: boolean,
@@ -23,53 +35,72 @@ interface Addon {
     peer: string,
     peerPort: number,
   ): number;
-  /** A TCP socket that is bound to the interface with this index and not connected yet, or a negative errno. */
+  /** Opens an unconnected TCP socket that is bound to an interface. Returns its descriptor, or a negative errno. */
   openOnDevice(isIpv6: boolean, device: number): number;
   /** Sets SO_REUSEADDR. */
   sharePort(socket: number, isShared: boolean): void;
-  /** Sends a datagram without content, if that is possible at once. */
+  /** Sends an empty UDP datagram without blocking. Errors are ignored. */
   sendEmpty(socket: number, address: string, port: number): void;
-  /** `NAMESPACE udp ADDRESS PORT`, the same with `tcp` for a listener, or `NAMESPACE nftables`. Empty for other descriptors. */
+  /**
+   * Describes a descriptor: `NAMESPACE udp ADDRESS PORT`, `NAMESPACE tcp ADDRESS PORT` for a listener, or
+   * `NAMESPACE nftables` for a netfilter netlink socket. Returns an empty string for any other descriptor.
+   */
   describeSocket(descriptor: number): string;
-  /** The kernel's messages in answer, or an errno. One at a time for each descriptor. */
+  /**
+   * Sends netlink messages, and resolves to the kernel's reply or to an errno. Calls on a descriptor must not overlap.
+   * @param isLast close the descriptor afterwards
+   * @param wanted keep only the reply messages that contain one of these byte strings
+   */
   askNetlink(
     descriptor: number,
     messages: Buffer,
     isLast: boolean,
     wanted?: readonly Buffer[],
   ): Promise<Buffer | number>;
-  /** 0, or a negative errno. */
+  /** Writes a file below /proc/sys in a network namespace. Returns 0, or a negative errno. */
   writeSysctl(netns: string, file: string, value: string): number;
   /** Creates a persistent TAP device with several queues. Returns a negative errno if it fails. */
   createTap(netns: string, name: string): number;
-  /** 0, or an errno. */
+  /** Waits until netfilter has finished with all packets that it is evaluating now. Resolves to 0, or to an errno. */
   packetsGone(): Promise<number>;
-  /** A descriptor, or a negative errno. It receives frames of this EtherType, and sends with this mark. */
+  /**
+   * Opens a packet socket that receives the frames of one EtherType, and sends frames with the packet mark `mark`.
+   * Returns a descriptor, or a negative errno.
+   */
   openPacketSocket(device: number, etherType: number, mark: number): number;
   takeFrames(socket: number, count: number): readonly Uint8Array[];
-  /** 0, or an errno. */
+  /** Sends an Ethernet frame through a packet socket. Returns 0, or an errno. */
   sendFrame(socket: number, device: number, frame: Uint8Array): number;
-  /** 1 or 0. */
+  /** Returns 1 if the interface is up and has a carrier, and 0 otherwise. */
   hasCarrier(socket: number, device: number): number;
-  /** A descriptor that does not block and reads the trace messages of nftables, or a negative errno. */
+  /** Opens a non-blocking socket for the trace messages of nftables. Returns its descriptor, or a negative errno. */
   openTrace(): number;
-  /** A descriptor, or a negative errno. `program`: the descriptor of native/probe.bpf.c. */
+  /**
+   * Creates a TAP device for test packets. `program` is the descriptor of the BPF program in native/probe.bpf.c.
+   * Returns the device's descriptor, or a negative errno.
+   */
   openInjector(program: number): number;
-  /** Descriptors by name; a negative errno if the kernel refuses `NAME.bpf.o`; undefined if weave-bpf does not reply. */
+  /**
+   * Loads `NAME.bpf.o`, and returns the descriptors of its programs and maps by name. Returns a negative errno if the
+   * kernel refuses the object, and undefined if the loader weave-bpf does not reply.
+   */
   loadBpf(folder: string, name: string): Readonly<Record<string, number>> | number | undefined;
-  /** These three return 0, or a negative errno. */
+  /** The functions that set, read and delete an element of a BPF map return 0, or a negative errno. */
   setBpfElement(map: number, key: Uint8Array, value: Uint8Array): number;
   readBpfElement(map: number, key: Uint8Array, value: Uint8Array): number;
   deleteBpfElement(map: number, key: Uint8Array): number;
-  /** A descriptor, or a negative errno. */
+  /** Attaches a BPF program to an interface (BPF_LINK_CREATE). Returns the link's descriptor, or a negative errno. */
   linkBpf(program: number, device: number, attachType: number, flags: number): number;
-  /** Sends an IP packet with its header. 0, or a negative errno. */
+  /** Sends a raw IP packet, which includes its IP header. Returns 0, or a negative errno. */
   sendPacket(netns: string, packet: Uint8Array): number;
-  /** 0, or an errno. Another process that opens the file for writing then waits until the descriptor is closed, for up to 45 seconds. */
+  /**
+   * Takes a read lease (fcntl(2)). Another process that opens the file for writing then blocks until the descriptor is
+   * closed, for up to 45 seconds. Returns 0, or an errno.
+   */
   takeReadLease(file: number): number;
-  /** 1 if such a process waits, or has stopped waiting; else 0. */
+  /** Returns 1 if another process waits to write the leased file, or has stopped waiting. Returns 0 otherwise. */
   isLeaseBroken(file: number): number;
-  /** Begins a collection that V8 does in steps, and that also compacts the heap and returns its free pages. */
+  /** Starts an incremental garbage collection in V8, which also compacts the heap and returns its free pages. */
   beginCompaction(): void;
   /** Returns the free pages of the C library's heap to the kernel. */
   returnFreeMemory(): void;

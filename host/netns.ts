@@ -1,16 +1,20 @@
 /**
- * Network namespaces. One is entered by path (`/run/netns/NAME`, `/proc/PID/ns/net`) and identified by device and inode
- * of that file, which differ for any two namespaces alive at the same time and stay while the namespace lives.
+ * Network namespaces. A namespace is entered by a path (`/run/netns/NAME`, `/proc/PID/ns/net`). It is identified by
+ * the device and inode of that file, which are constant and unique for as long as the namespace exists.
  */
 import { statSync } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
+import { fallBackTo } from "../base/ignored-errors.ts";
 import { hostError } from "./error.ts";
 
 /** `DEVICE:INODE` of the namespace's file. */
 export type NetnsIdentity = string;
 
 const ownFile = statSync("/proc/self/ns/net", { bigint: true });
-/** The namespace that we run in: a process of Node stays where it began. */
+/**
+ * The identity of this process's network namespace.
+ * It is constant, because the process never leaves that namespace.
+ */
 export const ownNetnsIdentity: NetnsIdentity = identityOf(ownFile);
 
 /** Where `ip netns` keeps named namespaces. */
@@ -29,10 +33,11 @@ export function notANamespace(path: string): Error {
   });
 }
 
-/** Undefined if the path is not a network namespace. */
+/** Returns the identity of the network namespace at `path`, or undefined if the path is not a namespace. */
 export async function netnsIdentityIfAny(path: string): Promise<NetnsIdentity | undefined> {
   try {
-    // A leftover file of a deleted namespace is on tmpfs. Living namespaces are on nsfs, where all share one device.
+    // Compare the device number: a live namespace is on the file system nsfs, as this process's own is. A deleted
+    // namespace may leave an ordinary file on tmpfs.
     const file = await stat(path, { bigint: true });
     return file.dev === ownFile.dev ? identityOf(file) : undefined;
   } catch {
@@ -40,16 +45,16 @@ export async function netnsIdentityIfAny(path: string): Promise<NetnsIdentity | 
   }
 }
 
-/** A path for each other namespace that has a name or a process. O(processes). */
+/** Returns a path for each network namespace that has a name or a process, except this process's. O(processes). */
 export async function listNamespaces(): Promise<readonly string[]> {
   return [...(await namespacesByIdentity()).values()];
 }
 
-/** As `listNamespaces`. */
+/** Returns the same paths as `listNamespaces`, keyed by the identity of their namespace. */
 export async function namespacesByIdentity(): Promise<ReadonlyMap<NetnsIdentity, string>> {
-  const names = await readdir(namedNamespaces).catch(() => []);
+  const names = await readdir(namedNamespaces).catch(fallBackTo([], "named-namespaces-are-unreadable"));
   const pids = (await readdir("/proc")).map(Number).filter(Number.isInteger);
-  // The oldest process of a namespace usually has the lowest id, and is the last to end.
+  // Prefer low process ids: a namespace's oldest process usually has the lowest id, and is the last to exit.
   pids.sort((a, b) => a - b);
   const paths = new Map<NetnsIdentity, string>();
   for (const path of [...names.map(netnsOfName), ...pids.map(netnsOfProcess)]) {

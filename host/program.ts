@@ -1,6 +1,7 @@
 /**
- * Our own programs, by name: `router/main` is TypeScript in a clone and JavaScript in a package, whose bundler puts
- * files together but keeps programs, and the files beside them, one folder below the root.
+ * Locates weave's own programs by name. `router/main`, for example, is a TypeScript file in a clone and a JavaScript
+ * file in a package. The package's bundler merges files, but puts each program and its chunks one folder below the
+ * root. So the root is the parent of this file's folder in both cases.
  */
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -14,18 +15,19 @@ export function programPath(name: string): string {
 }
 
 /**
- * The heap doubles at most before V8 collects old objects, and the router may collect them itself (router/heap.ts). The baseline
- * compiler would take 3 MB (decision 0101). With such flags Node discards the compiled code of its own modules, which would
+ * The V8 flags of the router. The heap may at most double before V8 collects old objects, and the router may start a
+ * collection itself (router/process/heap.ts). The baseline compiler is off, because it would take 3 MB (decision 0101).
+ * CLI commands run without these flags: with them, Node discards the cached code of its built-in modules, which would
  * cost each command a quarter of its time.
  */
 export const routerFlags = ["--heap-growing-percent=100", "--expose-gc", "--no-sparkplug"] as const;
 
-/** Node's arguments for a program in the folder `router`. All have the same flags, so they share one compile cache. */
+/** Returns Node's arguments for a program in `router/`. They all get the same flags, so they share a compile cache. */
 export function routerProgram(name: string): readonly string[] {
   return [...new Set([...process.execArgv, ...routerFlags]), programPath(`router/${name}`)];
 }
 
-/** Whether a word of a command line is the path of that program, of any installation and release. */
+/** Whether a command-line argument is the path of the program `name`, in any installation and release of weave. */
 export function isProgram(word: string, name: string): boolean {
   return ["", ".ts", ".js", ".sh"].some((extension) => word.endsWith(`/${name}${extension}`));
 }

@@ -1,7 +1,8 @@
 /**
- * The only place that starts a program. Arguments are arrays, never a shell's words; every run has a time limit and a
- * limit on its output; a failure is a `WeaveError` with code `HOST_COMMAND_FAILED` that names the command and its
- * standard error. Cost: 2 to 3 ms a program. Secrets go through `input` or a file, never through arguments.
+ * Starts other programs; no other TypeScript file in host/ does. Arguments are passed as an array, never through a
+ * shell. Every run has limits on its time and on its output. A failure is a `WeaveError` with the code
+ * `HOST_COMMAND_FAILED`, which quotes the command and its standard error. Starting a program costs 2 to 3 ms. Pass
+ * secrets through `input` or a file, never as arguments.
  *
  * A program is run inside another network namespace with `nsenter --net`, not with `ip netns exec`: the latter mounts a
  * new /sys, which hides the cgroups from container runtimes.
@@ -16,7 +17,7 @@ import type { Readable } from "node:stream";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { wholeText } from "../base/streams.ts";
 import { hostError } from "./error.ts";
-import { installCommand } from "./packages.ts";
+import { installCommand } from "./system/packages.ts";
 
 export interface RunOptions {
   /** Path of the network namespace to run in; our own when absent. */
@@ -35,11 +36,11 @@ export interface RunResult {
   readonly stderr: string;
 }
 
-/** For `acceptStatus`. */
+/** A value for `acceptStatus` that accepts every exit status. */
 export const anyStatus: readonly number[] = Array.from({ length: 256 }, (_, status) => status);
 
 const timeoutMsDefault = 10_000;
-/** A listing of 10,000 interfaces in JSON takes about 8 MB. */
+/** The limit on a program's output. For comparison, a JSON listing of 10,000 interfaces takes about 8 MB. */
 const outputBytesMax = 32 * 1024 * 1024;
 const stderrCharactersShown = 2_000;
 
@@ -47,7 +48,7 @@ const stderrCharactersShown = 2_000;
 export async function run(command: string, args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   const [program, ...words] = inNamespace(options.netns, command, args);
   const child = spawn(program, words, {
-    // In a session of its own, so that Ctrl-C at a terminal reaches only us and does not kill it half-way.
+    // Start the program in its own session, so that Ctrl-C at a terminal does not kill it in the middle of its work.
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
     env: { ...process.env, LC_ALL: "C", ...options.environment },
@@ -63,7 +64,7 @@ export async function run(command: string, args: readonly string[], options: Run
   const deadline = setTimeout(() => stop(`took longer than ${timeoutMs} ms`), timeoutMs);
   const read = (stream: Readable) =>
     wholeText(stream.setEncoding("utf8"), outputBytesMax).catch((error: Error) => stop(`printed ${error.message}`));
-  // A program that ends without reading its input is judged by its status, not by the broken pipe.
+  // Ignore a broken pipe. If a program exits without reading its input, its exit status decides about success.
   child.stdin.on("error", () => ignoreError("exit-status-reports-closed-stdin")).end(options.input ?? "");
   const [[status, signal], stdout, stderr] = await Promise.all([
     once(child, "close"),
@@ -90,13 +91,16 @@ export interface BackgroundOptions {
   readonly logFile?: string | undefined;
   readonly workingDirectory?: string | undefined;
   readonly environment?: Readonly<Record<string, string>> | undefined;
-  /** A Node program gets this as its first message, and keeps listening in our namespace, whatever its own. */
+  /**
+   * A listening socket to hand over to a Node program, as its first IPC message. The socket stays in this process's
+   * network namespace, even if the program runs in another.
+   */
   readonly server?: Server | undefined;
 }
 
 /**
- * Starts a program in a session of its own, which outlives us, and returns its process id. `nsenter` becomes the
- * program, so the id is the program's own.
+ * Starts a program in its own session, so that it outlives this process, and returns its process id. `nsenter` execs
+ * the program, so the id is correct with `netns` too.
  * @throws HOST_COMMAND_MISSING
  */
 export async function runInBackground(
@@ -122,7 +126,7 @@ export async function runInBackground(
   }
 }
 
-/** False if there is no such process any more. */
+/** Sends a signal to a process; 0 only tests for its existence. Returns false if the process does not exist. */
 export function signalProcess(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, signal);
@@ -139,13 +143,16 @@ async function handOver(child: ChildProcess, server: Server): Promise<void> {
   child.disconnect();
 }
 
-/** A program that answers as long as we live, and ends with us: its input is closed then. */
+/** A long-running helper program. When this process exits, the helper's standard input closes, which ends it too. */
 export interface Resident {
   write(text: string): void;
   readonly stop: () => void;
 }
 
-/** Starts a resident program. `onLine` gets each line of its output; `onEnd` is called once, also if it does not start. */
+/**
+ * Starts a helper program. `onLine` gets each line of its output. `onEnd` is called once, when the program exits or
+ * fails to start.
+ */
 export function runResident(
   command: string,
   netns: string | undefined,
@@ -175,8 +182,8 @@ export function runResident(
 }
 
 /**
- * Runs a program on our own terminal: input, output and error are ours, and so are the signals that we get meanwhile.
- * Returns its exit status; 128 + the signal's number when a signal ended it, as shells do.
+ * Runs a program in the foreground: it shares this process's standard streams, and gets the signals that this process
+ * receives meanwhile. Returns its exit status, or 128 plus the signal's number if a signal ended it, as shells do.
  * @throws HOST_COMMAND_MISSING
  */
 export async function runInForeground(
@@ -187,10 +194,10 @@ export async function runInForeground(
   let child: ChildProcess | undefined;
   const passed = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
   const pass = (signal: NodeJS.Signals) => {
-    // A terminal sends its signals to the whole group, the child included, so pass on only those that reached us alone.
+    // A terminal sends SIGINT and SIGQUIT to the whole process group, so the child has received them already.
     if (!(process.stdin.isTTY && (signal === "SIGINT" || signal === "SIGQUIT"))) child?.kill(signal);
   };
-  // Listen before the start: the program's first output may trigger a signal.
+  // Install the handlers before the program starts, because its first output may prompt someone to send a signal.
   for (const signal of passed) process.on(signal, pass);
   try {
     child = spawn(command, args, { stdio: "inherit", env: { ...process.env, ...environment } });

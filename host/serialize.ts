@@ -1,20 +1,23 @@
 /** Queues for asynchronous jobs, which run in the order of their calls. */
 
 /**
- * Runs jobs one at a time. Each begins when the earlier ones have settled, and never within the call, so that the
- * caller may still change the state that the job will read.
+ * Returns a queue that runs jobs one at a time. A job begins when the earlier jobs have settled. It never begins
+ * synchronously, so the caller may still change the state that the job will read.
  */
 export function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();
   return (work) => {
     const mine = last.then(() => work());
-    // Only its caller gets a failure; the next job runs regardless.
+    // A failure goes only to the job's own caller. The next job runs regardless.
     last = Promise.allSettled([mine]);
     return mine;
   };
 }
 
-/** For work that handles everything that is due: runs are serialized, and all callers that wait share the next run. */
+/**
+ * Returns a function that runs `work` one call at a time, and merges all waiting calls into a single next run. Use it
+ * for work that handles everything that is pending.
+ */
 export function coalesced<Result = void>(work: () => Promise<Result>): () => Promise<Result> {
   const serialize = oneAtATime();
   let next: Promise<Result> | undefined;
@@ -27,7 +30,10 @@ export function coalesced<Result = void>(work: () => Promise<Result>): () => Pro
   };
 }
 
-/** For work that many changes ask for: at once, or later where it would take more than one part in `share` of the time. */
+/**
+ * Returns a throttled form of `work`. After a run, the next run waits `share` times as long as that run took, so the
+ * work takes about 1/`share` of the time at most. Calls during the wait are merged into one run.
+ */
 export function sparingly(work: () => void, share = 20): () => void {
   let notBefore = 0;
   let timer: NodeJS.Timeout | undefined;

@@ -1,7 +1,7 @@
 /**
- * Checks of the addresses and subnets that users ask for. The first and the last address of a subnet (network and broadcast)
- * are never given to a container, neither of the mesh's range nor of the subnet asked for. An address that ends in .0 or .255 is given
- * only to a user who asks for it.
+ * Checks the addresses and subnets that users ask for. A container never gets the first or the last address (network
+ * and broadcast) of the mesh's range, or of the requested subnet. An address that ends in .0 or .255 is given only to a
+ * user who asks for it.
  */
 
 import { type Cidr, cidrSize, formatCidr, formatIpv4, type Ipv4, networkOf } from "../base/address.ts";
@@ -14,24 +14,27 @@ export function refusal(code: string, message: string): Refusal {
   return { ok: false, code, message };
 }
 
-/** The addresses of `subnet` that may be given. */
+/** Returns the addresses of `subnet` that a container may have: all but the network and the broadcast address. */
 export function givable(subnet: Cidr): Range {
   const { start, end } = rangeOf(subnet);
   return { start: start + 1, end: end - 1 };
 }
 
-/** Whether weave may choose the address. Some programs and firewalls take .0 and .255 for network and broadcast in any subnet. */
+/**
+ * Whether weave may choose this address by itself. It avoids addresses that end in .0 or .255, because some programs
+ * and firewalls treat them as network and broadcast addresses in any subnet.
+ */
 export function isChoosable(address: Ipv4): boolean {
   return address % 256 !== 0 && address % 256 !== 255;
 }
 
-/** How many addresses of `ranges` (sorted and apart) weave may choose in `subnet`. */
+/** Counts the addresses of `ranges` that weave may choose in `subnet`. `ranges` must be sorted and disjoint. */
 export function choosableCount(ranges: readonly Range[], subnet: Cidr): number {
   const below = (end: number) => end - Math.ceil(end / 256) - Math.floor(end / 256);
   return within(ranges, givable(subnet)).reduce((sum, { start, end }) => sum + below(end) - below(start), 0);
 }
 
-/** Why no address can be picked in `subnet`. */
+/** Returns the reason why no address can be allocated in `subnet`, or undefined if it is a valid subnet of `range`. */
 export function wrongSubnet(subnet: Cidr, range: Cidr): Refusal | undefined {
   if (networkOf(subnet) !== subnet.address) {
     return refusal("IPAM_SUBNET_INVALID", `${formatCidr(subnet)} has host bits: use its network address`);
@@ -48,7 +51,7 @@ export function wrongSubnet(subnet: Cidr, range: Cidr): Refusal | undefined {
   return undefined;
 }
 
-/** The reason why no container may have `address`; undefined: there is none. */
+/** Returns a refusal if `address` is the network or broadcast address of its subnet, and otherwise undefined. */
 export function wrongAddress(address: Cidr): Refusal | undefined {
   if (address.prefixLength > 30) return undefined;
   const offset = address.address - networkOf(address);
@@ -57,7 +60,7 @@ export function wrongAddress(address: Cidr): Refusal | undefined {
   return refusal("IPAM_ADDRESS_RESERVED", `${formatIpv4(address.address)} is the ${which} address of its subnet`);
 }
 
-/** `holder`: for example "container web (eth0)". */
+/** Returns the refusal for an address that is in use. `holder` names its user, for example "container web (eth0)". */
 export function inUse(address: Ipv4, holder: string): Refusal {
   return refusal(
     "IPAM_ADDRESS_IN_USE",
@@ -65,18 +68,18 @@ export function inUse(address: Ipv4, holder: string): Refusal {
   );
 }
 
-/** The holder of an address as an error names it. */
+/** Formats the holder of an address for error messages. */
 export function holderText({ container, interface: name }: AddressOwner): string {
   return `container ${container} (${name})`;
 }
 
-/** Whether a host with these terms may own all of `range`. */
-export function mayOwn({ networks }: HostTerms, range: Range): boolean {
+/** Whether a host may own all of `range`. A confined host may own only addresses of its permitted networks. */
+export function mayOwn({ networks }: Pick<HostTerms, "networks">, range: Range): boolean {
   return networks === undefined || without(range, joined(networks.map(({ subnet }) => rangeOf(subnet)))).length === 0;
 }
 
-/** Undefined: this host, with these terms, may have the addresses. */
-export function outsideNetworks(terms: HostTerms, wanted: Cidr): Refusal | undefined {
+/** Returns a refusal if this host is confined to networks that do not cover `wanted`, and otherwise undefined. */
+export function outsideNetworks(terms: Pick<HostTerms, "networks">, wanted: Cidr): Refusal | undefined {
   if (mayOwn(terms, rangeOf(wanted))) return undefined;
   return refusal(
     "NETWORK_REFUSED",

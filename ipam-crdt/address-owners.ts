@@ -1,11 +1,14 @@
-/** Which host owns an address: names and labels of containers count only if they come from there. */
+/**
+ * Looks up which host owns an address. A container's names and labels are trusted only if they come from the host that
+ * owns the container's address.
+ */
 
 import type { PeerKey } from "../base/host-id.ts";
 import { parseAsIpv4 } from "../base/ipv6.ts";
 import type { Genesis } from "./genesis.ts";
 import { contains, firstEndingAfter, type Range } from "./range.ts";
 
-/** Sorted and apart. More than one owner: they dispute the addresses. */
+/** Sorted, disjoint ranges with their owners. A range with more than one owner is disputed. */
 type Claims = readonly (Range & { readonly owners: readonly PeerKey[] })[];
 
 export class AddressOwners {
@@ -18,8 +21,8 @@ export class AddressOwners {
   }
 
   /**
-   * True also for each host that claims a disputed address; undefined: the address, IPv4 or IPv6, is not one of the mesh.
-   * O(log claims).
+   * Whether `host` owns `address`, which is IPv4 or IPv6. Each claimant of a disputed address counts as an owner.
+   * Returns undefined if the address is outside the mesh's range. Cost: O(log claims).
    */
   isOwner(host: PeerKey, address: string): boolean | undefined {
     const ipv4 = parseAsIpv4(this.#genesis.ipv6Prefix, address);

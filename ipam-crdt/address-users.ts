@@ -1,6 +1,7 @@
 /**
- * Which hosts may send from each address and get its packets (decision 0065): the owner, each claimant of a disputed address, and
- * the hosts that borrow a floating address. A pure function of the ring; O(claims + floating addresses).
+ * Computes which hosts may send from each address and get its packets (decision 0065): the owner, each claimant of a
+ * disputed address, and the hosts that borrow a floating address (one that can move between containers). A pure
+ * function of the ring; O(claims + floating addresses).
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -12,20 +13,20 @@ import { contains, firstEndingAfter, isWithinAny, joined, type Range, rangeOf, w
 import type { Usage } from "./record.ts";
 
 export interface UsedBlock extends Range {
-  /** The owners first. */
+  /** The hosts that may use these addresses: first the owners, then any borrowers of a floating address. */
   readonly hosts: readonly PeerKey[];
 }
 
 export interface AddressUsers {
   readonly range: Cidr;
   readonly ipv6Prefix: Uint8Array;
-  /** Sorted and apart. Addresses without an owner are missing. */
+  /** The address ranges with their users, sorted and disjoint. Addresses without an owner are not listed. */
   readonly blocks: readonly UsedBlock[];
   /** The addresses that their owners reserved as floating ones, each with the hosts that borrow it. */
   readonly floating: ReadonlyMap<Ipv4, readonly PeerKey[]>;
 }
 
-/** The limit for all hosts together. It bounds the datapath's table. */
+/** The maximum number of floating addresses of all hosts together. It bounds the size of the datapath's table. */
 const floatingTotalMax = 65_536;
 
 export function addressUsersOf(
@@ -37,7 +38,7 @@ export function addressUsersOf(
   const authors = [...usages]
     .filter(([, usage]) => usage.floating.length + usage.borrowed.length > 0)
     .toSorted(([a], [b]) => (a < b ? -1 : 1));
-  // Equal shares, so that no author displaces another one's addresses.
+  // Each host that lists floating addresses gets an equal share of the limit, so that none can crowd out the others.
   const share = Math.floor(floatingTotalMax / authors.length);
   for (const [author, usage] of authors)
     for (const address of usage.floating.slice(0, share)) {
@@ -50,8 +51,9 @@ export function addressUsersOf(
 }
 
 /**
- * Removes confined hosts from the addresses outside their networks. They may own such addresses from before they were confined, and
- * their records can borrow any floating address. `separate`: all networks of the mesh but the default one.
+ * Removes each confined host from the blocks outside the networks that it is permitted to use. A confined host may own
+ * such addresses from before it was confined, and it can declare that it borrows any floating address.
+ * `separate` lists all networks of the mesh except the default network.
  */
 export function withinTerms(
   blocks: readonly UsedBlock[],
@@ -74,13 +76,16 @@ export function withinTerms(
   });
 }
 
-/** Sorted and apart; undefined: all. The grant of the default network has all addresses but `others`. */
+/**
+ * Returns the sorted, disjoint ranges that a confined host may use, or undefined if the host is not confined.
+ * A grant of the default network (prefix length 0) covers all addresses except `others`, those of the other networks.
+ */
 function usableRanges({ networks }: HostTerms, others: readonly Range[]): readonly Range[] | undefined {
   if (networks === undefined) return undefined;
   return joined(networks.flatMap(({ subnet }) => without(rangeOf(subnet), subnet.prefixLength === 0 ? others : [])));
 }
 
-/** Cuts the floating addresses out of their claims, and joins neighbours with the same hosts. */
+/** Cuts the floating addresses out of their claims, and merges adjacent blocks that have the same hosts. */
 function blocksOf(claims: readonly Claim[], floating: AddressUsers["floating"]): readonly UsedBlock[] {
   const blocks: UsedBlock[] = [];
   const append = (start: Ipv4, end: Ipv4, hosts: readonly PeerKey[]) => {

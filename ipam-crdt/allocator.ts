@@ -1,7 +1,8 @@
 /**
- * Answers requests for addresses: at once if this host has free ones, later if the ring, the store check or space of
- * another host must come first. Idempotent: a container that has an address of the subnet gets that one again. Waiting
- * requests are tried in their order after each change; there are at most `pendingMax`.
+ * Answers requests for addresses. A request is answered at once if this host has a free address. Otherwise it waits for
+ * the ring, for the check that this host's store is current (store-check.ts), or for space from another host.
+ * Idempotent: a container that has an address of the subnet gets the same address again. At most `pendingMax` requests
+ * wait, and they are retried in order at each step.
  */
 import { type Cidr, formatCidr, formatIpv4, type Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -29,17 +30,20 @@ import type { Donor, SearchOutcome, SpaceRequests } from "./space-request.ts";
 
 const pendingMax = 4_096;
 
-/** Peers that an error names. */
+/** The maximum number of peers that an error message lists by name. */
 const namedMax = 4;
 
-/** Each comparison reads all addresses in use. */
+/** How many blocks are compared to find the emptiest. Few, because rating a block reads all addresses in use. */
 const blocksComparedMax = 16;
-/** Longer than a search for other space takes. */
+/**
+ * How long this host stops asking peers for addresses outside a request's `avoid` list after such a search failed. The
+ * pause is longer than the search for any other space that follows.
+ */
 const preferencePauseMs: Millis = 60_000;
 
-/** A host that owns so many addresses of a subnet has its reserve. */
+/** A host that owns this many addresses of a subnet does not request more space in advance. */
 const reserveMin = 16;
-/** Hosts take reserves only in subnets with so many addresses for each member. */
+/** Hosts request space in advance only in subnets that have at least this many addresses for each member. */
 const reserveRoomPerMember = 256;
 
 type ReserveRequest = Extract<IpamRequest, { readonly kind: "reserve" }>;
@@ -51,24 +55,30 @@ const remedy = "reconnect the host, or remove it for good with weave host rm --n
 
 type AddressRequest = Exclude<IpamRequest, { readonly kind: "leave" }>;
 
-/** The current state of the rest of address management. */
+/** A snapshot of the state of address management outside the allocator, for one step. */
 export interface Moment {
   readonly now: Millis;
-  /** The store is confirmed, or no peer could confirm it. */
+  /** Whether addresses may be assigned: peers have confirmed that the store is current, or the wait for them ended. */
   readonly mayGive: boolean;
-  /** A member that has not answered may use addresses that our store calls free. */
+  /**
+   * Whether some member has not sent its records since the launch. This host's store may then be outdated, and list
+   * addresses as free that the member uses.
+   */
   readonly isCautious: boolean;
   readonly left: boolean;
   readonly present: ReadonlySet<PeerKey>;
 }
 
 export interface AllocatorOptions {
-  /** The range of our options: used for claims before the ring exists. */
+  /**
+   * The configured range. Requests for a specific address are checked against it until the ring supplies the mesh's
+   * range.
+   */
   readonly range: Cidr;
-  /** The subnet for requests that name none; undefined: the whole range. */
+  /** The subnet for requests that name no subnet. If undefined, they use the whole range. */
   readonly defaultSubnet: Cidr | undefined;
   readonly random: Random;
-  /** A peer as errors name it. */
+  /** Returns a peer's name for error messages. */
   nameOf(peer: PeerKey): string;
 }
 
@@ -79,9 +89,12 @@ export class Allocator {
   readonly #outbox: Outbox;
   readonly #options: AllocatorOptions;
   readonly #pending = new Map<number, AddressRequest>();
-  /** Searches of this round, so that a thousand requests that wait for one range search it once. */
+  /** Caches the searches' outcomes for one `serve`, so that a thousand requests for one range search it only once. */
   #searched = new Map<string, SearchOutcome>();
-  /** Until then, peers are not asked for space outside the subnets to avoid. */
+  /**
+   * Until this time, peers are not asked for space outside a request's `avoid` list, because the last such search
+   * failed.
+   */
   #preferAgainAt: Millis = 0;
 
   constructor(
@@ -117,7 +130,10 @@ export class Allocator {
     if (body?.kind === "claim") this.#assigned.quarantineClaimed(body.address.address, now);
   }
 
-  /** Our store has caught up with the records that other hosts hold of us. */
+  /**
+   * Updates which addresses are quarantined. Call it when the check of the store (store-check.ts) has ended, and this
+   * host has the records that other hosts hold about it.
+   */
   caughtUp(moment: Moment): void {
     const { identity, ownership } = this.#replica;
     this.#assigned.caughtUp(joined(ownership?.claims.filter(({ owners }) => owners.includes(identity.key)) ?? []));
@@ -182,7 +198,8 @@ export class Allocator {
     const subnet = ipRange ?? whole;
     const wrong = wrongSubnet(subnet, range) ?? outsideNetworks(this.#terms, subnet);
     if (wrong) return wrong;
-    // An old copy of a store may name a holder that gave the address back: even this waits for the store check.
+    // Even a repeated request waits until the store is checked: a store that was restored from a backup may list an
+    // address that was released since.
     if (!moment.mayGive) return undefined;
     const isOfSubnet = (cidr: Cidr) =>
       cidr.prefixLength === whole.prefixLength && contains(rangeOf(whole), cidr.address);
@@ -192,7 +209,7 @@ export class Allocator {
     const pickIn = (windows: readonly Range[] | undefined) =>
       windows && this.#pick(within(windows, givable(subnet)), moment);
     const preferred = preferredIn(subnet, avoid.flat());
-    const ours = within(preferred ?? [rangeOf(subnet)], givable(subnet)).flatMap((one) => this.#ownedWithin(one));
+    const ours = within(preferred ?? [rangeOf(subnet)], givable(subnet)).flatMap((window) => this.#ownedWithin(window));
     let address = this.#assigned.leasedTo(leaseKey, ours) ?? pickIn(preferred);
     if (address === undefined && preferred && this.#awaitsSpaceIn(preferred, moment)) return undefined;
     if (preferred) address ??= this.#assigned.pickLeased(ours, moment.now);
@@ -228,7 +245,10 @@ export class Allocator {
     return this.#assigned.pickLeased(this.#ownedWithin(givable(subnet)), now);
   }
 
-  /** Confirmed addresses first: any member can send us a gift without a request, and take it back once a container uses it. */
+  /**
+   * Picks a free address of this host within `windows`. Addresses whose ownership an admin has confirmed come first.
+   * The others were given by a member, which can give addresses unasked, and take them back once a container uses one.
+   */
   #pick(windows: readonly Range[], { now, isCautious }: Moment): Ipv4 | undefined {
     const pickFrom = (ours: readonly Range[]) =>
       this.#assigned.pick(
@@ -275,7 +295,8 @@ export class Allocator {
     if (isShared && outcome.kind === "in-use" && outcome.holder === holderText(owner))
       return { ok: true, addresses: [] };
     const failure = this.#failure(outcome, wanted);
-    // It may be quarantined at its owner, so no other container here gets it: neither before the claim, nor if the claim is too late.
+    // The address may be in quarantine at its owner. So it is quarantined here too, and no other local container gets
+    // it: neither while the claim waits, nor if the address arrives after the claim has failed.
     if (failure || this.#assigned.quarantineLeftMs(address, moment.now) === 0)
       this.#assigned.quarantineClaimed(address, moment.now);
     return failure;
@@ -286,7 +307,7 @@ export class Allocator {
     return { ok: true, addresses: [cidr] };
   }
 
-  /** Undefined while the search goes on. */
+  /** Converts the outcome of a search for space to a refusal. Returns undefined while the search continues. */
   #failure(outcome: SearchOutcome, subnet: Cidr): Refusal | undefined {
     switch (outcome.kind) {
       case "searching":
@@ -325,7 +346,9 @@ export class Allocator {
     }
     const named = missing.slice(0, namedMax).map((key) => this.#options.nameOf(key));
     if (missing.length > namedMax) named.push(`${missing.length - namedMax} more`);
-    const state = absent.length === 0 ? "do not answer" : silent.length === 0 ? "are not reachable" : "cannot be asked";
+    let state = "cannot be asked";
+    if (absent.length === 0) state = "do not answer";
+    else if (silent.length === 0) state = "are not reachable";
     return refusal(
       "IPAM_UNREACHABLE_OWNERS",
       `${where} on the peers that answer; some may be on peers that ${state}: ${named.join(", ")}: ${remedy}`,
@@ -343,7 +366,7 @@ export class Allocator {
     return state;
   }
 
-  /** The owners of space in `wanted`, each with the addresses that we could use, according to its usage record. */
+  /** Returns the other owners of space in `wanted`, each with its number of free addresses by its usage record. */
   #donors(wanted: Cidr, present: ReadonlySet<PeerKey>): readonly Donor[] {
     const isExact = wanted.prefixLength === 32;
     const used = isExact ? new Map<PeerKey, number>() : usedByOwner(this.#replica, givable(wanted), isChoosable);
@@ -356,7 +379,10 @@ export class Allocator {
     return donors;
   }
 
-  /** Asks peers for space in these ranges. False if none gives any: a peer must not stop allocations by refusing. */
+  /**
+   * Asks peers for space in `ranges`, and returns true while that search runs. Returns false if no peer gives any, so
+   * that the caller uses other addresses: a peer must not be able to stop allocations by refusing.
+   */
   #awaitsSpaceIn(ranges: readonly Range[], moment: Moment): boolean {
     if (moment.now < this.#preferAgainAt) return false;
     const block = this.#emptiestBlock(ranges, moment.present);
@@ -365,7 +391,7 @@ export class Allocator {
     return false;
   }
 
-  /** The block in which reachable peers have the most free addresses; undefined: they have none. */
+  /** Returns the block of `ranges` in which reachable peers have the most free addresses. Undefined if none is free. */
   #emptiestBlock(ranges: readonly Range[], present: ReadonlySet<PeerKey>): Cidr | undefined {
     const freeIn = (block: Cidr) =>
       this.#donors(block, present).reduce((sum, donor) => sum + (donor.present ? donor.free : 0), 0);
@@ -373,7 +399,7 @@ export class Allocator {
     return blocks.toSorted((a, b) => b.free - a.free).find(({ free }) => free > 0)?.block;
   }
 
-  /** Searches for an address that a container of ours has and another host owns. */
+  /** Asks the current owner for an address that a local container has, but that this host no longer owns. */
   reclaim(moment: Moment, address: Ipv4): SearchOutcome {
     return this.#search(moment, { address, prefixLength: 32 });
   }
@@ -387,14 +413,16 @@ export class Allocator {
   }
 }
 
-/** `subnet` minus the smaller subnets in `avoid`; undefined if none of them lies in it. */
+/** Returns `subnet` minus the smaller subnets in `avoid`, or undefined if none of them lies in `subnet`. */
 function preferredIn(subnet: Cidr, avoid: readonly Cidr[]): readonly Range[] | undefined {
   const whole = rangeOf(subnet);
-  const holes = avoid.filter((one) => one.prefixLength > subnet.prefixLength && contains(whole, one.address));
+  const holes = avoid.filter(
+    (avoided) => avoided.prefixLength > subnet.prefixLength && contains(whole, avoided.address),
+  );
   return holes.length === 0 ? undefined : without(whole, joined(holes.map(rangeOf)));
 }
 
-/** A space request names one block, of at least four addresses. */
+/** Returns the largest CIDR blocks in `ranges`, of at least four addresses. A space request can name only one block. */
 function largestBlocks(ranges: readonly Range[]): readonly Cidr[] {
   const blocks = ranges.flatMap(alignedBlocks).filter(({ prefixLength }) => prefixLength <= 30);
   return blocks.toSorted((a, b) => a.prefixLength - b.prefixLength).slice(0, blocksComparedMax);

@@ -1,16 +1,17 @@
 /**
- * The addresses that this host gave to its containers, and which one is next. It does not know the ring: callers pass the
- * ranges that belong to this host.
+ * Tracks the addresses that this host assigned to its containers, and chooses the next address. This class does not
+ * know the ring: callers pass the ranges that belong to this host. An address can be:
  *
  *   allocated    a container has it
- *   withheld     in use according to other hosts, while our store does not know the container; kept until claimed or released
+ *   withheld     in use according to other hosts, by a container that our store lacks; kept until claimed or released
  *   quarantined  released less than `quarantineMs` ago
- *   leased       a container with its lease key had it last and may have it again, also during the quarantine (decision 0113)
+ *   leased       kept for the lease key of its last container, which may reuse it even in quarantine (ipam-crdt/README.md#leases)
  *
- * The next address is the lowest that was never given in a block already begun, then the least recently released, then the
- * lowest of a new block. So an address is not used again at once, while caches, names and policies still know its old
- * container, and usage records stay short. Durable under `ipam/allocation/`, `ipam/quarantine/`, `ipam/lease/` and
- * `ipam/forgot`. Cost of a pick: O(our ranges + leases), and O(addresses given) for a cautious host.
+ * The next address is the lowest never-assigned address in a block that is already in use, then the least recently
+ * released address, then the lowest address of a new block. So an address is not reused at once, while caches, names
+ * and policies still know its old container, and usage records stay short. The state is stored under
+ * `ipam/allocation/`, `ipam/quarantine/`, `ipam/lease/` and `ipam/forgot`. Cost of a pick: O(our ranges + leases), and
+ * O(addresses assigned) while the store may be outdated (store-check.ts).
  */
 
 import type { Cidr, Ipv4 } from "../base/address.ts";
@@ -26,19 +27,25 @@ import { type Block, blockSize, floatingMax, type Usage } from "./record.ts";
 import { decodeAllocation, encodeAllocation, hex8 } from "./wire.ts";
 
 export const quarantineMs: Millis = 60_000;
-/** Freed addresses that are remembered in order; the oldest is forgotten and counts as never given. */
+/** How many released addresses are remembered. Beyond that, the oldest is forgotten and counts as never assigned. */
 const freedMax = 65_536;
-/** The most addresses that a host is assumed to give before others learn of them. More would exhaust small ranges. */
+/**
+ * How many addresses a host is assumed to assign before other hosts learn of them. After the store was restored from a
+ * backup, this many addresses are quarantined. A higher number would exhaust small ranges.
+ */
 const untoldMax = 32;
-/** Draws of a random address. If they all fail, our ranges are nearly full. */
+/** How many random addresses are tried. If none of them is free, this host's ranges are nearly full. */
 const drawsMax = 8;
-/** Ranges for which it is remembered how far they are given. */
+/** The maximum number of ranges for which the position of the lowest never-assigned address is cached. */
 const cursorsMax = 4_096;
 
 const allocationPrefix = "ipam/allocation/";
 const quarantinePrefix = "ipam/quarantine/";
 const leasePrefix = "ipam/lease/";
-/** Present from the discovery that the store is an old copy until it has caught up. */
+/**
+ * A marker in the store. It is set when the store turns out to be outdated (restored from a backup), and deleted when
+ * the missing records have arrived.
+ */
 const forgotKey = "ipam/forgot";
 
 /** Why an address is in quarantine. This number is the stored value. */
@@ -58,22 +65,31 @@ export class AssignedAddresses {
   readonly #byOwner = new Map<string, Set<Ipv4>>();
   #allocations: Allocations | undefined;
   readonly #withheld = new Set<Ipv4>();
-  /** Given or confirmed to containers in this launch, so newer than anything that our store may have lost. */
+  /**
+   * Addresses that a reply has given to their containers since this launch. That is newer than any record that a
+   * restored store lacks, so these addresses are never withheld.
+   */
   readonly #told = new Set<Ipv4>();
-  /** When each was freed, oldest first. */
+  /** The time at which each remembered address was released, oldest first. */
   readonly #freed = new Map<Ipv4, Millis>();
-  /** The part of `#freed` that we asked another host for. */
+  /** The addresses in `#freed` that are quarantined because this host asked their owner for them. */
   readonly #claimed = new Set<Ipv4>();
-  /** The lease key of allocated and freed addresses. */
+  /** The lease key (a hash of the container's name and labels) of allocated and released addresses. */
   readonly #leases = new Map<Ipv4, string>();
-  /** The number of given or freed addresses in each block that has any. */
+  /** For each block of `blockSize` addresses, by its start: how many are used or in `#freed`. No entry for zero. */
   readonly #begun = new Map<Ipv4, number>();
-  /** For the start of a range: all addresses from there up to this one were given once. Few ever become fresh again. */
+  /**
+   * Caches, by the start of a range, the address below which all addresses of the range were assigned before.
+   * The cache is rarely cleared, because few addresses ever count as never assigned again.
+   */
   readonly #givenUpTo = new Map<Ipv4, Ipv4>();
-  /** Undefined until it is set in this launch. */
+  /** The floating addresses that local containers may use. Undefined until `borrow` is called in this launch. */
   #borrowed: readonly Ipv4[] | undefined;
   #hasForgotten = false;
-  /** Our ranges when an old copy of the store had caught up, until `quarantineUntold` has used them. */
+  /**
+   * The ranges that this host owned when its restored store had received the missing records. `quarantineUntold`
+   * empties the list.
+   */
   #forgottenIn: readonly Range[] = [];
   /** Whether anything changed since `takeChanged`. */
   #isChanged = true;
@@ -108,7 +124,7 @@ export class AssignedAddresses {
     return this.#allocated.get(address)?.owner;
   }
 
-  /** Replaces the earlier list. */
+  /** Sets the floating addresses that this host's containers may use, replacing the earlier list. */
   borrow(addresses: readonly Ipv4[]): void {
     this.#borrowed = addresses;
     this.#isChanged = true;
@@ -118,17 +134,17 @@ export class AssignedAddresses {
     return this.#withheld.has(address);
   }
 
-  /** Allocated or withheld. */
+  /** Whether the address is allocated or withheld. */
   isUsed(address: Ipv4): boolean {
     return this.#allocated.has(address) || this.#withheld.has(address);
   }
 
-  /** How long the address stays in quarantine; 0: it is not quarantined. */
+  /** Returns how long the address stays in quarantine, or 0 if it is not quarantined. */
   quarantineLeftMs(address: Ipv4, now: Millis): Millis {
     return Math.max(0, (this.#freed.get(address) ?? -quarantineMs) + quarantineMs - now);
   }
 
-  /** Addresses of `owner`, ascending; with an empty interface all of the container's. */
+  /** Returns the addresses of `owner`, ascending. An empty `owner.interface` matches all of the container's. */
   of(owner: AddressOwner): readonly Cidr[] {
     const found: Cidr[] = [];
     for (const address of this.#addressesOf(owner)) {
@@ -143,7 +159,7 @@ export class AssignedAddresses {
     return [...this.#byOwner].filter(([key]) => key.startsWith(`${owner.container}\0`)).flatMap(([, set]) => [...set]);
   }
 
-  /** The same list until an allocation changes. */
+  /** Returns all owners with their addresses. The same array is returned until an allocation changes. */
   allocations(): Allocations {
     this.#allocations ??= [...this.#byOwner.values()].flatMap((addresses) => {
       const [first] = addresses;
@@ -166,11 +182,11 @@ export class AssignedAddresses {
     return this.#leases;
   }
 
-  /** Ends the other leases of `leaseKey`. An address that is not allocated gets no new lease. */
+  /** Leases those `addresses` that are allocated to `leaseKey`, and ends that key's leases of all other addresses. */
   lease(leaseKey: string, addresses: readonly Ipv4[]): void {
     for (const [address, present] of this.#leases)
       if (present === leaseKey && !addresses.includes(address)) this.#endLease(address);
-    for (const address of addresses.filter((one) => this.#allocated.has(one))) {
+    for (const address of addresses.filter((candidate) => this.#allocated.has(candidate))) {
       this.#leases.set(address, leaseKey);
       const stored = { container: leaseKey, interface: "", prefixLength: 32, withheld: false };
       this.#outbox.persist(leasePrefix + hex8(address), encodeAllocation(stored));
@@ -181,7 +197,7 @@ export class AssignedAddresses {
     if (this.#leases.delete(address)) this.#outbox.persist(leasePrefix + hex8(address), undefined);
   }
 
-  /** Ends the address's lease, unless it is that of `leaseKey`. */
+  /** Assigns an address to `owner` and stores that. A lease of the address ends, unless it belongs to `leaseKey`. */
   allocate(owner: AddressOwner, { address, prefixLength }: Cidr, leaseKey?: string): void {
     if (this.#leases.get(address) !== leaseKey) this.#endLease(address);
     this.#endQuarantine(address);
@@ -194,12 +210,15 @@ export class AssignedAddresses {
     this.#isChanged = true;
   }
 
-  /** The address was returned to the container in a reply. */
+  /** Records that the address was returned to its container in a reply during this launch. */
   told(address: Ipv4): void {
     this.#told.add(address);
   }
 
-  /** A container of ours has it, and we do not know which. False when that was known, or the container is. */
+  /**
+   * Marks an address as used by an unknown container of this host. Returns false, and changes nothing, if the address
+   * is withheld already or was returned to a container since this launch.
+   */
   withhold(address: Ipv4): boolean {
     if (this.#withheld.has(address) || this.#told.has(address)) return false;
     this.#endQuarantine(address);
@@ -241,7 +260,10 @@ export class AssignedAddresses {
     this.#storeQuarantine(address, now, quarantineReason.released);
   }
 
-  /** We asked its owner for this one address. The owner gives it even if it is quarantined there, so we quarantine it too. */
+  /**
+   * Quarantines an address that this host requests from its owner. The owner hands over a specifically requested
+   * address even during its quarantine, so this host must keep other containers from it.
+   */
   quarantineClaimed(address: Ipv4, now: Millis): void {
     if (!this.isUsed(address)) this.#endLease(address);
     this.#storeQuarantine(address, now, quarantineReason.claimed);
@@ -253,16 +275,21 @@ export class AssignedAddresses {
     this.#outbox.persist(quarantinePrefix + hex8(address), Uint8Array.of(reason));
   }
 
-  /** Our store is an old copy. Other hosts may not know the addresses that we gave last, so those are quarantined too. */
+  /**
+   * Records that the store is outdated, because it was restored from a backup. Other hosts may not know the last
+   * addresses that this host assigned after the backup, so `quarantineUntold` later quarantines the likely ones.
+   */
   forgot(): void {
     this.#hasForgotten = true;
     this.#outbox.persist(forgotKey, Uint8Array.of(1));
   }
 
   /**
-   * The store check has ended, and we own or dispute `ours` (sorted). Ends the quarantine of other hosts' addresses, because their
-   * owner knows which of them are quarantined and does not donate those. Otherwise we would skip the space that it gives us, and ask
-   * again until neither host has a usable address.
+   * Call this when the check of the store (store-check.ts) has ended. `ours` are the sorted ranges that this host owns
+   * or disputes.
+   * Ends the quarantine of other hosts' addresses, because their owner knows which are quarantined and does not donate
+   * those. Otherwise this host would skip the space that it receives, and ask again until neither host has a usable
+   * address.
    */
   caughtUp(ours: readonly Range[]): void {
     for (const address of this.#freed.keys())
@@ -273,7 +300,11 @@ export class AssignedAddresses {
     this.#outbox.persist(forgotKey, undefined);
   }
 
-  /** Once after `forgot`: quarantines the addresses of `ours` that would have been next. Space that we got later is not affected. */
+  /**
+   * Quarantines the addresses of `ours` that would be assigned next, because a store restored from a backup may not
+   * know that containers have them. It acts only once for each restore that `forgot` recorded. Space that this host
+   * received later is not affected.
+   */
   quarantineUntold(ours: readonly Range[], now: Millis): void {
     const uncertain = this.#forgottenIn.flatMap((range) => within(ours, range));
     if (uncertain.length === 0) return;
@@ -286,9 +317,10 @@ export class AssignedAddresses {
   }
 
   /**
-   * Which address of `ours` (sorted) goes next; `undefined` when all are used, quarantined or leased, or may not be chosen. A cautious
-   * host passes `random`: it may have given a block away and forgotten it, and the receiver uses the lowest addresses. So it
-   * continues after an address of its own, or begins at a random place.
+   * Chooses the next address from `ours`, which is sorted. Returns undefined if all its addresses are used,
+   * quarantined, leased or not choosable. A host whose store may be outdated (store-check.ts) passes `random`. It may
+   * have donated a block and lost the record of that, and the block's receiver uses the lowest addresses. So such a
+   * host continues after an address that it has assigned, or begins at a random place.
    */
   pick(ours: readonly Range[], now: Millis, random?: Random): Ipv4 | undefined {
     this.quarantineUntold(ours, now);
@@ -299,7 +331,7 @@ export class AssignedAddresses {
     return this.#leastRecentlyFreed(ours, now, false) ?? fresh;
   }
 
-  /** The address of `ours` that loses its lease if there is no other. */
+  /** Chooses the released address of `ours` that must lose its lease when no other address is free. */
   pickLeased(ours: readonly Range[], now: Millis): Ipv4 | undefined {
     return this.#leastRecentlyFreed(ours, now, true);
   }
@@ -319,7 +351,7 @@ export class AssignedAddresses {
     return !this.#wasGiven(address) && isChoosable(address);
   }
 
-  /** The lowest address that was never given, and follows one of its block that was. */
+  /** Returns the lowest never-assigned address that directly follows an assigned address of the same block. */
   #afterGiven(ours: readonly Range[]): Ipv4 | undefined {
     for (const block of [...this.#begun.keys()].toSorted((a, b) => a - b))
       for (const { start, end } of within(ours, { start: block, end: block + blockSize }))
@@ -356,7 +388,7 @@ export class AssignedAddresses {
     return undefined;
   }
 
-  /** The addresses that cannot be donated, as sorted ranges: used and quarantined ones, and on request leased ones. */
+  /** Returns the sorted ranges that cannot be donated: used and quarantined addresses, and leases if `keepsLeases`. */
   busyRanges(now: Millis, keepsLeases: boolean): readonly Range[] {
     const busy = [...this.#allocated.keys(), ...this.#withheld, ...(keepsLeases ? this.#leases.keys() : [])];
     for (const [address, freedAt] of this.#freed) if (now < freedAt + quarantineMs) busy.push(address);
@@ -369,8 +401,9 @@ export class AssignedAddresses {
   }
 
   /**
-   * The used addresses of `range`, in each block where any was given that we remember. The borrowed addresses of
-   * `before` stay until this launch sets them, so that a restart interrupts no traffic.
+   * Builds this host's usage record: a bitmap of the used addresses for each block of `range` that has used or released
+   * addresses. Until `borrow` is called in this launch, the borrowed floating addresses are copied from `before`, the
+   * previous record, so that a restart interrupts no traffic.
    */
   usage(range: Range, before?: Usage): Usage {
     const blocks = [...this.#begun.keys()].filter((start) => start < range.end && start + blockSize > range.start);
@@ -421,7 +454,7 @@ export class AssignedAddresses {
     this.#outbox.persist(quarantinePrefix + hex8(address), undefined);
   }
 
-  /** The address counts as never given. */
+  /** Forgets that the address was released, so that it counts as never assigned. */
   #forgetFreed(address: Ipv4): void {
     this.#endQuarantine(address);
     this.#endLease(address);

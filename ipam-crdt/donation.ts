@@ -1,14 +1,18 @@
 /**
- * Chooses the block that an owner gives to a host without free addresses: the largest free aligned one in the requested
- * range, or its upper half if it is more than half of the free space there. So both hosts keep large aligned blocks,
- * and a peer is asked about log2(range) times. The block has an address that the host may choose, unless the host asked for one address.
+ * Chooses the block that an owner donates to a host without free addresses: the largest free CIDR block in the
+ * requested range, or its upper half if the block is more than half of the free space there. So both hosts keep large
+ * aligned blocks, and a peer is asked about log2(range) times. The block contains at least one address that the
+ * requester may choose (`isChoosable`), unless the request was for a single address.
  */
 import type { Cidr } from "../base/address.ts";
 import type { Random } from "../base/random.ts";
 import { choosableCount } from "./address-checks.ts";
 import { largestAlignedBlock, type Range, randomBlock, rangeOf, sizeOf, within, without } from "./range.ts";
 
-/** The part of `owned` to give away in `wanted`; undefined when nothing is free. `busy` is sorted and apart. `sizeMax` is a power of two. */
+/**
+ * Returns the block of `owned` to donate for a request in `wanted`, or undefined if nothing is free there.
+ * `busy` must be sorted and disjoint. `sizeMax` is a number of addresses, and must be a power of two.
+ */
 export function donatedBlock(
   owned: readonly Range[],
   busy: readonly Range[],
@@ -26,18 +30,26 @@ export function donatedBlock(
   const size = best.end - best.start;
   const given = size > free / 2 && size > 1 ? size / 2 : size;
   const upper = { start: best.end - Math.min(given, sizeMax), end: best.end };
-  // Only the upper half of two addresses can be useless.
+  // The upper part can lack a choosable address only if it is one half of a two-address block. Then donate the whole
+  // block.
   return isUseful(upper, wanted) ? upper : best;
 }
 
-/** Enough for the containers of most hosts, so a cautious giver adds one token for each host that asks. */
+/**
+ * The most addresses that a host donates at once while its store may be outdated (store-check.ts). That is enough for
+ * most hosts, so each requester adds only one ownership record to the ring.
+ */
 const cautiousGiftMax = 256;
-/** The least number of places that a cautious gift could have. It bounds the chance of a duplicate in a small subnet. */
+/**
+ * While the store may be outdated, a donated block must fit into the free space at least this many times. In a small
+ * subnet, this bounds the chance that the randomly placed block has an address that is in use elsewhere.
+ */
 const cautiousPlacesMin = 8;
 
 /**
- * As `donatedBlock`, for a host whose store may be an old copy (store-check.ts). Its usual choice would be the block that it
- * gave in the forgotten time. A small block at a random place seldom has an address that a container uses.
+ * Like `donatedBlock`, but for a host whose store may have been restored from a backup (store-check.ts). `donatedBlock`
+ * would choose the same block that the host donated after the backup. A small block at a random place seldom has an
+ * address that a container uses.
  */
 export function cautiousBlock(
   owned: readonly Range[],
@@ -66,8 +78,9 @@ function isUseful(block: Range, wanted: Cidr): boolean {
 const ephemeralGiftMin = 16;
 
 /**
- * The addresses of an ephemeral host return only a day after it has vanished. With half of the free space for each, twenty
- * such hosts would use up the default range. So it gets a small block, and then at most as many addresses as it has in
+ * Returns the maximum size of a donation to an ephemeral host that owns `itsRanges`. The addresses of such a host are
+ * recovered only a day after it has vanished. If each got half of the free space, twenty such hosts would use up the
+ * default range. So an ephemeral host gets a small block first, and then at most as many addresses as it already has in
  * `window`.
  */
 export function ephemeralGiftMax(itsRanges: readonly Range[], window: Range): number {

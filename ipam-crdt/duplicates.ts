@@ -1,14 +1,15 @@
 /**
- * Finds addresses that containers of several hosts have. That happens if two admins took the addresses of a removed host
- * while they were separated, or if a host went on with an old copy of its store. Cost: O(blocks of all usage records).
+ * Finds addresses that containers of several hosts have. That happens if two admins in different partitions both took
+ * over the addresses of a removed host, or if a host went on with a store that was restored from a backup. Cost:
+ * O(blocks of all usage records).
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { DuplicateAddress } from "./ipam-types.ts";
 import { type Usage, usedIn } from "./record.ts";
 
 /**
- * Ascending. Only present hosts count: the usage record of a removed host stays for a while after its addresses have a
- * new owner.
+ * Returns the addresses that several hosts use, in ascending order. Only present hosts count, because the usage record
+ * of a removed host stays for a while after its addresses have a new owner.
  */
 export function duplicatesIn(
   usages: ReadonlyMap<PeerKey, Usage>,

@@ -1,7 +1,7 @@
 /**
- * Explains an address or a peer to the user, from this router's records: which host owns the address and how it got it,
- * which container has it; and what a peer owns, disputes and sent. Peers are keys here, and get names where they are
- * shown. Cost: O(claims + hosts) an address, O(claims + records) a peer.
+ * Explains an address or a peer to the user, from this router's records. For an address: which host owns it, how that
+ * host got it, and which container has it. For a peer: what it owns, disputes and sent. The results identify peers by
+ * key; the code that displays them adds the names. Cost: O(claims + hosts) per address, O(claims + records) per peer.
  */
 import type { Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -23,7 +23,7 @@ export interface ExplanationParts {
 
 export function explainAddress(parts: ExplanationParts, address: Ipv4): AddressExplanation {
   const { ring } = parts.replica;
-  const claim = ring?.ownership.claims.find((one) => contains(one, address));
+  const claim = ring?.ownership.claims.find((candidate) => contains(candidate, address));
   return {
     address,
     inRange: ring !== undefined && contains(ring.genesis.range, address),
@@ -39,7 +39,8 @@ function stateOf({ now, replica, assigned }: ExplanationParts, address: Ipv4): A
   const peers = [...(replica.ring?.usages() ?? [])]
     .filter(([key, { blocks }]) => key !== replica.identity.key && blocks.flatMap(usedIn).includes(address))
     .map(([key]) => key)
-    // The usage record of a removed host stays until the next decision.
+    // Skip hosts that own nothing. A removed host's record of used addresses stays in the ring until an admin next
+    // takes over addresses.
     .filter((key) => replica.ownership?.claims.some(({ owners }) => owners.includes(key)));
   if (peers.length > 0) return { kind: "elsewhere", peers };
   const leftMs = assigned.quarantineLeftMs(address, now);

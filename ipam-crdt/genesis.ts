@@ -1,7 +1,7 @@
 /**
- * The values that the founder fixes for a mesh: the range, the mode, and its own key, which owns the whole range at first.
- * The mesh id is the hash of this value, so a host that knows the id can check a genesis. Nothing in it is random: a
- * founder that crashed before it stored the genesis makes the same one again, and not a second mesh.
+ * The genesis: the values that a mesh's founder fixes. They are the range, the mode, and the founder's key, which owns
+ * the whole range at first. The mesh id is the hash of the genesis, so a host that knows the id can check a genesis.
+ * Nothing in it is random: a founder that crashed before storing it makes the same genesis again, not a second mesh.
  */
 import { type Cidr, networkOf, subnetOf } from "../base/address.ts";
 import { decodeSafely, plain, utf8Encode } from "../base/bytes.ts";
@@ -13,7 +13,7 @@ import { type Range, rangeOf } from "./range.ts";
 import { genesisBytesMax, meshIdLength } from "./wire.ts";
 
 const ipv6PrefixLength = 12;
-/** A range has at least this many addresses: network, broadcast and two to give. */
+/** The smallest range is a /30: the network address, the broadcast address and two addresses to assign. */
 const prefixLengthMax = 30;
 
 /**
@@ -57,7 +57,10 @@ function genesisOf(crypto: Crypto, fields: Pick<Genesis, "mode" | "cidr" | "foun
   return { ...fields, range: rangeOf(fields.cidr), ipv6Prefix: ulaPrefix(meshId), meshId };
 }
 
-/** RFC 4193: fd, 40 bits, subnet 0; the last 32 bits of an address are the IPv4 address. */
+/**
+ * Returns the mesh's /96 unique local prefix (RFC 4193): fd, the first 40 bits of `bits`, and subnet 0.
+ * The remaining 32 bits of a container's IPv6 address are its IPv4 address.
+ */
 function ulaPrefix(bits: Uint8Array): Uint8Array {
   const prefix = new Uint8Array(ipv6PrefixLength);
   prefix[0] = 0xfd;

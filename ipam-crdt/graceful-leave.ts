@@ -1,10 +1,11 @@
 /**
- * A host leaves the mesh permanently (`weave reset`): all its addresses go to one present peer. It asks that peer
- * first, because several hosts may leave at once and would give to each other. A host that agreed to take addresses and
- * leaves as well waits `promisedMs` for them, and hands them on.
+ * A host leaves the mesh permanently (`weave reset`): all its addresses go to one present peer, the heir. The host asks
+ * that peer first, because several hosts may leave at once and would hand their addresses to each other. A host that
+ * agreed to be an heir and then leaves as well waits `promisedMs` for the addresses, and hands them on.
  *
- * The request is answered when the heir has merged the records, or after `leavingMs`. If no peer takes the addresses,
- * they stay ours until `weave host rm` removes us. Afterwards this host gives no addresses.
+ * The request to leave is answered when the heir has merged the records of the hand-over, or after `leavingMs`. If no
+ * peer takes the addresses, this host keeps them until `weave host rm` removes it. After leaving, this host assigns no
+ * addresses.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -16,10 +17,10 @@ import type { Replica } from "./replica.ts";
 
 const leavingMs: Millis = 5_000;
 const promisedMs: Millis = 1_000;
-/** After this silence the next peer is asked. A later answer still counts. */
+/** If a candidate for heir does not answer within this time, the next peer is asked. A late answer still counts. */
 const hesitationMs: Millis = 500;
 const requestsMax = 16;
-/** The number of the request that asks a peer to be the heir. */
+/** The number of the request that asks a peer to be the heir. The peer's answer repeats the number. */
 const questionNumber = 0;
 const handOverNumber = 1;
 
@@ -32,11 +33,11 @@ export class GracefulLeave {
   readonly #asked = new Map<PeerKey, "silent" | "leaves">();
   #askAgainAt: Millis = 0;
   #heir: PeerKey | undefined;
-  /** The heir has not confirmed the hand-over yet. */
+  /** Whether the addresses were handed over, and the heir has not confirmed that yet. */
   #awaitsMerge = false;
-  /** Until then another host may hand its space to us. */
+  /** Until this time another leaving host may hand its addresses to this host, so this host delays its own leaving. */
   #inheritsUntil: Millis = 0;
-  /** When the answer leaves at the latest. */
+  /** The deadline at which the request to leave is answered, even without the heir's confirmation. */
   #until: Millis = never;
   #wakeAt: Millis = never;
   left = false;
@@ -47,7 +48,7 @@ export class GracefulLeave {
     this.#outbox = outbox;
   }
 
-  /** We left or are about to: no heir for others. */
+  /** Whether this host has left or is about to leave, so that it cannot be the heir of another host. */
   get leaves(): boolean {
     return this.left || this.#requests.length > 0;
   }
@@ -62,7 +63,8 @@ export class GracefulLeave {
 
   request(request: number): void {
     if (this.#requests.length < requestsMax) this.#requests.push(request);
-    else this.#outbox.reply(request, { ok: false, code: "IPAM_BUSY", message: "leaving is under way already" });
+    else
+      this.#outbox.reply(request, { ok: false, code: "IPAM_BUSY", message: "this host is already leaving the mesh" });
   }
 
   cancel(request: number): void {
@@ -70,7 +72,7 @@ export class GracefulLeave {
     if (!this.leaves) this.#until = never;
   }
 
-  /** Call it while requests are pending. */
+  /** Continues the hand-over. Call this at each step while a request to leave is pending. */
   advance(now: Millis, mayWrite: boolean, present: ReadonlySet<PeerKey>): void {
     this.#wakeAt = never;
     if (!this.left && (mayWrite || !this.#replica.ring)) this.#leave(now, present);
@@ -79,12 +81,12 @@ export class GracefulLeave {
     if (!this.#awaitsMerge || now >= this.#until) this.#reply();
   }
 
-  /** A host that leaves gives us its space, or asks whether we would take it. */
+  /** Records that a leaving host has handed its addresses to this host, or has asked whether it may. */
   inherits(now: Millis): void {
     this.#inheritsUntil = now + promisedMs + this.#outbox.roundTripMs;
   }
 
-  /** An answer of the heir, or of a peer that may become the heir. */
+  /** Handles a `merged` message: a peer's answer whether it can be the heir, or the heir's receipt of the addresses. */
   merged(from: PeerKey, number: number, leaves: boolean): void {
     if (number !== questionNumber) {
       if (from === this.#heir && number === handOverNumber) this.#awaitsMerge = false;
@@ -123,7 +125,7 @@ export class GracefulLeave {
     this.#heir = undefined;
   }
 
-  /** Asks the next peer when it is time. False when no answer is left to wait for. */
+  /** Asks the next candidate for heir if that is due. Returns false if there is no answer left to wait for. */
   #isAsking(now: Millis, present: ReadonlySet<PeerKey>): boolean {
     if (now < this.#askAgainAt) return true;
     this.#askAgainAt = now + hesitationMs;
@@ -157,9 +159,9 @@ export class GracefulLeave {
 }
 
 /**
- * Picks a peer that may own our addresses. Prefers permanent hosts, then the owners of adjacent addresses, then other
- * owners. Adjacent ranges join into few blocks. One heir for all would collect a block of each host, and would need a
- * record for each when it gives them on.
+ * Picks the peer that inherits this host's addresses, among the peers that may own them. Prefers permanent hosts, then
+ * the owners of adjacent addresses, then other owners. Adjacent ranges merge into few blocks. If all hosts chose the
+ * same heir, it would collect a block from each host, and would need a record for each block when it hands them on.
  */
 export function heirAmong(replica: Replica, peers: readonly PeerKey[]): PeerKey | undefined {
   const { identity, authority, ownership } = replica;

@@ -9,13 +9,14 @@ import type { MeshMode } from "./genesis.ts";
 import type { Range } from "./range.ts";
 
 /**
- * Decides which authors' records count. Only admins decide, and the other members can give only their
- * own addresses. `wasMember` changes from false to true only.
+ * The mesh's membership, which decides whose records count. Only admins may write tokens (which assign a prefix to any
+ * host) and decisions (which announce the takeover of a removed host's addresses). Other members can only give away
+ * their own addresses. The answer of `wasMember` changes only from false to true.
  */
 export interface Authority {
   isAdmin(peer: PeerKey): boolean;
   admins(): readonly PeerKey[];
-  /** With the admins, and without ejected hosts. */
+  /** Returns the current members, including the admins and excluding ejected hosts. */
   members(): readonly { readonly peer: PeerKey }[];
   /** The dismissed admins, each with the id of the record that dismisses it. */
   dismissals(): ReadonlyMap<PeerKey, string>;
@@ -23,63 +24,80 @@ export interface Authority {
   termsOf(peer: PeerKey): HostTerms;
 }
 
-/** An admin's terms for the addresses that a host gets. */
+/** The restrictions that an admin has set on the addresses that a host gets. */
 export interface HostTerms {
-  /** It gets addresses only in the subnets of these networks. Undefined: everywhere. */
+  /** The host gets addresses only in the subnets of these networks. Undefined if the host is not confined. */
   readonly networks: readonly { readonly name: string; readonly subnet: Cidr }[] | undefined;
-  /** Defined: the host may vanish without handing its addresses over. */
+  /** Set only for an ephemeral host, which may vanish without handing its addresses over. */
   readonly ephemeralSeconds: number | undefined;
 }
 
-/** Defaults live in the router's `config.ts`. */
+/** The options of address management. Their defaults are in the router's `config.ts`. */
 export interface IpamOptions {
   readonly identity: Identity;
-  /** The range of a mesh that this host founds; a ring that exists keeps its own. */
+  /** The address range to use if this host founds the mesh. An existing ring keeps its own range. */
   readonly range: Cidr;
-  /** The mode, as the user set it; absent: bridged. A ring of a mesh that routes is followed with `routed` only. */
+  /** The mode that the user set, by default bridged. This host adopts the ring of a routed mesh only with `routed`. */
   readonly mode?: MeshMode | undefined;
-  /** For requests that name no subnet; absent: the whole range. */
+  /** The subnet for requests that name no subnet. If absent, they use the whole range. */
   readonly defaultSubnet?: Cidr;
-  /** Without a ring this host, an admin, makes one at its start. Other hosts wait for a ring, or for the input `found`. */
+  /**
+   * Whether this host, an admin, creates the ring at its start if it has none. If false, the host waits for another
+   * host's ring, or for the input `found`.
+   */
   readonly founds: boolean;
-  /** It was launched with hosts to dial, so it checks its store even if its ring names no other host. */
+  /**
+   * Whether the router was launched with hosts to dial. If so, it asks other hosts whether its store is current, even
+   * if its ring names no peer.
+   */
   readonly hasTargets: boolean;
 }
 
 export type IpamInput =
-  /** The wait of a prepared admin is over. */
+  /**
+   * This host, an admin from `weave prepare`, has finished waiting for the other hosts' records, and may assign
+   * addresses.
+   */
   | { readonly kind: "caught-up" }
   | Wake
   /** A delivery on the channel `ring` (broadcast or exchange). */
   | { readonly kind: "ring"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** A delivery on the unicast channel `ipam` (space requests, donations, hand-overs). */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
-  /** Peers that are reachable or stale now, ourselves included. */
+  /**
+   * The present peers, including this host. A peer is present if it is reachable, or stale: its control connection has
+   * ended, but its datapath still answers.
+   */
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
-  /** The dependency `authority` answers differently now. */
+  /** The membership has changed, so the dependency `authority` may answer differently. */
   | { readonly kind: "members-changed" }
-  /** This host, an admin, makes the first ring. Ignored if it has one. */
+  /** Makes this host, an admin, create the mesh's first ring. Ignored if the host has a ring. */
   | { readonly kind: "found"; readonly range: Cidr }
-  /** This host, an admin, takes the addresses of these ejected hosts. Repeat it from time to time, and after `members-changed`. */
+  /**
+   * Makes this host, an admin, take over the addresses of these ejected hosts. Repeat the input from time to time, and
+   * after `members-changed`.
+   */
   | { readonly kind: "take-over"; readonly peers: readonly PeerKey[] }
-  /** A twin of this identity lives: nothing is given, donated or written any more. */
+  /** Another running host has this host's identity. Until `fence-lifted`, nothing is assigned, donated or written. */
   | { readonly kind: "fenced" | "fence-lifted" }
   /** Milliseconds since 1970, by this host's clock. */
   | { readonly kind: "unix-time"; readonly unixMs: number }
   | { readonly kind: "request"; readonly request: number; readonly body: IpamRequest }
-  /** The shell gave up waiting (client gone, deadline). */
+  /** The caller no longer waits for this request, because its client is gone or its deadline has passed. */
   | { readonly kind: "cancel"; readonly request: number };
 
 /**
- * The holder of an address: a container id and an interface. Repeats give the same answer. In `lookup` and `release` an
- * empty `interface` matches all interfaces of the container.
+ * The holder of an address: a container id and an interface. A repeated request for the same owner gets the same
+ * answer. In `lookup` and `release` an empty `interface` matches all interfaces of the container.
  */
 export interface AddressOwner {
   readonly container: string;
   readonly interface: string;
 }
 
-/** Holds the floating addresses that this host has reserved. Every host that borrows one may use it. */
+/**
+ * The pseudo-container that holds this host's floating addresses. Every host that borrows such an address may use it.
+ */
 export const floatingOwner: AddressOwner = { container: "weave:floating", interface: "floating" };
 
 export type IpamRequest =
@@ -89,9 +107,12 @@ export type IpamRequest =
       readonly subnet: Cidr | undefined;
       /** A block within `subnet`. A new address comes only from there, and still has the prefix length of `subnet`. */
       readonly ipRange?: Cidr | undefined;
-      /** Parts of `subnet` whose addresses are given only if there are no others; those of the last list last. */
+      /**
+       * Lists of subnets within `subnet` whose addresses are assigned only if no other address is free.
+       * The first list is used first, and the last list only as the last resort.
+       */
       readonly avoid?: readonly (readonly Cidr[])[];
-      /** An address that is leased to it comes first. The lease stays as it is. */
+      /** An address that is leased to this key is preferred. Only a request of the kind `lease` creates a lease. */
       readonly leaseKey?: string | undefined;
     }
   | {
@@ -102,20 +123,24 @@ export type IpamRequest =
       readonly isShared?: boolean;
     }
   /**
-   * Gets space in `subnet`, outside `avoid`, before a container needs it. Assigns nothing. It does nothing on an ephemeral host, and in a
-   * small subnet, where the share of a host that is off would be missed.
+   * Obtains space in `subnet`, outside `avoid`, before a container needs it, and assigns no address. Does nothing on an
+   * ephemeral host. Also does nothing in a small subnet, because space reserved by a host that is down would be missing
+   * for the other hosts.
    */
   | { readonly kind: "reserve"; readonly subnet: Cidr; readonly avoid: readonly Cidr[] }
   /** The floating addresses that this host's containers may use. Replaces the earlier list. */
   | { readonly kind: "borrow"; readonly addresses: readonly Ipv4[] }
-  /** Replaces the leases of this lease key. After their release the addresses go to others only by `claim`, or if there are no others. */
+  /**
+   * Replaces the leases of `leaseKey`. After their release, leased addresses go to containers with another key only by
+   * `claim`, or if no other address is free.
+   */
   | { readonly kind: "lease"; readonly leaseKey: string; readonly addresses: readonly Ipv4[] }
   | { readonly kind: "lookup"; readonly owner: AddressOwner }
-  /** One address, or all of the owner's. */
+  /** Releases `address`, or all addresses of `owner` if `address` is undefined. */
   | { readonly kind: "release"; readonly owner: AddressOwner; readonly address: Ipv4 | undefined }
   /** Blocks until the ring exists. */
   | { readonly kind: "prime" }
-  /** Hand all our space to the others; after it nothing is allocated. */
+  /** Hands all of this host's address space to another host. Afterwards nothing is allocated. */
   | { readonly kind: "leave" };
 
 export type IpamReply =
@@ -145,9 +170,9 @@ export type IpamOutput =
 export interface Ownership {
   readonly self: PeerKey;
   readonly range: Cidr;
-  /** Sorted ranges, their ends excluded; disputed ones are with one of the claimants (`holdersOf`). */
+  /** Each host's ranges, sorted, with exclusive ends. A disputed range is listed for one claimant (`holdersOf`). */
   readonly owned: ReadonlyMap<PeerKey, readonly Range[]>;
-  /** Reachable or stale, ourselves included. */
+  /** The peers that are reachable, or whose datapath still answers, including this host. */
   readonly present: ReadonlySet<PeerKey>;
   readonly idOf: (key: PeerKey) => HostId;
 }
@@ -159,21 +184,24 @@ export interface ForeignPeer {
 }
 
 export type IpamState =
-  /** There is no ring, no request waits for one, and this host has no targets. */
+  /** There is no ring, no request waits for one, and this host has no other hosts to dial. */
   | "idle"
   | "awaiting-ring"
-  /** Asking others for our own record before the first allocation of this launch. */
+  /**
+   * Before the first allocation of this launch, the router asks other hosts for the records that it has signed, to
+   * check that its store is current.
+   */
   | "confirming"
   | "ready"
   /** Our store is older than the records that other hosts hold of us. Nothing is allocated until it is reconciled. */
   | "quarantined"
-  /** Went on although no peer could confirm our store. */
+  /** No peer confirmed in time that the store is current, and the router assigns addresses anyway. */
   | "unconfirmed"
   | "left";
 
-/** A stretch of the range. */
+/** A contiguous part of the mesh's range, with its owner. */
 export interface RingPart extends Range {
-  /** One of the claimants if the part is disputed. */
+  /** The host that owns the part. For a disputed part, one of the claimants. */
   readonly owner: PeerKey;
   readonly isDisputed: boolean;
 }
@@ -187,14 +215,20 @@ export interface DuplicateAddress {
 /** A snapshot for the API and `weave status ipam`. */
 export interface IpamStatus {
   readonly state: IpamState;
-  /** Not every member has answered since the launch, so this host gives only small, randomly placed blocks. */
+  /**
+   * Whether some member has not sent its records since the launch. The store may then be outdated, so this host donates
+   * only small, randomly placed blocks.
+   */
   readonly isCautious: boolean;
-  /** The members that must answer before this admin takes the addresses of ejected hosts. Empty: no takeover waits. */
+  /**
+   * The members that must send their records before this admin takes over the addresses of ejected hosts. Empty if no
+   * takeover is waiting.
+   */
   readonly takeoverAwaits: readonly PeerKey[];
   readonly range: Cidr | undefined;
-  /** Undefined while there is no ring. */
+  /** Whether the mesh is bridged or routed. Undefined while there is no ring. */
   readonly mode: MeshMode | undefined;
-  /** For requests that name no subnet; undefined while there is no ring. */
+  /** The subnet for requests that name no subnet. Undefined while there is no ring. */
   readonly defaultSubnet: Cidr | undefined;
   readonly meshId: Uint8Array | undefined;
   readonly ipv6Prefix: Uint8Array | undefined;
@@ -202,60 +236,63 @@ export interface IpamStatus {
     readonly key: PeerKey;
     readonly id: HostId;
     readonly addresses: number;
-    /** How many of them are in use, according to its records. */
+    /** How many of the host's addresses are in use, according to its usage record. */
     readonly used: number;
-    /** Its share of the range, 0 to 100. */
+    /** The host's share of the mesh's range, from 0 to 100. */
     readonly percent: number;
     readonly reachable: boolean;
   }[];
-  /** Our undisputed ranges, ascending, their ends excluded: we give addresses from them. */
+  /** The undisputed ranges from which this host assigns addresses, ascending, with exclusive ends. */
   readonly owned: readonly { readonly start: Ipv4; readonly end: Ipv4 }[];
-  /** Undefined without a ring; the same object until an address has another owner. */
+  /** Looks up the owner of an address. Undefined without a ring. The object stays the same until an owner changes. */
   readonly addressOwners: AddressOwners | undefined;
-  /** The host that may give out the address; undefined without a ring, and in a dispute. */
+  /** Returns the host that may assign the address. Undefined without a ring, and for a disputed address. */
   readonly ownerOf: (address: Ipv4) => PeerKey | undefined;
-  /** The whole range in order; empty without a ring. */
+  /** Returns the parts of the whole range with their owners, ascending. Empty without a ring. */
   readonly parts: () => readonly RingPart[];
-  /** Given out by all hosts, according to their records. O(addresses). */
+  /** Returns the addresses that all hosts have assigned, according to their usage records. Cost: O(addresses). */
   readonly usedAddresses: () => readonly Ipv4[];
   readonly explainAddress: (address: Ipv4) => AddressExplanation;
   readonly explainPeer: (key: PeerKey) => PeerExplanation;
   readonly allocations: readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
   /** The lease key of each leased address, in use or not. */
   readonly leases: ReadonlyMap<Ipv4, string>;
-  /** Addresses that others know as given by us and our store does not know; kept until claimed or released. */
+  /**
+   * Addresses that this host assigned according to other hosts, but for which its store knows no container.
+   * They are kept until they are claimed or released.
+   */
   readonly withheld: readonly Ipv4[];
-  /** Peers that are present and belong to another mesh; they and we go on, each in its own. */
+  /** The present peers that belong to another mesh. Both meshes continue separately. */
   readonly foreignPeers: readonly ForeignPeer[];
   readonly pending: readonly { readonly request: number; readonly kind: IpamRequest["kind"] }[];
   readonly quarantined: {
     readonly count: number;
     readonly latest: readonly { readonly source: PeerKey; readonly reason: string }[];
   };
-  /** Records that found no room since launch. */
+  /** The number of records since launch that did not fit within the ring's limits. */
   readonly refused: number;
-  /** Inclusive ranges that several owners claim, so that none allocates there. */
+  /** The ranges that several hosts claim, so that no host allocates there. `first` and `last` are inclusive. */
   readonly disputed: readonly { readonly first: Ipv4; readonly last: Ipv4; readonly claimants: readonly PeerKey[] }[];
-  /** Ascending. O(hosts and their blocks of addresses). */
+  /** Returns the addresses that several hosts use, ascending. Cost: O(hosts and their blocks of addresses). */
   readonly duplicates: () => readonly DuplicateAddress[];
   readonly tokens: number;
   readonly records: number;
   /** Records merged since launch. */
   readonly merges: number;
-  /** The number of the newest decision. */
+  /** The sequence number of the latest takeover of removed hosts' addresses by an admin. 0 before the first. */
   readonly epoch: number;
 }
 
-/** How addresses came to `peer`. */
+/** How `peer` became the owner of a range of addresses. */
 export type Origin =
   | { readonly kind: "founder"; readonly peer: PeerKey }
-  /** The admin `from` gave them: a donation, a hand-over, or the end of a dispute. */
+  /** The admin `from` gave the addresses: as a donation, as a hand-over, or to end a dispute. */
   | { readonly kind: "gift"; readonly from: PeerKey; readonly peer: PeerKey }
-  /** The same by a member, until an admin confirms it: `from` can take them back. */
+  /** The member `from` gave the addresses. Until an admin confirms this transfer, `from` can take them back. */
   | { readonly kind: "unconfirmed"; readonly from: PeerKey; readonly peer: PeerKey }
-  /** The admin `from` confirmed a gift of another host. */
+  /** Another host gave the addresses, and the admin `from` confirmed that transfer. */
   | { readonly kind: "confirmed"; readonly from: PeerKey; readonly peer: PeerKey }
-  /** The decision of this number took them from a peer that was removed. */
+  /** An admin took over the addresses from a removed host. `number` is the sequence number of that takeover. */
   | { readonly kind: "decision"; readonly number: number; readonly peer: PeerKey };
 
 export interface ClaimExplanation {
@@ -265,35 +302,35 @@ export interface ClaimExplanation {
 }
 
 export type AddressState =
-  /** A container of this host has it. */
+  /** A container of this host has the address. */
   | { readonly kind: "here"; readonly owner: AddressOwner }
-  /** Ours, but given out after our store's copy was made. */
+  /** This host assigned the address, but its store was restored from a backup and does not know to which container. */
   | { readonly kind: "withheld" }
-  /** Ours, released a moment ago, and not given out for `leftMs`. */
+  /** This host released the address a moment ago, and does not assign it for another `leftMs`. */
   | { readonly kind: "quarantined"; readonly leftMs: Millis }
-  /** By the records of these peers, one of their containers has it. */
+  /** A container on each of these peers has the address, according to their usage records. */
   | { readonly kind: "elsewhere"; readonly peers: readonly PeerKey[] }
   | { readonly kind: "free" };
 
 export interface AddressExplanation {
   readonly address: Ipv4;
-  /** False also while there is no ring. */
+  /** Whether the address is in the mesh's range. False while there is no ring. */
   readonly inRange: boolean;
-  /** More than one: the owners dispute it, and none gives it out. */
+  /** The owners of the address. If there are several, the address is disputed, and no host assigns it. */
   readonly claims: readonly ClaimExplanation[];
   readonly state: AddressState;
 }
 
 export interface PeerExplanation {
   readonly key: PeerKey;
-  /** Undisputed, ascending. */
+  /** The peer's undisputed ranges, ascending. */
   readonly ranges: readonly Range[];
   readonly addresses: number;
-  /** How many of them are given out, according to its records. */
+  /** How many of the peer's addresses are assigned, according to its usage record. */
   readonly used: number;
   readonly disputed: readonly { readonly range: Range; readonly claims: readonly ClaimExplanation[] }[];
-  /** The number of its valid records. */
+  /** The number of records in the ring that the peer has signed. */
   readonly records: number;
-  /** Counts of the latest invalid records that it sent. */
+  /** The latest invalid records that the peer sent, counted by the reason for their refusal. */
   readonly quarantined: readonly { readonly reason: string; readonly count: number }[];
 }

@@ -4,8 +4,9 @@
  *
  * `step` takes one input: a request, a message of another host, a change of reachable peers, or the time. Then
  * `#advance` lets each part continue: the store check, an admin's work, waiting requests. Outputs leave in
- * one order: writes to disk first, then answers and messages (outbox.ts). Nothing is signed or given before the store
- * is confirmed (store-check.ts). The caller is `router/core.ts`. Cost: O(tokens) after a change of tokens, else O(1).
+ * one order: writes to disk first, then answers and messages (outbox.ts). No record is signed and no address is
+ * assigned until the check that the store is current has ended (store-check.ts). The caller is `router/core.ts`. Cost:
+ * O(ownership records) after one of them has changed, else O(1).
  */
 import { type Cidr, formatCidr } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
@@ -32,17 +33,20 @@ import { StoreCheck } from "./store-check.ts";
 
 export interface IpamDeps extends ReplicaDeps {
   readonly random: Random;
-  /** Called for each part of the ring, so it must be cheap. */
+  /** Returns a host's id. It is called for each part of the ring, so it must be cheap. */
   readonly idOf: (peer: PeerKey) => HostId;
-  /** A host as errors name it. */
+  /** Returns a host's name for error messages. */
   readonly labelOf: (peer: PeerKey) => string;
-  /** The time for an answer from any host; absent: negligible. */
+  /** Returns how long an answer from any host may take. If absent, the round-trip time counts as 0. */
   readonly roundTripMs?: () => Millis;
-  /** Whether this host is a prepared admin that must not assign addresses yet. The input `caught-up` follows the change. */
+  /**
+   * Whether this host is an admin from `weave prepare` that still waits for the other hosts' records, and so must not
+   * assign addresses yet. The input `caught-up` ends the wait.
+   */
   readonly isCatchingUp?: () => boolean;
 }
 
-/** The interval for reclaiming addresses that we hold but do not own. */
+/** How often this host asks for the addresses that its containers have, but that another host owns. */
 const reclaimEveryMs: Millis = 5_000;
 const reclaimsMax = 32;
 
@@ -67,9 +71,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #announced = false;
   #present: ReadonlySet<PeerKey>;
   #reclaimAt: Millis = 0;
-  /** Ejected hosts whose addresses are due to us, while the takeover has not begun. */
+  /** The ejected hosts whose addresses this admin must take over, as long as that takeover has not begun. */
   #dueOwners: readonly PeerKey[] = [];
-  /** The ring came from other hosts in this launch, and not every member was asked for its records. */
+  /** Whether the ring came from other hosts in this launch, and not every member has been asked for its records. */
   #hasAdoptedRing = false;
   #ownership: (Ownership & { readonly ring: RingOwnership }) | undefined;
 
@@ -109,7 +113,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
 
   step(now: Millis, input: IpamInput): readonly IpamOutput[] {
     this.#now = now;
-    this.#outbox.roundTripMs = this.#storeCheck.roundTripMs = this.#deps.roundTripMs?.() ?? 0;
+    const roundTripMs = this.#deps.roundTripMs?.() ?? 0;
+    this.#outbox.roundTripMs = roundTripMs;
+    this.#storeCheck.roundTripMs = roundTripMs;
     if (!this.#started) this.#start(now);
     switch (input.kind) {
       case "wake":
@@ -130,7 +136,8 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         this.#replica.reviewAuthors();
         this.#ringAdmin.membersChanged();
         this.#storeCheck.membersChanged();
-        // An ejection may have been undone. The input `take-over` follows for those that still hold.
+        // An ejection may have been undone, so forget the pending takeovers. The input `take-over` follows for the
+        // hosts that are still ejected.
         this.#dueOwners = [];
         break;
       case "found":
@@ -150,7 +157,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         break;
       case "fence-lifted":
         this.#storeCheck.liftFence();
-        // The twin may have given addresses to containers and to hosts.
+        // The host that had the same identity may have assigned or donated addresses, so check the store again.
         if (this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
         this.#storeCheck.beCautious();
         break;
@@ -201,7 +208,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     return this.#replica.ring !== undefined;
   }
 
-  /** Whether the ring has a usage record of the host. */
+  /** Whether the ring has the host's usage record, which lists the addresses that the host has assigned. */
   hasUsageOf(host: PeerKey): boolean {
     return this.#replica.ring?.usageOf(host) !== undefined;
   }
@@ -211,20 +218,27 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     return this.#storeCheck.hasAnswered(host);
   }
 
-  /** Whether a request waits that needs a ring. */
+  /** Whether any pending request cannot be answered without a ring. */
   needsRing(): boolean {
     return [...this.#allocator.pending.values()].some(({ kind }) => ["allocate", "claim", "prime"].includes(kind));
   }
 
   /** Peers that own or dispute addresses. */
-  readonly owners = (): ReadonlySet<PeerKey> => new Set(this.#replica.ownership?.claims.flatMap((one) => one.owners));
+  readonly owners = (): ReadonlySet<PeerKey> =>
+    new Set(this.#replica.ownership?.claims.flatMap((claim) => claim.owners));
 
-  /** Undefined without a ring; the same object while no owner or floating address changes. */
+  /**
+   * Returns which hosts may use each address, or undefined without a ring.
+   * The same object is returned until an owner or a floating address changes.
+   */
   addressUsers(): AddressUsers | undefined {
     return this.#replica.ring?.addressUsers;
   }
 
-  /** Undefined unless there is a ring of a routed mesh. Returns the same object while owners and present peers are unchanged. */
+  /**
+   * Returns the owners of all addresses, for the routes of a routed mesh. Undefined in a bridged mesh or without a
+   * ring. The same object is returned until the owners or the present peers change.
+   */
   ownership(): Ownership | undefined {
     const { genesis, ownership: ring } = this.#replica.ring ?? {};
     if (genesis?.mode !== "routed" || !ring) return undefined;
@@ -263,7 +277,10 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     this.#messages.setPresent(this.#present);
   }
 
-  /** False when it is not for us: only the options of this host decide that it routes, and which range. */
+  /**
+   * Adopts another host's ring. Returns false for a routed mesh unless this host's options name that mode and the same
+   * range, because only the local options may decide that this host routes a range.
+   */
   #adopt(genesis: Genesis): boolean {
     const { mode, range } = this.#options;
     const isAsked = mode === "routed" && formatCidr(range) === formatCidr(genesis.cidr);
@@ -291,14 +308,15 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       this.#gracefulLeave.advance(now, this.#storeCheck.mayGive, new Set([...this.#present].filter(mayInherit)));
     this.#allocator.serve(this.#moment(now));
     this.#spaceRequests.forgetIdle(now);
-    // Also after we left: the record then shows that our containers have no addresses.
+    // The usage record is also written after this host has left. It then shows that no container has an address.
     if (this.#storeCheck.mayGive) this.#reconciler.writeUsage();
   }
 
   #advanceWithRing(now: Millis): void {
     this.#announce();
     this.#noticeOldStore(now);
-    // Before `advance`, which waits for the peers that were asked; and after it, when further members may be asked.
+    // Ask for records before `storeCheck.advance`, which waits only for peers that were asked already. Ask again if the
+    // check's state changes, because the new state may have further members to ask.
     this.#messages.askForRecords(now, this.#self);
     if (this.#storeCheck.advance(now)) {
       this.#messages.askForRecords(now, this.#self);
@@ -315,8 +333,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   }
 
   /**
-   * A takeover voids every gift of the ejected host that our ring lacks. The member that received such a gift has its record,
-   * so the takeover waits until every member has answered (decision 0146).
+   * Begins to take over the addresses of ejected hosts, once every member has sent its records. An ejected host may
+   * have given addresses to a member by a record that our ring lacks, and the takeover would take those too. The
+   * receiving member has that record (ipam-crdt/README.md#takeovers).
    */
   #beginOrPostponeTakeover(): void {
     if (this.#storeCheck.isCautious || !this.#mayGive) {
@@ -334,7 +353,10 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     this.#outbox.output({ kind: "mesh", meshId: genesis.meshId, mode: genesis.mode });
   }
 
-  /** Other hosts know of addresses that we gave and our store does not know: it is an old copy. */
+  /**
+   * Detects that the store was restored from a backup: other hosts have a newer usage record of this host than the
+   * store has.
+   */
   #noticeOldStore(now: Millis): void {
     const newer = this.#replica.takeNewerUsage();
     if (!newer) return;
@@ -343,7 +365,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (this.#storeCheck.quarantine(now)) this.#outbox.event("warn", "store-outdated", { withheld });
   }
 
-  /** Containers of ours hold addresses that a decision moved to another: ask for them one by one. */
+  /** Requests, one by one, the addresses that local containers have but that a takeover has moved to another host. */
   #reclaim(now: Millis): void {
     if (now < this.#reclaimAt) return;
     const foreign = this.#reconciler.foreignAllocations();

@@ -1,9 +1,9 @@
 /**
- * Messages of other hosts, and our answers: records of the ring, requests for space, questions about records,
- * hand-overs. Each message goes to the part that it concerns.
+ * Handles the IPAM messages of other hosts, and answers them: records of the ring, requests for space, requests for
+ * records, and hand-overs. Each message is passed to the component that it concerns.
  *
- * We give addresses only while our store is confirmed (store-check.ts); before, the answer is that we are busy.
- * Messages of another mesh are ignored. Cost: O(records) a question, else O(message).
+ * This host donates addresses only after the check of its store (store-check.ts). Until then it answers "busy".
+ * Messages of another mesh are ignored. Cost: O(records) per request for records, else O(size of the message).
  */
 import { bytesEqual } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -22,9 +22,9 @@ import type { SpaceRequests } from "./space-request.ts";
 import type { StoreCheck } from "./store-check.ts";
 import { decodeMessage, decodeRingDelta, type KnownMessage, type Message } from "./wire.ts";
 
-/** A peer gets two answers in this time: one to find where the rings differ, and one with the records. */
+/** A peer gets at most two answers about records in this time: one to find where the rings differ, one with records. */
 const answerSpacingMs: Millis = 200;
-/** The time in which a gift's record reaches all hosts, besides a round trip. */
+/** How long the record of a donation is assumed to take to reach all hosts, in addition to a round trip. */
 const giftSpreadsMs: Millis = 500;
 const foreignPeersMax = 256;
 const none = new Uint8Array(0);
@@ -38,9 +38,9 @@ export interface MessagesParts {
   readonly spaceRequests: SpaceRequests;
   readonly gracefulLeave: GracefulLeave;
   readonly random: Random;
-  /** How rings are compared. */
+  /** The ring's gossip state, whose digests are used to compare this host's ring with another host's. */
   readonly channel: ChannelState;
-  /** Takes over the ring of another host; false when it is not for this host. */
+  /** Adopts the ring of another host. Returns false if this host's options do not allow that ring. */
   adopt(genesis: Genesis): boolean;
 }
 
@@ -48,16 +48,19 @@ type Of<K extends Message["kind"]> = Extract<Message, { readonly kind: K }>;
 
 export class Messages {
   /**
-   * The mesh ids of present peers of other meshes. Two meshes refuse each other at the handshake, but a router without a ring may be
-   * connected to both when it takes over the ring of one. The status lists these peers, so that a person can decide, and no space is
-   * handed to them.
+   * The mesh ids of present peers that belong to other meshes. Two meshes refuse each other at the handshake, but a
+   * router without a ring may be connected to both when it adopts the ring of one. The status lists these peers, so
+   * that a person can decide what to do. They get no address space.
    */
   readonly foreignPeers = new Map<PeerKey, Uint8Array>();
   readonly #parts: MessagesParts;
   #present: ReadonlySet<PeerKey> = new Set();
   /** The times of the last two answers to each peer. Peers that are not present share one entry. */
   readonly #answeredAt = new Map<PeerKey | undefined, readonly [Millis, Millis]>();
-  /** The gifts that other hosts may not know yet. Each is a record of the ring too, which limits their number. */
+  /**
+   * Recent donations that other hosts may not know yet. The list is bounded, because each donation is also a record of
+   * the ring, whose size is limited.
+   */
   #recentGifts: readonly { readonly block: Range; readonly to: PeerKey; readonly knownAt: Millis }[] = [];
 
   constructor(parts: MessagesParts) {
@@ -71,7 +74,7 @@ export class Messages {
     for (const key of this.foreignPeers.keys()) if (!present.has(key)) this.foreignPeers.delete(key);
   }
 
-  /** A payload of the channel `ring`. */
+  /** Handles a payload that gossip delivered on the channel `ring`. */
   ringDelta(now: Millis, source: PeerKey, payload: Uint8Array): void {
     const delta = decodeRingDelta(payload);
     if (!delta.ok) {
@@ -79,12 +82,13 @@ export class Messages {
       return;
     }
     const { meshId, genesis, records } = delta.value;
-    // Without a genesis it answers a question about our ring.
+    // A peer omits the genesis (the mesh's founding values) if it answers a digest of our own ring. The mesh id then
+    // shows whether the records are for this mesh.
     if (genesis.length > 0) this.#mergeFrom(now, source, genesis, records);
     else if (this.#parts.replica.isSameMesh(meshId)) this.#mergeOurs(source, records);
   }
 
-  /** A payload of the channel `ipam`. */
+  /** Handles a unicast that gossip delivered on the channel `ipam`. */
   unicast(now: Millis, from: PeerKey, payload: Uint8Array): void {
     const { replica, outbox } = this.#parts;
     const decoded = decodeMessage(payload);
@@ -105,7 +109,10 @@ export class Messages {
     }
   }
 
-  /** False when it is of another mesh or malformed. */
+  /**
+   * Merges records that came with a genesis (the mesh's founding values). Returns false if the genesis is malformed, is
+   * not backed by a known admin's signature, or belongs to another mesh.
+   */
   #mergeFrom(now: Millis, source: PeerKey, genesisBytes: Uint8Array, records: Uint8Array): boolean {
     const { replica, outbox, storeCheck } = this.#parts;
     if (replica.ring && bytesEqual(genesisBytes, replica.ring.genesis.bytes)) {
@@ -166,7 +173,7 @@ export class Messages {
     }
   }
 
-  /** Gives space if it can, and returns the answer. */
+  /** Handles a request for space: donates a block if possible, and returns the answer. */
   #donate(now: Millis, from: PeerKey, message: Of<"space-request">): Of<"space-answer"> {
     const { replica, assigned, outbox, storeCheck, gracefulLeave, random } = this.#parts;
     const { number, address, prefixLength } = message;
@@ -191,7 +198,8 @@ export class Messages {
     };
     const block = blockOf(true) ?? (message.sparesLeases ? undefined : blockOf(false));
     this.#recentGifts = this.#recentGifts.filter(({ knownAt }) => now < knownAt);
-    // A refusal would end the search before the requester knows that it must ask the gift's receiver.
+    // If the space has just gone to a third host, answer "busy". A refusal would end the requester's search before
+    // the requester learns that it must ask the new owner.
     if (!block)
       return { ...answer, busy: this.#recentGifts.some((gift) => gift.to !== from && overlaps(gift.block, wanted)) };
     if (!alignedBlocks(block).every((prefix) => replica.hasRoomFor(prefix))) return { ...answer, busy: true };

@@ -1,6 +1,6 @@
 /**
- * Collects the outputs of one step. All that must be durable leaves first, as one `persist`, so no answer or message can
- * overtake the state that it depends on. Records for other hosts leave together.
+ * Collects the outputs of one step. All writes to disk come first, as one `persist`, so that no answer or message can
+ * overtake the state that it depends on. Records for other hosts are broadcast in batches.
  */
 
 import type { PeerKey } from "../base/host-id.ts";
@@ -13,23 +13,23 @@ import type { RingRecord } from "./record.ts";
 import type { Ring } from "./ring.ts";
 import { encodeMessage, encodeRingDelta, type KnownMessage } from "./wire.ts";
 
-/** A delta of so many is far below what gossip carries in one piece. */
+/** The number of records in one broadcast, which keeps it far below the size limit of a gossip payload. */
 const recordsPerDelta = 256;
 
 export class Outbox {
-  /** The time until a message to any host is answered, as of this step. Time limits add it. */
+  /** How long any host may take to answer a message, as of this step. It is added to timeouts. */
   roundTripMs: Millis = 0;
   #writes = new Map<string, Uint8Array | undefined>();
   #records = new Map<string, RingRecord>();
   #rest: IpamOutput[] = [];
-  /** As of the last step. */
+  /** The owners of addresses at the end of the last step, to detect a change. */
   #addressOwners: AddressOwners | undefined;
 
   persist(key: string, value: Uint8Array | undefined): void {
     this.#writes.set(key, value);
   }
 
-  /** Sends records of ours to all hosts, the newest of each key. */
+  /** Queues records of this host for broadcast. Of several records with one key, only the last is sent. */
   publish(records: readonly RingRecord[]): void {
     for (const record of records) this.#records.set(record.key, record);
   }
@@ -50,7 +50,7 @@ export class Outbox {
     this.#rest.push(event(level, name, facts));
   }
 
-  /** The outputs of the step, in the order in which they may leave. */
+  /** Returns and clears the outputs of the step, in the order in which they must be carried out. */
   flush(ring: Ring | undefined): readonly IpamOutput[] {
     const writes: DurableWrite[] = [...this.#writes].map(([key, value]) => ({ key, value }));
     const outputs: IpamOutput[] = writes.length > 0 ? [{ kind: "persist", writes }] : [];

@@ -1,18 +1,19 @@
 /**
  * The owner of each address: a pure function of the ring's records, so hosts with the same records agree.
  *
- * An address belongs to the founder, until a token names another owner. A token is newer
- * by its epoch, the number of the decision that last moved the address, then by its version. Only the owner gives
- * addresses away, with the next higher step of the version. Two tokens of one age come from a host that gave the same
- * addresses twice, because its disk was put back to an older copy. Then both owners claim them, and neither gives out
- * more.
+ * An address belongs to the founder, until a token (an admin's record) names another owner. Tokens are ordered by their
+ * epoch, the number of the last takeover from a removed host that moved the address, and then by their version. Only
+ * the owner gives addresses away, with the next higher multiple of `versionStep` as the version. Two tokens of equal
+ * epoch and version come from a host that gave the same addresses twice, because its disk was restored from an older
+ * copy. Then both receivers claim the addresses, and neither assigns any more of them.
  *
- * A gift changes only those addresses whose owner, by all older records, is its author. So it proves itself, and a
- * member cannot take the addresses of another. Until an admin confirms the gift by a token
- * (ring-admin.ts), which is newer than the gift and older than the next one, the giver can contradict or replace it.
+ * A gift (a member's record) changes only those addresses whose owner, by all older records, is its author. So a gift
+ * proves itself, and a member cannot take the addresses of another. The giver can contradict or replace its gift until
+ * an admin confirms it by a token (ring-admin.ts), which is newer than this gift and older than the next gift.
  *
- * A token removes the records that led to it, so by the older ones that remain a former owner still has the addresses.
- * That is why a gift never competes with a token of its own step of the version.
+ * A token removes the records that led to it. By the older records that remain, a former owner therefore still has the
+ * addresses, and a gift by that former owner would look valid. That is why a gift never competes with a token whose
+ * version lies between the same two multiples of `versionStep`.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { Genesis } from "./genesis.ts";
@@ -20,30 +21,36 @@ import { firstEndingAfter, joined, overlapping, type Range, rangeOf, sizeOf, wit
 import { type Gift, isTransfer, type RingRecord, versionStep } from "./record.ts";
 
 export interface Claim extends Range {
-  /** More than one: they dispute the addresses. */
+  /** The hosts that own the range. If there are several, they dispute it. */
   readonly owners: readonly PeerKey[];
   readonly epoch: number;
   readonly version: number;
-  /** The peer that signed the token; undefined: the founder has had them from the start. */
+  /** The peer that signed the record which transferred the range. Undefined if the founder has always owned it. */
   readonly author: PeerKey | undefined;
-  /** Undefined: a token or the genesis gave them. */
+  /**
+   * The member's record that transferred the range, if no admin has confirmed it yet. Undefined if the claim rests on
+   * an admin's token, or the founder has always owned the range.
+   */
   readonly gift: RingRecord | undefined;
 }
 
 export interface Ownership {
-  /** Sorted and apart. They cover the range. */
+  /** The claims, sorted and disjoint. Together they cover the mesh's whole range. */
   readonly claims: readonly Claim[];
   readonly disputes: readonly Claim[];
-  /** Undisputed ranges by owner, sorted and joined. */
+  /** Each owner's undisputed ranges, sorted, with adjacent ranges merged. */
   readonly owned: ReadonlyMap<PeerKey, readonly Range[]>;
-  /** Gifts whose author owned all that they give, and gave it once: a token may confirm their whole prefix. */
+  /**
+   * The transfers by members (gifts) whose author owned the whole prefix and gave it only once, so that an admin may
+   * confirm the whole prefix.
+   */
   readonly provenGifts: readonly RingRecord[];
 }
 
 export function ownershipOf({ range, founder }: Genesis, tokens: readonly RingRecord[]): Ownership {
   const claims: Claim[] = [{ ...range, owners: [founder], epoch: 0, version: 0, author: undefined, gift: undefined }];
-  // Among records of equal age, tokens come first and the longest prefix last. So a token meets at most one claim of
-  // its age.
+  // Among records of equal epoch and version, admins' tokens come before members' gifts, and the longest prefix comes
+  // last. So a token overlaps at most one claim of the same epoch and version.
   const prefixLength = ({ value }: RingRecord) => (isTransfer(value) ? value.prefix.prefixLength : 0);
   const rank = ({ value }: RingRecord) => (value.kind === "token" ? 0 : 1);
   const byAge = tokens.toSorted(
@@ -66,7 +73,10 @@ export function ownershipOf({ range, founder }: Genesis, tokens: readonly RingRe
   return { claims, disputes, owned, provenGifts: [...provenGifts] };
 }
 
-/** Moves those addresses that the giver owns. Those that it has given already have two owners then. */
+/**
+ * Applies a member's transfer (a gift) to `claims`. It moves the addresses that the gift's author owns. Addresses that
+ * the author gave twice become disputed.
+ */
 function give(claims: Claim[], gift: RingRecord, { prefix, owner }: Gift, provenGifts: Set<RingRecord>): void {
   const { epoch, version, author } = gift;
   const given = rangeOf(prefix);
@@ -85,7 +95,11 @@ function give(claims: Claim[], gift: RingRecord, { prefix, owner }: Gift, proven
   claims.splice(firstEndingAfter(claims, given.start), below.length, ...parts.toSorted(inOrder));
 }
 
-/** Gifts to another owner in the token's step of the version: their confirmation would be its rival. */
+/**
+ * Returns the members' transfers (gifts) that an admin's `token` contradicts: they name another owner, with a version
+ * less than `versionStep` below the token's. Confirming such a gift would create a second token that competes with this
+ * one.
+ */
 function contradictedGifts(claims: readonly Claim[], token: Claim): readonly RingRecord[] {
   return overlapping(claims, token).flatMap(({ gift, epoch, version, owners }) => {
     const isSameStep = epoch === token.epoch && token.version - version < versionStep;
@@ -97,12 +111,15 @@ function inOrder(a: Range, b: Range): number {
   return a.start - b.start;
 }
 
-/** Negative, zero or positive: by epoch, then by version. */
+/** Compares by epoch, then by version. The result is positive if `a` is newer than `b`, and zero if they are equal. */
 export function compareAge(a: Pick<Claim, "epoch" | "version">, b: Pick<Claim, "epoch" | "version">): number {
   return a.epoch - b.epoch || a.version - b.version;
 }
 
-/** Puts `next` over `claims`, none of which is newer. */
+/**
+ * Applies the claim `next`, from an admin's token, to `claims`, none of which may be newer. Where a claim of the same
+ * epoch and version names another owner, the addresses become disputed.
+ */
 function overlay(claims: Claim[], next: Claim): void {
   const below = overlapping(claims, next);
   const outside = below.flatMap((old) => without(old, [next]).map((part) => ({ ...old, ...part })));
@@ -120,8 +137,9 @@ function overlay(claims: Claim[], next: Claim): void {
 }
 
 /**
- * The host that gets packets for an address, in a mesh that routes: its owner. Containers of both claimants may have a
- * disputed address. A claimant keeps to its own; all others send to the first claimant. Sorted and joined ranges by holder.
+ * Returns the ranges for which each host gets the packets in a routed mesh, sorted and merged. Normally that host is
+ * the owner. Containers of both claimants may have a disputed address: a claimant routes it to itself, and all other
+ * hosts route it to the first claimant.
  */
 export function holdersOf(
   { owned, disputes }: Pick<Ownership, "owned" | "disputes">,

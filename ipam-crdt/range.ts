@@ -11,7 +11,7 @@ import { type Random, randomBelow } from "../base/random.ts";
 
 export interface Range {
   readonly start: Ipv4;
-  /** Exclusive. */
+  /** The first address after the range. */
   readonly end: number;
 }
 
@@ -36,13 +36,13 @@ export function overlaps(a: Range, b: Range): boolean {
   return a.start < b.end && b.start < a.end;
 }
 
-/** Whether one of `ranges`, which are sorted and apart, has `address`. O(log ranges). */
+/** Whether any of `ranges` contains `address`. `ranges` must be sorted and disjoint. O(log ranges). */
 export function isWithinAny(ranges: readonly Range[], address: Ipv4): boolean {
   const range = ranges[firstEndingAfter(ranges, address)];
   return range !== undefined && range.start <= address;
 }
 
-/** The place of the first of `ranges`, which are sorted and apart, that ends after `address`. O(log ranges). */
+/** Returns the index of the first range that ends after `address`. `ranges` must be sorted and disjoint. O(log n). */
 export function firstEndingAfter(ranges: readonly Range[], address: Ipv4): number {
   return partitionPoint(ranges, ({ end }) => end <= address);
 }
@@ -63,7 +63,7 @@ export function within(ranges: readonly Range[], window: Range): Range[] {
   }));
 }
 
-/** `range` without the addresses of `holes`, which are sorted and apart. O(log holes + parts). */
+/** Returns `range` minus the addresses of `holes`, which must be sorted and disjoint. O(log holes + parts). */
 export function without(range: Range, holes: readonly Range[]): Range[] {
   const parts: Range[] = [];
   let start = range.start;
@@ -75,7 +75,7 @@ export function without(range: Range, holes: readonly Range[]): Range[] {
   return parts;
 }
 
-/** Sorted, and whatever touches or overlaps joined. */
+/** Sorts the ranges, and merges those that touch or overlap. */
 export function joined(ranges: readonly Range[]): Range[] {
   const result: Range[] = [];
   for (const range of ranges.toSorted((a, b) => a.start - b.start)) {
@@ -87,7 +87,7 @@ export function joined(ranges: readonly Range[]): Range[] {
   return result;
 }
 
-/** The largest CIDR-aligned block inside `range`; of equals the last one. */
+/** Returns the largest CIDR-aligned block inside `range`. Of two equally large blocks, returns the higher. */
 export function largestAlignedBlock(range: Range): Range | undefined {
   for (let size = 2 ** Math.floor(Math.log2(range.end - range.start)); size >= 1; size /= 2) {
     const end = range.end - (range.end % size);
@@ -96,7 +96,7 @@ export function largestAlignedBlock(range: Range): Range | undefined {
   return undefined;
 }
 
-/** One of the aligned blocks of `size` addresses inside `ranges`, each as likely as the others; undefined: none fits. */
+/** Picks an aligned block of `size` addresses inside `ranges`, uniformly at random. Undefined if no such block fits. */
 export function randomBlock(ranges: readonly Range[], size: number, random: Random): Range | undefined {
   const numbers = ranges
     .map(({ start, end }) => ({ start: Math.ceil(start / size), end: Math.floor(end / size) }))
@@ -110,7 +110,7 @@ export function randomBlock(ranges: readonly Range[], size: number, random: Rand
   return undefined;
 }
 
-/** The range as the fewest aligned blocks, ascending, for use in routes. At most 62. */
+/** Splits a range into the fewest CIDR blocks (at most 62), in ascending order, for use in routes. */
 export function alignedBlocks({ start, end }: Range): readonly Cidr[] {
   const blocks: Cidr[] = [];
   for (let at = start; at < end; ) {
@@ -124,7 +124,7 @@ export function alignedBlocks({ start, end }: Range): readonly Cidr[] {
   return blocks;
 }
 
-/** The mesh's range in each family, as networks; none without a ring. */
+/** Returns the mesh's IPv4 and IPv6 ranges in CIDR notation. The list is empty while there is no ring. */
 export function rangesOf(mesh: {
   readonly range: Cidr | undefined;
   readonly ipv6Prefix: Uint8Array | undefined;

@@ -1,9 +1,11 @@
 /**
- * Keeps the ring's records in step with this host: after other hosts' records changed, after addresses were given or freed,
- * when we take the addresses of a removed peer, and when our store turns out to be an old copy.
+ * Keeps the ring's records consistent with this host's allocations. That is needed after other hosts' records changed,
+ * after addresses were assigned or released, when this host takes over the addresses of a removed peer, and when its
+ * store turns out to be restored from a backup.
  */
 import type { Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { areSameItems } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
 import { mayOwn } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
@@ -23,14 +25,14 @@ import {
 import { blockSize, type Usage, usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
-/** Disputes that one step ends; the next step continues. */
+/** The maximum number of disputes that one step resolves. The next step continues. */
 const yieldedMax = 64;
 
 export class Reconciler {
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
   #foreign: { readonly ownership: Ownership; readonly addresses: readonly Ipv4[] } | undefined;
-  /** The ring in which `repeatVoided` last found nothing more to give. */
+  /** The ownership at the end of the last `repeatVoided`, which has nothing to do until the ownership changes. */
   #repeatedIn: Ownership | undefined;
 
   constructor(replica: Replica, assigned: AssignedAddresses) {
@@ -50,8 +52,9 @@ export class Reconciler {
   }
 
   /**
-   * Takes the addresses of removed peers by the decision of this number. They are quarantined like released ones: a
-   * container may run on, under a router that lost its state, and claims its address first.
+   * Takes over the addresses of removed peers. `number` is the sequence number of the admin's record (the decision)
+   * that announced this takeover. The addresses that the peers used are quarantined like released addresses: a
+   * container may still run under a router that lost its state, and must be able to claim its address first.
    */
   takeOver(now: Millis, removed: ReadonlySet<PeerKey>, number: number): void {
     const self = this.#replica.identity.key;
@@ -72,15 +75,17 @@ export class Reconciler {
     const before = this.#replica.ownership?.claims;
     for (const part of kept) this.#replica.assign([part], part.owner, number, before);
     for (const claim of claims) {
-      const other = claim.owners.find((owner) => !removed.has(owner));
-      if (other !== undefined) this.#replica.assign([claim], other, number, before);
+      const remaining = claim.owners.find((owner) => !removed.has(owner));
+      if (remaining !== undefined) this.#replica.assign([claim], remaining, number, before);
     }
   }
 
   /**
-   * The parts of `taken` that other members own if the tokens count that dismissed admins signed and no seal lists. Sorted and apart.
-   * Such a token may have replaced the only record of a gift, and an ejected giver cannot repeat the gift (`repeatVoided`).
-   * A stolen admin gains nothing by this, because each member gets the same addresses by asking for them.
+   * Returns the parts of `taken` that other members would own if void tokens counted, sorted and disjoint. A token (an
+   * admin's record of ownership) is void if a dismissed admin signed it and no current admin's seal lists it as valid.
+   * Such a token may have replaced the only record of a transfer, which an ejected giver cannot repeat
+   * (`repeatVoided`). So the takeover leaves these parts to their receivers. The thief of an admin's key gains nothing
+   * by this, because each member could get the same addresses by asking for them.
    */
   #ownedByVoidTokens(taken: readonly Range[]): readonly (Range & { readonly owner: PeerKey })[] {
     const { ring, authority, identity } = this.#replica;
@@ -102,8 +107,9 @@ export class Reconciler {
   }
 
   /**
-   * Ends disputes: all but the first claimant give the addresses to that one, except for those that containers of theirs have.
-   * The first claimant gives these to them. An address that two containers have stays disputed until one releases it.
+   * Resolves disputes. All other claimants give the disputed addresses to the first claimant, except for the addresses
+   * that their own containers have. The first claimant gives those addresses to the claimant that uses them. An address
+   * that two containers have stays disputed until one of them releases it.
    */
   yieldDisputed(): void {
     const self = this.#replica.identity.key;
@@ -122,7 +128,8 @@ export class Reconciler {
         .map(rangeOf);
       if (unused.length === 0) continue;
       this.#replica.assign(unused, first === self ? second : first, 0, claims);
-      if (++yielded === yieldedMax) return;
+      yielded++;
+      if (yielded === yieldedMax) return;
     }
   }
 
@@ -134,9 +141,11 @@ export class Reconciler {
   }
 
   /**
-   * A dismissed admin may have signed or confirmed transfers that its successor missed. The addresses are then ours again by older
-   * records, while the receiver's containers have them. So we give them once more, except those of our own containers.
-   * Only once: the receiver may know other void tokens, by which it gives them back.
+   * Repeats this host's transfers of addresses whose records became void. That happens if a dismissed admin signed or
+   * confirmed a transfer, and its successor did not know the record. By the older records this host then owns the
+   * addresses again, while the receiver's containers use them. So this host gives them again, except those of its own
+   * containers. It does so only once, because the receiver may know other void records, by which it gives the addresses
+   * back.
    */
   repeatVoided(): void {
     const { voided, identity } = this.#replica;
@@ -144,7 +153,7 @@ export class Reconciler {
     this.#replica.voided = voided.flatMap((claim) => {
       const { claims = [] } = this.#replica.ownership ?? {};
       const older = overlapping(claims, claim).filter(
-        (one) => one.owners.join() === identity.key && compareAge(one, claim) < 0,
+        (current) => areSameItems(current.owners, [identity.key]) && compareAge(current, claim) < 0,
       );
       if (older.length === 0 || claim.owners.includes(identity.key)) return claim;
       const unused = within(older, claim).flatMap((range) => without(range, this.#assigned.usedRanges()));
@@ -154,7 +163,10 @@ export class Reconciler {
     this.#repeatedIn = this.#replica.ownership;
   }
 
-  /** Call it after addresses were given or freed, and after a decision that did not know us removed the record. */
+  /**
+   * Writes this host's record of used addresses if allocations changed, or if the record is missing, as after an
+   * admin's takeover of addresses removed it.
+   */
   writeUsage(): void {
     const { ring, identity } = this.#replica;
     if (!ring) return;
@@ -164,11 +176,13 @@ export class Reconciler {
   }
 
   /**
-   * `newer` lists addresses that we gave after our store's copy was made. We cannot know the container of an address,
-   * even where our store names one: it may have another container now. So all addresses that it calls used are
-   * withheld. Addresses that it calls free were released; once we `gave` in this launch that is not certain, and they
-   * are withheld too. All that are free are quarantined from now on, because we do not know when they were released. Returns how
-   * many are withheld.
+   * Reconciles a store that was restored from a backup with `newer`, a usage record that this host wrote after the
+   * backup. Returns the number of addresses that become withheld: marked as used by an unknown container.
+   *
+   * All addresses that `newer` lists as used are withheld, even if the store names a container: they may have another
+   * container now. Addresses that it lists as free were released, unless this launch may have assigned addresses
+   * already (`gave`): then the allocated ones are withheld too. All free addresses are quarantined from now on, because
+   * the time of their release is unknown.
    */
   withholdForgotten(now: Millis, newer: Usage, gave: boolean): number {
     let withheld = 0;
@@ -187,8 +201,8 @@ export class Reconciler {
   }
 
   /**
-   * Addresses in the range that containers of ours have and that belong to another host. Only a change of the ring makes
-   * such addresses, because a host gives its own only.
+   * Returns the addresses of the mesh's range that local containers have, but that another host owns. Only a change of
+   * the ring can create such addresses, because a host assigns only addresses that it owns.
    */
   foreignAllocations(): readonly Ipv4[] {
     const { ring } = this.#replica;

@@ -1,15 +1,15 @@
 /**
- * The signed records that the ring is made of. All hosts keep the same ones (gossip/record-set.ts).
+ * The signed records that the ring is made of. All hosts keep the same records (gossip/record-set.ts).
  *
- *   token        these addresses belong to this peer, says an admin. If tokens overlap, the newest wins
- *   gift         the same, by a member: counts where its author was the owner
+ *   token        an admin's statement that a prefix belongs to a peer. If tokens overlap, the newest wins
+ *   gift         a member's statement that a prefix belongs to a peer. It counts where its author was the owner
  *   usage        the addresses that the author gave to its containers, and the floating ones that it reserves and borrows
  *   decision     an admin is about to take the addresses of removed hosts (ring-admin.ts)
- *   seal         an admin's list of the tokens and decisions of dismissed admins that count (decision 0120)
+ *   seal         an admin's list of those tokens and decisions of dismissed admins that stay valid (mesh/members/README.md#demoting-a-server)
  *
  * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the usage of
- * peers that own nothing, and each older decision that removes no more than it does (decision 0147). So the ring grows with the
- * mesh and not with its history.
+ * peers that own nothing. It also replaces an older decision if it removes at least the same usage records
+ * (ipam-crdt/README.md#concurrent-decisions). So the ring grows with the mesh and not with its history.
  */
 import * as v from "valibot";
 import { type Cidr, type Ipv4, networkOf } from "../base/address.ts";
@@ -30,21 +30,34 @@ export const ringKindName = "ring";
 export const blockSize = 64;
 /** The most floating addresses that a usage record reserves, and the most that it borrows. */
 export const floatingMax = 1_024;
-/** The limit per author. Beyond it the oldest records are lost, so a host stops giving addresses away at half. */
+/**
+ * The maximum number of records per member. Beyond it the oldest are lost, so a member stops donating addresses when it
+ * has half as many records.
+ */
 export const tokensMax = 4_096;
-/** A ring with this many records is crowded: see `Replica.hasRoomFor`. */
+/**
+ * With this many records, a ring counts as crowded, and addresses are transferred only in large blocks
+ * (`Replica.hasRoomFor`).
+ */
 export const crowdedRecords = 32_768;
-/** The step in the version between two gifts of the same addresses. It leaves room for tokens that confirm the first one. */
+/**
+ * Successive transfers of the same addresses differ by this much in version. The versions in between are for the
+ * records by which admins confirm a transfer.
+ */
 export const versionStep = 16;
-/** Hexadecimal digits of a key by which a decision names an owner. */
+/** A decision (an admin's takeover record) names each owner by this many leading hex digits of the owner's key. */
 const ownerDigits = 16;
 const epochDigits = 8;
-/** The ids that a record has room for. */
+/**
+ * The maximum number of ids in a seal, which lists the records of dismissed admins that stay valid. The seal must fit
+ * into one record.
+ */
 export const sealedMax = 12_000;
 
 export interface Block {
-  /** A multiple of `blockSize`. */
+  /** The block's first address, a multiple of `blockSize`. */
   readonly start: Ipv4;
+  /** Bitmaps of the used addresses, lowest bit first: `usedLow` for the first 32, `usedHigh` for the last 32. */
   readonly usedLow: number;
   readonly usedHigh: number;
 }
@@ -62,14 +75,18 @@ export type Usage = {
 export type Decision = {
   readonly kind: "decision";
   /**
-   * By the first digits of its key, each peer that owns addresses, and the last decision that did not name it, or 0. Usage of
-   * earlier epochs does not count any more.
+   * Maps each peer that owns addresses (by `ownerId`) to the number of the last decision that did not list the peer, or
+   * to 0. A usage record of that peer no longer counts if its epoch is below this number. A record's epoch is the
+   * number of the newest decision that its author knew.
    */
   readonly owners: ReadonlyMap<string, number>;
 };
 export type Seal = {
   readonly kind: "seal";
-  /** Ids of records: the dismissals that the author knew, and the dismissed admins' tokens and decisions that it had. */
+  /**
+   * The ids of the admin dismissals that the seal's author knew, and the ids of the dismissed admins' tokens and
+   * decisions that the author had. The listed records stay valid.
+   */
   readonly ids: ReadonlySet<string>;
 };
 export type RingContent = Token | Gift | Usage | Decision | Seal;
@@ -79,7 +96,10 @@ export type RingRecord = SignedRecord<RingContent>;
 const authorLimit = { records: tokensMax, bytes: 16_777_216 };
 const totalLimit = { records: 262_144, bytes: 268_435_456 };
 const adminsGroup = "admins";
-/** Several decisions stay only if their authors did not know each other's. The limit bounds the work for each usage record. */
+/**
+ * The limit for decisions (admins' takeover records). It bounds the work of comparing each usage record with all of
+ * them. Several decisions coexist only if their authors did not know of each other's decisions.
+ */
 const decisionsLimit = { group: "decisions", records: 64, bytes: totalLimit.bytes };
 
 export function ringKind(genesis: Genesis, authority: Authority): RecordKind<RingContent> {
@@ -101,7 +121,8 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
         }
       },
     },
-    // The gifts of a dismissed admin are limited as those of any member.
+    // The admins' tokens and seals share one limit. A gift always counts against its author's own limit, even if the
+    // author is a dismissed admin.
     limit: ({ author, value }) => {
       if (value.kind === "decision") return decisionsLimit;
       const isOfAdmins = value.kind === "token" || value.kind === "seal";
@@ -116,7 +137,10 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
   };
 }
 
-/** Whether `newer` removes `older`, a record with another key. The relation is transitive, so the order of arrival does not matter. */
+/**
+ * Whether `newer` makes `older`, a record with another key, obsolete.
+ * The relation is transitive, so the order in which records arrive does not matter.
+ */
 function removes(newer: RingRecord, older: RingRecord): boolean {
   const { value } = older;
   if (newer.value.kind === "token")
@@ -124,33 +148,36 @@ function removes(newer: RingRecord, older: RingRecord): boolean {
   if (newer.value.kind !== "decision") return false;
   if (value.kind === "usage") return older.epoch < firstValidEpoch(newer, ownerId(older.author));
   if (value.kind !== "decision") return false;
-  // Of a host that it does not list, the newer decision removes more anyway.
+  // Compare only the hosts that the newer decision lists. For an unlisted host, the newer decision always removes more
+  // usage records than the older one.
   return [...newer.value.owners.keys()].every((id) => firstValidEpoch(newer, id) >= firstValidEpoch(older, id));
 }
 
-/** The decision removes the usage records of this owner (see `ownerId`) whose epoch is lower than the result. */
+/** Returns the lowest epoch that a usage record of the owner `id` (`ownerId`) needs to survive this decision. */
 export function firstValidEpoch({ epoch, value }: RingRecord, id: string): number {
   const listed = value.kind === "decision" ? value.owners.get(id) : undefined;
   return Math.min(listed ?? epoch, epoch);
 }
 
-/** The newest first. */
+/** Returns the decision records of the set, newest first. */
 export function decisionsIn(set: RecordSet<RingContent>): readonly RingRecord[] {
   return set.inGroup(decisionsLimit.group);
 }
 
-/** A new seal can change an answer to false, so call `reviewAuthors` after one. */
+/** Whether the record's author may write it. A new seal can turn the answer to false, so call `reviewAuthors` then. */
 function mayWrite(authority: Authority, record: RingRecord, set: RecordSet<RingContent>): boolean {
   const { id, key, author, value } = record;
   if (value.kind === "seal") return authority.isAdmin(author);
-  // A stored record stays even if a new recovery key does not know its author, because it records ownership.
-  const isStored = set.at(key).some((other) => other.id === id);
+  // A stored record stays valid even if its author is unknown after a change of the recovery key, because the record
+  // says who owns addresses.
+  const isStored = set.at(key).some((stored) => stored.id === id);
   if (!needsAdmin(value)) {
-    // Gifts to peers that were never members would take the addresses out of the mesh.
+    // A transfer to a peer that was never a member would take the addresses out of the mesh.
     return isStored || (authority.wasMember(author) && (value.kind !== "gift" || authority.wasMember(value.owner)));
   }
   if (authority.isAdmin(author) || isSealed(authority, set, id)) return true;
-  // Until a seal decides, a host keeps the records that it has of a dismissed admin, and takes no others.
+  // The author is no longer an admin. Until a current admin has listed which of its records stay valid (a seal), keep
+  // those that are stored, and accept no new ones.
   const dismissal = authority.dismissals().get(author);
   return isStored && (dismissal === undefined || !isSealed(authority, set, dismissal));
 }
@@ -159,19 +186,19 @@ export function needsAdmin({ kind }: RingContent): boolean {
   return kind === "token" || kind === "decision";
 }
 
-/** Whether the seal of a present admin lists the record with this id. O(admins). */
+/** Whether a current admin's seal, the list of dismissed admins' records that stay valid, has this id. O(admins). */
 export function isSealed(authority: Authority, set: RecordSet<RingContent>, id: string): boolean {
   return authority
     .admins()
     .some((admin) => set.at(`seal/${admin}`).some(({ value }) => value.kind === "seal" && value.ids.has(id)));
 }
 
-/** Names the owner of a prefix. */
+/** Whether the record is a token or a gift, the two kinds that name the owner of a prefix. */
 export function isTransfer(value: RingContent): value is Token | Gift {
   return value.kind === "token" || value.kind === "gift";
 }
 
-/** The key of a record in the record set. Only that of a decision depends on the record's `epoch`. */
+/** Returns the key of a record in the record set. `epoch` matters only for a decision. */
 export function keyOf(author: PeerKey, content: RingContent, epoch = 0): string {
   switch (content.kind) {
     case "token":
@@ -190,7 +217,7 @@ export function ownerId(key: PeerKey): string {
   return key.slice(0, ownerDigits);
 }
 
-/** The addresses that a block calls used. */
+/** Returns the addresses that a block's bitmap marks as used. */
 export function usedIn({ start, usedLow, usedHigh }: Block): readonly Ipv4[] {
   const used: Ipv4[] = [];
   for (let i = 0; i < blockSize; i++) if (((i < 32 ? usedLow : usedHigh) >>> (i & 31)) & 1) used.push(start + i);
@@ -245,7 +272,7 @@ const contents = {
   seal: caseOf("seal", { ids: v.pipe(anyBytes, v.transform(idsIn)) }),
 };
 
-/** Undefined: not valid. */
+/** Decodes the content of a ring record. Returns undefined if it is not valid. */
 export function decodeContent(bytes: Uint8Array): RingContent | undefined {
   const decoded = decodeSafely(bytes, (input) => ipam.Record.decode(input));
   const content = decoded.ok ? readCase(contents, decoded.value) : undefined;

@@ -1,7 +1,7 @@
 /**
- * This host's replica of the ring: opened from the store, merged with the records of other hosts, and written. A change is
- * persisted in the same step (outbox.ts). A record that we signed and do not know shows that our store is an old copy:
- * `takeNewerUsage` reports it (store-check.ts).
+ * This host's replica of the ring: opened from the store, merged with the records of other hosts, and written. A change
+ * is persisted in the same step (outbox.ts). If a record arrives that this host signed but does not know, the store was
+ * restored from a backup. `takeNewerUsage` reports that (store-check.ts).
  */
 import type { Cidr } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
@@ -32,11 +32,16 @@ import {
 } from "./record.ts";
 import { type RecordOrder, Ring } from "./ring.ts";
 
-/** Refused records that are listed; all are counted. */
+/** How many of the latest refused records are listed in the status. All refused records are counted. */
 const refusedListMax = 64;
-/** Gifts of former owners that go with a new one. */
+/**
+ * The maximum number of earlier transfers that are sent with a new one, to prove that the giver owned the addresses.
+ */
 const proofMax = 64;
-/** A block is large if the range has at most this many of its size. So fewer than twice as many large prefixes exist. */
+/**
+ * A block counts as large if the mesh's range holds at most this many blocks of its size. Counting all sizes, there are
+ * then fewer than twice as many large blocks, which bounds the records that they can add to the ring.
+ */
 const largeBlocksMax = 8_192;
 export const genesisKey = "ipam/mesh";
 
@@ -62,7 +67,10 @@ export class Replica {
   ring: Ring | undefined;
   /** Records merged since launch. */
   merges = 0;
-  /** The owners by tokens that a seal has made void since launch, until we have given the addresses again. */
+  /**
+   * The claims that became void since the launch, because a dismissed admin signed them and its successor did not list
+   * them as valid. Each stays here until this host has repeated the transfer.
+   */
   voided: readonly Claim[] = [];
   readonly #refused: RefusedRecord[] = [];
   #newerUsage: Usage | undefined;
@@ -94,7 +102,7 @@ export class Replica {
     return ring;
   }
 
-  /** `unixMs`: see `RecordSet.setTime`. */
+  /** Sets the clock against which the records' versions are checked. `unixMs` is in milliseconds since 1970. */
   setTime(unixMs: number): void {
     this.#unixMs = unixMs;
     this.ring?.records.setTime(unixMs);
@@ -104,7 +112,10 @@ export class Replica {
     return this.ring?.genesis.meshId;
   }
 
-  /** Any host can invent a genesis. So it must come with a record that one of our admins signed for it. */
+  /**
+   * Whether a known admin signed one of `records` for this genesis (the mesh's founding values). Without that proof,
+   * any host could invent a genesis.
+   */
   isAuthentic({ meshId }: Genesis, records: Uint8Array): boolean {
     const domain = { kind: ringKindName, context: meshId };
     return (decodeRecords(records) ?? []).some(
@@ -116,7 +127,7 @@ export class Replica {
     return this.ring !== undefined && bytesEqual(this.ring.genesis.meshId, meshId);
   }
 
-  /** Takes a first ring: our own or another host's. */
+  /** Creates and stores the ring for a genesis, which this host or another host made. There must be no ring yet. */
   adopt(genesis: Genesis): void {
     assert(!this.ring, "a ring is adopted once");
     this.ring = this.#ringOf(genesis);
@@ -128,7 +139,10 @@ export class Replica {
     if (payload.length > 0) this.#take(source, (ring) => ring.merge(payload));
   }
 
-  /** The authority answers differently: records that waited may count now. */
+  /**
+   * Checks the records' authors again after a change of membership. Records that waited for their author's admission
+   * may count now, and accepted records may no longer count.
+   */
   reviewAuthors(): void {
     this.#take(this.identity.key, (ring) => {
       const { claims } = ring.ownership;
@@ -161,14 +175,14 @@ export class Replica {
     if (changes.added.some(({ value }) => value.kind === "seal")) this.reviewAuthors();
   }
 
-  /** Returns our usage record that is newer than our store, once. */
+  /** Returns a usage record of this host that came from another host and is newer than the store, and forgets it. */
   takeNewerUsage(): Usage | undefined {
     const usage = this.#newerUsage;
     this.#newerUsage = undefined;
     return usage;
   }
 
-  /** Signs, persists and publishes. Empty: there is no room for it. */
+  /** Signs, stores and publishes a record. Returns the added records, which are none if the ring has no room. */
   write(content: RingContent, order: RecordOrder = {}): readonly RingRecord[] {
     assert(this.ring, "records are written to a ring");
     const changes = this.ring.write(content, order);
@@ -177,18 +191,23 @@ export class Replica {
     return changes.added;
   }
 
-  /** Skips the write if nothing changed. Even an empty record counts: see `isAuthentic` and `Reconciler.knowsOthers`. */
+  /**
+   * Writes this host's usage record, unless it is unchanged. Even an empty record is written, because `isAuthentic` and
+   * `Reconciler.knowsOthers` rely on its existence.
+   */
   writeUsage(usage: Usage): void {
     const known = this.ring?.records.at(`usage/${this.identity.key}`)[0];
     if (known && bytesEqual(known.content, encodeContent(usage))) return;
-    // A seal may have removed the decision under which we wrote last.
+    // Never lower this record's epoch (the number of the latest takeover). The ring's epoch can fall, if a takeover by
+    // a dismissed admin became void after this record was last written.
     this.write(usage, { epoch: Math.max(this.ring?.epoch ?? 0, known?.epoch ?? 0) });
   }
 
   /**
-   * Gives our `ranges` to `owner`. For ranges of a removed peer, `epoch` is the number of the decision that removed it.
-   * Returns the published records, and the gifts that prove them. Pass the earlier `claims` if several calls follow
-   * each other, or they are computed again after each record.
+   * Gives our `ranges` to `owner`. For ranges of a removed peer, `epoch` is the sequence number of their takeover.
+   * Returns the published records, and the earlier transfers that prove this host's ownership. If several calls follow
+   * each other, pass the `claims` from before the first call. Otherwise the claims are computed again after each
+   * record.
    */
   assign(
     ranges: readonly Range[],
@@ -215,16 +234,17 @@ export class Replica {
     return this.authority.isAdmin(this.identity.key);
   }
 
-  /** Whether other hosts have room for the tokens of more gifts. */
+  /** Whether this host may sign more transfers without nearing the limit that other hosts set on its records. */
   get mayGiveMore(): boolean {
     if (this.#isAdmin) return true;
     return (this.ring?.records.usage(this.identity.key).records ?? 0) < tokensMax / 2;
   }
 
   /**
-   * Whether we may sign a transfer that another host causes: by a request, a dispute, or a gift to confirm. A crowded ring gets
-   * new tokens for large blocks only, so a member cannot make it reach its limit and lose records. A quota for each host would
-   * not do: a member can make honest hosts the givers and the owners of its small blocks.
+   * Whether this host may sign a transfer of `prefix` that another host causes: by a request, a dispute, or a transfer
+   * to confirm. A ring with `crowdedRecords` records gets new ones only for large blocks, so a member cannot make the
+   * ring reach its limit and lose records. A quota for each host would not be enough: a member can make honest hosts
+   * the givers and the owners of its small blocks.
    */
   hasRoomFor(prefix: Cidr): boolean {
     if (!this.ring) return true;
@@ -248,12 +268,15 @@ export class Replica {
     return this.ring?.ownership;
   }
 
-  /** Ranges that are ours and undisputed. */
+  /** Returns the undisputed ranges that this host owns. */
   owned(): readonly Range[] {
     return this.ownership?.owned.get(this.identity.key) ?? [];
   }
 
-  /** The part of `owned` that does not depend on a gift, which its giver could still take back (ownership.ts). */
+  /**
+   * The part of `owned` that no member can take back, because it does not rest on an unconfirmed transfer
+   * (ownership.ts).
+   */
   confirmed(): readonly Range[] {
     const { ownership, identity } = this;
     if (!ownership) return [];

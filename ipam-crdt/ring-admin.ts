@@ -1,14 +1,18 @@
 /**
- * An admin's work on the ring: it confirms gifts, and takes the addresses of ejected hosts.
+ * An admin's work on the ring: it confirms transfers of addresses, and takes over the addresses of ejected hosts.
  *
- * A member writes gifts (ownership.ts). The present admin of the lowest key confirms each by a token with the same owner and a
- * slightly higher version, which no later gift can have. So confirmation never competes with the owner, the giver can no
- * longer contradict itself, and the gifts go. Tokens of admins that were dismissed are confirmed in the same way.
+ * A member transfers addresses by a record called a gift (ownership.ts). The present admin with the lowest key confirms
+ * each gift by a token, an admin's record, with the same owner and a slightly higher version, which no later gift can
+ * have. So a confirmation never competes with the owner's next gift, the giver can no longer contradict its gift, and
+ * the token replaces the gift. Tokens of dismissed admins are confirmed in the same way.
  *
- * A dismissed admin keeps its key. So its successor writes a seal, which lists those of its records that count (record.ts).
+ * A dismissed admin keeps its key, and could sign more records. So its successor writes a seal, which lists the
+ * dismissed admin's records that stay valid (record.ts).
  *
- * An admin takes the addresses of ejected hosts after it wrote a decision and saw for `settleMs` none that is newer or of a
- * lower key. So two admins that decide at the same time take them one after the other, while they reach each other.
+ * Before an admin takes the addresses of ejected hosts, it announces that in a numbered record, a decision, and waits
+ * `settleMs`. It goes on only if it has seen no decision with a higher number, or with the same number from a lower
+ * key. So two admins that decide at the same time take the addresses one after the other, as long as they reach each
+ * other.
  */
 
 import type { PeerKey } from "../base/host-id.ts";
@@ -34,12 +38,15 @@ import type { Ring } from "./ring.ts";
 
 const settleMs: Millis = 2_000;
 const confirmEveryMs: Millis = 2_000;
-/** Records that one step signs: the router does other work in between. */
+/** The maximum number of confirmations that one step signs, so that the router can do other work in between. */
 const confirmedMax = 256;
-/** Owners that a decision names. Other hosts write their usage records again. */
+/**
+ * The maximum number of owners that a decision (a takeover record) lists. The decision removes the usage records of
+ * unlisted hosts, which then write them again.
+ */
 const ownersMax = 4_096;
 
-/** Takes the addresses of these peers by the decision of this number. */
+/** Takes over the addresses of the `removed` peers. `number` is the sequence number of this takeover. */
 type TakeOver = (now: Millis, removed: ReadonlySet<PeerKey>, number: number) => void;
 
 interface DueRecord {
@@ -54,7 +61,10 @@ export class RingAdmin {
   readonly #takeOver: TakeOver;
   #present: ReadonlySet<PeerKey> = new Set();
   readonly #ejected = new Set<PeerKey>();
-  /** Number of the decision by which we want to take their addresses. */
+  /**
+   * The sequence number under which this admin announced that it will take over the addresses of `#ejected`. Undefined
+   * if no takeover is pending.
+   */
   #decision: number | undefined;
   #decidesAt: Millis = 0;
   #confirmsAt: Millis = 0;
@@ -72,7 +82,7 @@ export class RingAdmin {
     this.#due = undefined;
   }
 
-  /** The authority answers differently. */
+  /** Discards the cached confirmations, because the members or admins have changed. */
   membersChanged(): void {
     this.#due = undefined;
   }
@@ -111,7 +121,10 @@ export class RingAdmin {
     return [...authority.dismissals().values()].some((id) => !isSealed(authority, ring.records, id));
   }
 
-  /** If the records are too many for a seal, it waits until confirmations have replaced enough of them. */
+  /**
+   * Writes a seal, which lists the records of dismissed admins that stay valid. If they are too many for one seal, it
+   * tries again later, when this admin's confirmations have replaced some of them.
+   */
   #seal(now: Millis): void {
     const { ring, authority } = this.#replica;
     const dismissals = authority.dismissals();
@@ -141,23 +154,24 @@ export class RingAdmin {
     this.#decision = undefined;
     const newest = decisionsIn(ring.records).filter(({ epoch }) => epoch === ring.epoch);
     const isOurs = newest.every(({ epoch, author }) => epoch === number && author >= identity.key);
-    // Another admin takes addresses now, perhaps these.
+    // If another admin's decision wins, that admin is taking addresses now, perhaps the same ones. Try again later.
     if (!isOurs) this.#decidesAt = now + 2 * (settleMs + this.#outbox.roundTripMs);
     else this.#take(now, claims, number);
   }
 
-  /** Lists the owners whose usage records stay. */
+  /** Builds the record that announces the next takeover. It lists the owners whose usage records stay valid. */
   #nextDecision(ring: Ring): Decision {
     const claimants = ring.ownership.claims.flatMap(({ owners }) => owners);
     const known = claimants.filter((key) => ring.usageOf(key) !== undefined || this.#present.has(key));
     const ids = [...new Set([this.#replica.identity.key, ...known])].slice(0, ownersMax).map(ownerId);
     // The new decision removes all usage records that the known decisions remove, and so replaces these decisions.
-    // Records that a new owner wrote since the last decision stay valid, because it knew that decision.
+    // A host that became an owner after the last decision keeps the usage records that it wrote since, because it wrote
+    // them knowing that decision.
     const since = (id: string) => Math.max(0, ...decisionsIn(ring.records).map((older) => firstValidEpoch(older, id)));
     return { kind: "decision", owners: new Map(ids.map((id) => [id, since(id)])) };
   }
 
-  /** Takes from all ejected hosts together, because the owners are computed again after each change. */
+  /** Takes the addresses of all ejected hosts in one call, because the ownership is recomputed after each change. */
   #take(now: Millis, claims: readonly Claim[], number: number): void {
     this.#takeOver(now, this.#ejected, number);
     for (const from of this.#ejected) {
@@ -166,7 +180,10 @@ export class RingAdmin {
     }
   }
 
-  /** The same list until owners, members or present peers change. */
+  /**
+   * Returns the records by which this admin must confirm transfers of addresses. Cached until owners, members or
+   * present peers change.
+   */
   #dueRecords(): readonly DueRecord[] {
     const { ring, authority, identity } = this.#replica;
     if (!ring) return [];
@@ -192,8 +209,8 @@ export class RingAdmin {
         ? [{ content: { ...value, kind: "token" } as const, epoch, version: version + 1, author }]
         : [],
     );
-    // The receiver uses the valid part of a gift, even if the rest is void or disputed. Confirm it, or the giver could
-    // revoke it.
+    // The receiver uses the valid part of a transfer, even if the rest is void or disputed. Confirm that part, or the
+    // giver could revoke it.
     const proven = new Set(ownership.provenGifts);
     const unconfirmed = ownership.claims.filter(({ owners, gift }) => owners.length === 1 && gift && !proven.has(gift));
     const parts = unconfirmed.flatMap((claim) =>
@@ -205,7 +222,7 @@ export class RingAdmin {
       })),
     );
     const due = [...confirmed, ...parts].filter(({ content }) => this.#replica.hasRoomFor(content.prefix));
-    // A member that signs thousands of gifts delays only its own.
+    // Take the authors in turn, so that a member that signs thousands of transfers delays only its own confirmations.
     return roundRobin(due.toSorted(compareAge), ({ author }) => author);
   }
 }

@@ -14,7 +14,9 @@ const none = new Uint8Array(0);
 /** The digest of an empty set: its sender lacks all records. */
 const emptySet = new RecordDigest().sums();
 
-/** `ringNow` returns the ring as it is at that moment. */
+/**
+ * Returns the gossip state of the channel `ring`. `ringNow` returns the current ring, or undefined while none exists.
+ */
 export function ringChannel(ringNow: () => Ring | undefined): ChannelState {
   let last: { readonly sums: Uint8Array; readonly digest: Uint8Array } = { sums: none, digest: none };
   return {
@@ -40,7 +42,8 @@ export function ringChannel(ringNow: () => Ring | undefined): ChannelState {
       const ring = ringNow();
       if (!ring) return remote.length > 0 ? none : undefined;
       if (remote.length === 0) return undefined;
-      // The id alone asks for the other mesh's genesis.
+      // Answer a host of another mesh with only our mesh id. That host then sends its genesis (its mesh's founding
+      // values).
       if (isOfOtherMesh(ring, remote)) return remote.length > idLength ? withId(ring, none) : undefined;
       const question = ring.records.channelState.refine?.(remote.subarray(idLength));
       return question && withId(ring, question);

@@ -1,6 +1,7 @@
 /**
- * The ring: the genesis, the signed records since, and the state derived from them. A conflict-free replicated data
- * type: hosts that have the same records agree on the owners, in whatever order the records came.
+ * The ring: the genesis (the mesh's founding values), the signed records since, and the state derived from them. A
+ * conflict-free replicated data type: hosts that have the same records agree on the owners, in whatever order the
+ * records came.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { Identity } from "../crypto/identity.ts";
@@ -32,7 +33,7 @@ export class Ring {
     return this.#noticed(this.records.merge(payload));
   }
 
-  /** See `RecordSet.reviewAuthors`. */
+  /** Removes the records of authors that lost the right to write, and adds waiting records whose authors gained it. */
   reviewAuthors(): RecordChanges<RingContent> {
     return this.#noticed(this.records.reviewAuthors());
   }
@@ -54,7 +55,7 @@ export class Ring {
     return changes;
   }
 
-  /** The same object until tokens, gifts or decisions change. */
+  /** The owner of each address. The object is cached until a record other than a usage record changes. */
   get ownership(): Ownership {
     this.#ownership ??= ownershipOf(
       this.genesis,
@@ -63,19 +64,21 @@ export class Ring {
     return this.#ownership;
   }
 
-  /** The same object until `ownership` changes. */
+  /** Looks up the owners of an address. The object is cached until `ownership` changes. */
   get addressOwners(): AddressOwners {
     this.#addressOwners ??= new AddressOwners(this.genesis, this.ownership.claims);
     return this.#addressOwners;
   }
 
-  /** The same object until `ownership` or a usage record with floating addresses changes. */
+  /**
+   * The hosts that may use each address. Cached until `ownership` or a usage record with floating addresses changes.
+   */
   get addressUsers(): AddressUsers {
     this.#addressUsers ??= addressUsersOf(this.genesis, this.ownership.claims, this.usages());
     return this.#addressUsers;
   }
 
-  /** The number of the newest decision; 0 before the first. */
+  /** The sequence number of the latest takeover of removed hosts' addresses (a decision record); 0 before the first. */
   get epoch(): number {
     return decisionsIn(this.records)[0]?.epoch ?? 0;
   }
@@ -85,7 +88,7 @@ export class Ring {
     return record?.value.kind === "usage" ? record.value : undefined;
   }
 
-  /** The usage record of each host. */
+  /** The usage record of each host, which lists the addresses that the host has assigned. */
   usages(): ReadonlyMap<PeerKey, Usage> {
     const usages = new Map<PeerKey, Usage>();
     for (const { author, value } of this.records.records()) if (value.kind === "usage") usages.set(author, value);

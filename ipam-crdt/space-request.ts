@@ -1,12 +1,14 @@
 /**
- * Asks other hosts for addresses when this host has none left. One search for each wanted range asks the peer with the most
- * free space, then the next, until one gives. After two refusals it asks more and more peers at once, up to `askedMax`, so
- * that a full mesh is known to be full within a second. A peer that is silent for `hesitationMs` does not delay the search,
- * and may be asked again after `answerMs`, like one that is busy.
+ * Asks other hosts for addresses when this host has none left. There is one search for each wanted range. It asks the
+ * peer with the most free space, then the next, until a peer donates. After two refusals it asks more and more peers at
+ * once, up to `askedMax`, so that a full mesh is known to be full within a second. A peer that is silent for
+ * `hesitationMs` does not delay the search. Like a busy peer, it may be asked again after `answerMs`.
  *
- * A search ends without space when all present peers refused: at once; after `absentMs` if peers with free space are out of
- * reach, because they may come back; after `patienceMs` if a peer was busy or silent, or if one address of an absent
- * owner is wanted. The outcome names the peers that could not be asked. Cost: O(donors) a call.
+ * When all present peers have refused, a search ends without space:
+ *   - after `patienceMs` if a peer was busy or silent, or if a single address of an unreachable owner is wanted;
+ *   - after `absentMs` if peers with free space are unreachable, because they may come back;
+ *   - otherwise at once.
+ * The outcome names the peers that could not be asked. Cost: O(donors) per call.
  */
 import { type Cidr, formatCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -18,9 +20,9 @@ const hesitationMs: Millis = 250;
 const absentMs: Millis = 800;
 const patienceMs: Millis = 8_000;
 const againMs: Millis = 1_000;
-/** Questions under way in one search. */
+/** The maximum number of unanswered requests in one search. */
 const askedMax = 32;
-/** Searches at a time; requests for further ranges wait. */
+/** The maximum number of concurrent searches. Requests for further ranges wait. */
 const searchesMax = 1_024;
 /** A search is forgotten when no request has needed it for this time. */
 const idleMs: Millis = 30_000;
@@ -33,7 +35,7 @@ export interface Donor {
 
 export type SearchOutcome =
   | { readonly kind: "searching" }
-  /** `holder`: the container to which `peer` gave the one address; empty: unknown. */
+  /** The single wanted address is in use on `peer`. `holder` names its container, or is empty if that is unknown. */
   | { readonly kind: "in-use"; readonly peer: PeerKey; readonly holder: string }
   /** All peers that could be asked refused. */
   | {
@@ -56,15 +58,16 @@ type WantedSpace = Cidr & { readonly sparesLeases?: boolean };
 interface Search {
   readonly startedAt: Millis;
   readonly tried: Set<PeerKey>;
+  /** The peers that were busy or did not answer, and may be asked again. */
   readonly hopeful: Set<PeerKey>;
-  /** Questions that are not answered yet, by number. */
+  /** The requests that are not answered yet, by their number. */
   readonly asked: Map<number, { readonly to: PeerKey; readonly hesitatesAt: Millis; readonly until: Millis }>;
   inUse: { readonly peer: PeerKey; readonly holder: string } | undefined;
   refused: number;
   againAt: Millis;
-  /** When a request last needed it. */
+  /** When a pending allocation last needed this search. */
   usedAt: Millis;
-  /** The end of the last step. */
+  /** The time of the last step, up to which this search's deadlines have been handled. */
   lookedAt: Millis;
 }
 
@@ -122,7 +125,8 @@ export class SpaceRequests {
       .filter(({ key, free, present }) => present && free > 0 && !search.tried.has(key))
       .toSorted((a, b) => b.free - a.free || (a.key < b.key ? -1 : 1))
       .slice(0, room);
-    const [hesitatesAt, until] = [now + hesitationMs, now + answerMs + this.#outbox.roundTripMs];
+    const hesitatesAt = now + hesitationMs;
+    const until = now + answerMs + this.#outbox.roundTripMs;
     for (const { key: to } of next) {
       const number = ++this.#number;
       search.tried.add(to);
@@ -131,7 +135,7 @@ export class SpaceRequests {
     }
   }
 
-  /** The answer to a question; false when it is none of ours or late. */
+  /** Handles a peer's answer to a request for space. Returns false if the answer is unsolicited or too late. */
   answered(from: PeerKey, number: number, answer: SpaceAnswer): boolean {
     for (const search of this.#searches.values()) {
       if (search.asked.get(number)?.to !== from) continue;
@@ -151,8 +155,8 @@ export class SpaceRequests {
   }
 
   /**
-   * At the end of a step, after all waiting requests have called `search`: a search that is due and was not called in this
-   * step has no request any more.
+   * Drops the searches that no request needs any more. Call this at the end of a step, after all waiting requests have
+   * called `search`: if a search is due and was not advanced in this step, no request waits for it.
    */
   forgetIdle(now: Millis): void {
     for (const [key, search] of this.#searches) {
@@ -180,7 +184,7 @@ export class SpaceRequests {
   }
 }
 
-/** When the search has to be moved on unasked: at each deadline of its questions that was not looked at yet. */
+/** Returns when the search must next be advanced without any input: the earliest deadline that is not handled yet. */
 function dueAt(search: Search): Millis {
   let at = search.asked.size === 0 ? search.againAt : never;
   for (const question of search.asked.values()) {
@@ -189,7 +193,7 @@ function dueAt(search: Search): Millis {
   return at;
 }
 
-/** A search that is not called after this time has no request any more. */
+/** Returns the time by which a waiting request must have advanced the search. After that the search is abandoned. */
 function endOf({ asked, againAt }: Search): Millis {
   let at = asked.size === 0 ? againAt : never;
   for (const question of asked.values()) at = Math.min(at, question.until);

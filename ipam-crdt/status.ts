@@ -1,6 +1,6 @@
 /**
- * The snapshot that API and `weave status ipam` show, put together from the parts. Fields that cost O(tokens) or
- * O(allocations) are computed lazily, because attaching a container needs the range alone.
+ * Builds the snapshot of address management that the API and `weave status ipam` show. Fields that cost O(ownership
+ * records) or O(allocations) are computed lazily, because attaching a container needs only the range.
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
@@ -19,7 +19,7 @@ export interface StatusParts extends ExplanationParts {
   readonly present: ReadonlySet<PeerKey>;
   readonly idOf: (peer: PeerKey) => HostId;
   readonly pending: IpamStatus["pending"];
-  /** As configured. */
+  /** The configured subnet for requests that name no subnet. Undefined means the whole range. */
   readonly defaultSubnet: Cidr | undefined;
   readonly foreignPeers: ReadonlyMap<PeerKey, Uint8Array>;
 }
@@ -89,12 +89,12 @@ function ownersOf({ replica, present, idOf }: StatusParts): IpamStatus["owners"]
   }));
 }
 
-/** The whole range in order and without gaps: the owner of each part. */
+/** Returns the parts of the whole range with their owners, ascending and without gaps. */
 function ringParts({ ring }: Replica): readonly RingPart[] {
   if (ring === undefined) return [];
   const { owned, disputes } = ring.ownership;
   return [
-    ...[...owned].flatMap(([owner, ranges]) => ranges.map((one) => ({ ...one, owner, isDisputed: false }))),
+    ...[...owned].flatMap(([owner, ranges]) => ranges.map((range) => ({ ...range, owner, isDisputed: false }))),
     ...disputes.map(({ start, end, owners }) => ({ start, end, owner: owners[0] as PeerKey, isDisputed: true })),
   ].toSorted((a, b) => a.start - b.start);
 }

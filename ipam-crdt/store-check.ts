@@ -1,19 +1,23 @@
 /**
- * Checks after a launch whether our store is the newest, or an old copy that was put back. Before it gives an address the
- * router asks up to `askedMax` peers for the records that its ring lacks. A record that we signed and our store does not know
- * proves that the store is old. Then the state is `quarantined` until all records are here.
+ * Checks after a launch whether this host's store is current, or was restored from a backup. Before it assigns an
+ * address, the router asks up to `askedMax` peers for the records that its ring lacks. A record that this host signed
+ * and that its store does not know proves that the store is outdated. The state is then `quarantined` until all records
+ * have arrived.
  *
- * One answer from a peer with a ring is enough, after all others answered too or `stragglersMs` passed. Without an answer in
- * `patienceMs` the router goes on as `unconfirmed`, and still asks peers that come later. A router that knows no other host does not
- * ask. So the check needs one reachable neighbour that has the newer records.
+ * One answer from a peer with a ring is enough, once all other asked peers have answered or `stragglersMs` has passed.
+ * Without an answer in `patienceMs` the router continues as `unconfirmed`, and still asks peers that come later. A
+ * router that knows no other host does not ask. So the check needs one reachable neighbour that has the newer records.
  *
- * The only host that has them may be off, and nothing waits for it. So a router that was launched with a ring stays *cautious*
- * until every member has answered, `askedMax` at a time: it gives addresses only in small, randomly placed blocks (decision 0125),
- * and takes none from ejected hosts (decision 0146).
+ * The only host with the newer records may be down, and the check does not wait for it. So a router that was launched
+ * with a ring stays *cautious* until every member has answered, asking `askedMax` at a time. A cautious router donates
+ * only small, randomly placed blocks
+ * (ipam-crdt/README.md#caution-after-a-launch), and takes no addresses from ejected hosts (ipam-crdt/README.md#takeovers).
  *
- * A prepared admin with an empty disk asks in the same way, but gives nothing until it has caught up (mesh/members/prepared-wait.ts).
+ * An admin from `weave prepare` with an empty disk asks in the same way, but assigns nothing until it has the other
+ * hosts' records (mesh/members/prepared-wait.ts).
  *
- * A fenced router, of which a clone runs, gives no addresses until the fence lifts. Then it checks its store again.
+ * A router is fenced while a clone with its identity runs. It gives no addresses until the fence is lifted, and then
+ * checks its store again.
  */
 
 import type { PeerKey } from "../base/host-id.ts";
@@ -24,19 +28,22 @@ import { type Millis, never } from "../base/time.ts";
 const patienceMs: Millis = 10_000;
 const stragglersMs: Millis = 2_000;
 const askedMax = 8;
-/** Questions and answers get lost, and a peer without a ring may have one later: repeats come after these pauses. */
+/**
+ * The shortest and the longest pause before a request for records (a question) is repeated. Questions and answers can
+ * get lost, and a peer without a ring may have one later.
+ */
 const pauseMinMs: Millis = 250;
 const pauseMaxMs: Millis = 16_000;
 
 export type StoreState = "confirming" | "quarantined" | "unconfirmed" | "confirmed";
 
-/** Repeats of a question of which late answers still count. */
+/** A late answer still counts if it belongs to one of this many latest repeats of a question. */
 const repeatsMax = 8;
 
-/** One part of an answer to the question `number`. */
+/** One part of the answer to the request for records that had the sequence number `number`. */
 export interface AnswerPart {
   readonly number: number;
-  /** Counted from 0. */
+  /** The index of this part within the answer, from 0. */
   readonly part: number;
   readonly more: boolean;
 }
@@ -48,7 +55,10 @@ interface Parts {
 }
 
 interface Question {
-  /** By number. Each repeat has its own, because it has a newer digest and is answered in other parts. */
+  /**
+   * The answers by the request's sequence number. Each repeated request has a new number, because it carries a newer
+   * digest of our ring, so that the parts of its answer differ.
+   */
   readonly answers: Map<number, Parts>;
   againAt: Millis;
   pause: Millis;
@@ -56,23 +66,23 @@ interface Question {
 }
 
 export class StoreCheck {
-  /** As in `Outbox`. */
+  /** How long any host may take to answer a message. It is added to timeouts. */
   roundTripMs: Millis = 0;
-  /** This host is a prepared admin that has not caught up yet. */
+  /** Whether this host is an admin from `weave prepare` that still waits for the other hosts' records. */
   isCatchingUp = false;
   #state: StoreState = "confirmed";
   #fenced = false;
   #wasFenced = false;
   #startedAt: Millis = 0;
   #firstAnswerAt: Millis | undefined;
-  /** Begins anywhere at each launch, so that an answer to an earlier launch does not count when it is replayed. */
+  /** The last question's number. It starts at random, so that a replayed answer to an earlier launch does not count. */
   #number: number;
   /** The question to each peer; answered ones are kept until the store is confirmed, so that no peer is asked twice. */
   #asked = new Map<PeerKey, Question>();
 
-  /** The peers that answered in this round, also if they are absent now. */
+  /** The peers that have answered since the check last started, even if they are absent now. */
   #answered = new Set<PeerKey>();
-  /** The members that have not answered. Undefined: all had, or the store began with this launch. */
+  /** The members that have not answered. Undefined once all have answered, or if the ring began with this launch. */
   #awaited: Set<PeerKey> | undefined;
   #wasAlone = false;
   readonly #otherMembers: () => readonly PeerKey[];
@@ -86,7 +96,7 @@ export class StoreCheck {
     return this.#state;
   }
 
-  /** Own records may be written and addresses given. */
+  /** Whether this host may write records and assign addresses now. */
   get mayGive(): boolean {
     return !this.#fenced && !this.isCatchingUp && this.#isOver;
   }
@@ -95,33 +105,39 @@ export class StoreCheck {
     return this.#state === "confirmed" || this.#state === "unconfirmed";
   }
 
-  /** Whether the peer has sent all its records in this round. */
+  /** Whether the peer has sent all its records since the check last started. */
   hasAnswered(peer: PeerKey): boolean {
     return this.#answered.has(peer);
   }
 
-  /** A member that has not answered may own addresses that our store calls ours. */
+  /** Whether some member has not answered yet. That member may own addresses that the store lists as this host's. */
   get isCautious(): boolean {
     return this.#awaited !== undefined && this.#awaited.size > 0;
   }
 
-  /** The members whose answers a cautious router waits for. */
+  /** The members that have not yet answered this host's request for missing records. */
   get awaited(): readonly PeerKey[] {
     return [...(this.#awaited ?? [])];
   }
 
-  /** Also for the whole launch if the store knew no other member: it may have forgotten all that could answer. */
+  /**
+   * Whether this host donates only small blocks. It does so until every member has sent its records. If its store knew
+   * no other member, it does so for the whole launch: the store may have forgotten all members that could answer.
+   */
   get givesSmallBlocks(): boolean {
     return this.#awaited !== undefined;
   }
 
-  /** Our ring may lack records that only some members have. Call it after `begin`. */
+  /**
+   * Starts waiting for the answer of every member, because the ring may lack records that only some members have. Call
+   * it after `begin`.
+   */
   beCautious(): void {
     this.#wasAlone = this.#otherMembers().length === 0;
     this.#awaited = this.#unanswered();
   }
 
-  /** We await the answers of new members too, and no longer those of ejected ones. */
+  /** Updates the awaited members: new members must answer too, and ejected hosts no longer need to. */
   membersChanged(): void {
     this.#awaited &&= this.#unanswered();
   }
@@ -130,14 +146,18 @@ export class StoreCheck {
     return new Set(this.#otherMembers().filter((member) => !this.#answered.has(member)));
   }
 
-  /** Whether containers of ours may have addresses that a newer record with our key calls free. */
+  /**
+   * Whether this launch may have assigned addresses already. If so, a local container may have an address that is free
+   * according to a newer record signed with this host's key.
+   */
   get mayHaveGiven(): boolean {
     return this.mayGive || this.#wasFenced;
   }
 
-  /** Another host uses our identity. */
+  /** Stops this host from assigning addresses and writing records, because another host uses its identity. */
   fence(): void {
-    this.#fenced = this.#wasFenced = true;
+    this.#fenced = true;
+    this.#wasFenced = true;
   }
 
   liftFence(): void {
@@ -162,7 +182,10 @@ export class StoreCheck {
     this.#startNewRound(now);
   }
 
-  /** Call it when records of ours arrive that our store does not know. Returns true the first time. */
+  /**
+   * Enters the state `quarantined`. Call this when records of this host arrive that its store does not know.
+   * Returns false if the state was `quarantined` already.
+   */
   quarantine(now: Millis): boolean {
     if (this.#state === "quarantined") return false;
     const wasAsking = this.#state === "confirming";
@@ -191,7 +214,8 @@ export class StoreCheck {
     const questions: { to: PeerKey; number: number }[] = [];
     let unvisited = this.#asked.size;
     for (const to of toAsk) {
-      // Each answer calls this method, so a walk through all members would cost O(members²) for a launch.
+      // Stop early. This method runs after each answer, so walking through all members each time would cost O(members²)
+      // for a launch.
       if (unvisited === 0 && this.#asked.size >= askedMax) break;
       if (this.#asked.has(to)) unvisited--;
       if (to === self || !present.has(to)) continue;
@@ -205,7 +229,7 @@ export class StoreCheck {
     return questions;
   }
 
-  /** A connection and the topology come before the first answer. */
+  /** How long to wait for the first answer. It allows extra round trips for the connection and the topology. */
   get #patienceMs(): Millis {
     return patienceMs + 3 * this.roundTripMs;
   }
@@ -225,7 +249,7 @@ export class StoreCheck {
     return this.#number;
   }
 
-  /** Call it after merging a part of an answer. Peers without a ring cannot confirm our store. */
+  /** Records one part of a peer's answer, after its records were merged. A peer without a ring confirms nothing. */
   answered(now: Millis, from: PeerKey, { number, part, more }: AnswerPart, hasRing: boolean): void {
     const asked = this.#asked.get(from);
     const parts = asked?.answers.get(number);
@@ -239,7 +263,7 @@ export class StoreCheck {
     if (hasRing) this.#firstAnswerAt ??= now;
   }
 
-  /** Moves on when enough is known. True when the state changed. */
+  /** Ends the check when enough peers have answered or the time is up. Returns true if the state changed. */
   advance(now: Millis): boolean {
     if (this.#fenced) return false;
     const before = this.#state;

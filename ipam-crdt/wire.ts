@@ -1,5 +1,5 @@
 /**
- * The messages of address management. Data from other hosts is decoded into new objects with limits, and never throws.
+ * The messages of address management. Decoding checks limits, returns new objects, and never throws.
  *
  *   channel `ring`   RingDelta: mesh id, genesis, signed records; without the genesis for a host that has it
  *   channel `ipam`   Message: one message between two peers (space requests, record questions, hand-over)
@@ -26,9 +26,9 @@ import { payloadBytesMax } from "../gossip/gossip-types.ts";
 
 export const genesisBytesMax = 1_024;
 export const meshIdLength = 16;
-/** Limit of one answer to a record question. The largest ring needs fewer parts. */
+/** The maximum number of parts in one answer to a request for records. Even the largest ring needs fewer. */
 const answerPartsMax = 16_384;
-/** Names of containers and interfaces. */
+/** The maximum length of the name of a container or an interface, in bytes. */
 export const nameBytesMax = 256;
 
 // wire.proto explains the fields.
@@ -50,7 +50,7 @@ const messages = {
     records: anyBytes,
     inUse: v.boolean(),
     busy: v.boolean(),
-    // For display only, so text that is not safe in a terminal is left out.
+    // The holder is only displayed, so a text that is not safe in a terminal is replaced by an empty one.
     holder: v.fallback(v.pipe(printableUpTo(nameBytesMax), v.regex(/^[\x20-\x7e]*$/)), ""),
   }),
   recordQuestion: caseOf("record-question", { number, digest: anyBytes }),
@@ -67,7 +67,7 @@ const messages = {
 };
 
 export type KnownMessage = v.InferOutput<(typeof messages)[keyof typeof messages]>;
-/** `unknown`: a message of a newer version. */
+/** A decoded message. Its kind is `unknown` if a newer version of weave sent a message that this one does not know. */
 export type Message = KnownMessage | { readonly kind: "unknown" };
 
 export function encodeRingDelta(delta: RingDelta): Uint8Array {
@@ -93,7 +93,7 @@ export function decodeMessage(bytes: Uint8Array): Result<{ readonly meshId: Uint
   return message.ok ? ok({ meshId: plain(meshId), message: message.value }) : message;
 }
 
-/** Eight digits, so that keys of the store are in order. */
+/** Formats a number as eight hex digits, so that the store's keys sort in numeric order. */
 export function hex8(value: number): string {
   return value.toString(16).padStart(8, "0");
 }

@@ -1,6 +1,7 @@
 /**
- * The Kubernetes agent. Each part runs after the events that concern it, and repeats only while it waits for a deadline.
- * A part that fails is retried with back-off and does not delay the others. While the API server is unreachable, nothing changes.
+ * The Kubernetes agent. It consists of parts, which are independent reconcile loops. Each part runs after the events
+ * that concern it, and polls only while it waits for a deadline. A part that fails is retried with back-off and does
+ * not delay the others. While the API server is unreachable, the agent changes nothing.
  */
 
 import { randomInt } from "node:crypto";
@@ -9,8 +10,9 @@ import type { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { seededRandom } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
-import { type CniFolders, placePlugins } from "../host/cni-files.ts";
+import { type CniFolders, placePlugins } from "../host/runtimes/cni-files.ts";
 import { follow, onAnyChange } from "./collection.ts";
+import { Departure } from "./departure.ts";
 import { Dialling } from "./dialling.ts";
 import { enrol } from "./enrolment.ts";
 import { unwritable } from "./error.ts";
@@ -27,11 +29,11 @@ import type { Parts, Progress } from "./surroundings.ts";
 
 export interface AgentOptions extends Omit<Parts, "nodes" | "now"> {
   readonly folders: CniFolders;
-  /** The cluster's domain, if it offers its Services. */
+  /** The cluster's DNS domain. Undefined if the cluster does not offer its Services to other hosts of the mesh. */
   readonly offeredDomain?: string | undefined;
 }
 
-/** The router's events. */
+/** The calls with which the router notifies the agent of its events. */
 export interface Agent {
   /** Connections, reachable hosts or members changed. */
   meshChanged(): void;
@@ -39,7 +41,7 @@ export interface Agent {
   hostChanged(): void;
 }
 
-/** The least time between two runs of a part. */
+/** For each reconcile loop of the agent, the minimum time between two runs. */
 const pausesMs = {
   plugins: 0,
   network: 2_000,
@@ -50,17 +52,25 @@ const pausesMs = {
   targets: 5_000,
   pods: 300_000,
 };
-/** Each watch reports an outage at each attempt. */
+/**
+ * The minimum time between two log lines for the same error. During an outage, every watch reports the error at every
+ * retry.
+ */
 const sameFailureEveryMs = 600_000;
 
-/** Returns after the first attempt to install the plugins. Runs until `signal`, and leaves everything as it is then. */
+/**
+ * Starts the agent, and returns after the first attempt to install the CNI plugins. The agent runs until `signal`
+ * aborts, and undoes nothing when it ends.
+ */
 export async function startAgent(options: AgentOptions, signal: AbortSignal): Promise<Agent> {
   const { server, say, folders } = options;
   const nodes = new Nodes();
   const parts: Parts = { ...options, nodes, now: () => performance.now() };
+  const departure = new Departure();
+  nodes.onChange(() => departure.update(nodes.get(options.node)));
   const sleep = (ms: Millis) => sleepFor(ms, undefined, { signal }).catch(() => ignoreError("sleep-ended-by-shutdown"));
   const surroundings = { sleep, random: seededRandom(randomInt(2 ** 32)), say, failed: failureLog(parts) };
-  /** Returns the function that makes the part run again. */
+  /** Starts a reconcile loop. Returns a function that triggers another run of `work`. */
   const start = (name: keyof typeof pausesMs, work: () => Promise<Progress> | Promise<void>) => {
     const trigger = new Trigger();
     const reconcile = async () => ((await work()) === "waiting" ? trigger.fire() : undefined);
@@ -85,13 +95,21 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
   async function startPodNetwork(): Promise<() => void> {
     const network = new HostNetwork(parts, folders, () => pluginProblem);
     await network.prepareFiles();
-    const tell = start("condition", () => network.tell());
+    const tell = start("condition", async () => {
+      const { isNodeDeleted, isUninstalling } = departure;
+      // Remove the host's role as a cluster node first. The Node update below completes the chart's uninstall hook, and
+      // Helm then deletes this pod.
+      if (options.isBesideHost && (isNodeDeleted || isUninstalling))
+        await options.router.call("DELETE /v1/cluster/role");
+      return isUninstalling ? network.tellRemoved() : network.tell();
+    });
     const reconcile = start("network", () => network.reconcile().finally(tell));
     const readServices = start("services", () => network.reconcileServices().finally(reconcile));
     const offer = start("offer", () => offerServices(parts, options.offeredDomain));
     nodes.onChange(tell);
     network.watchFiles(reconcile, signal);
-    // A cluster before Kubernetes 1.33 gains ServiceCIDRs by an upgrade, which reaches kubelet after the API server.
+    // A cluster older than Kubernetes 1.33 has no ServiceCIDRs, and gets them when it is upgraded. The API server is
+    // upgraded before kubelet, so a new kubelet version is the signal to look for them again.
     const upgraded = new Trigger();
     let version: string | undefined;
     let client: string | undefined;
@@ -114,8 +132,12 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
 
   start("plugins", installPlugins);
   const hostChanged = options.isSecondary ? () => {} : await startPodNetwork();
-  const [dialling, pods] = [new Dialling(parts), new Pods(parts)];
-  const meshParts = [start("targets", () => dialling.reconcile()), start("enrolment", () => enrol(parts))];
+  const pods = new Pods(parts);
+  const meshParts = [start("enrolment", () => enrol(parts))];
+  if (!options.isBesideHost) {
+    const dialling = new Dialling(parts);
+    meshParts.push(start("targets", () => dialling.reconcile()));
+  }
   const meshChanged = () => {
     for (const run of meshParts) run();
   };

@@ -1,38 +1,39 @@
 /**
- * Requests to the Kubernetes API server: JSON over HTTPS, an answer or a stream of lines. Every call has a time limit and a
- * limit on the answer; every failure is a `WeaveError`. One connection a call; the agent makes few.
+ * A client for the Kubernetes API server: JSON over HTTPS, with a single response or a stream of lines. Every call has
+ * a timeout and a limit on the response's size, and every failure is a `WeaveError`. Each call opens its own
+ * connection, because the agent makes few calls.
  */
 
 import type { IncomingMessage } from "node:http";
 import type { SecureContext } from "node:tls";
 import { WeaveError } from "../base/error.ts";
-import { messageIn } from "../base/fields.ts";
+import { messageIn } from "../base/json/values.ts";
 import { wholeText } from "../base/streams.ts";
 import { kubeError, refusal } from "./error.ts";
 
 /** How to reach the API server. */
 export interface Access {
-  /** `https://10.96.0.1:443`. */
+  /** The API server's base URL, such as `https://10.96.0.1:443`. */
   readonly url: string;
-  /** Certificates in PEM that its own must be signed by; the system's when absent. */
+  /** The CA certificates, in PEM, that verify the server's certificate. If undefined, the system's CAs are used. */
   readonly authority: string | undefined;
-  /** Read for each call, because kubelet renews it. */
+  /** Returns the bearer token. It is read for each call, because kubelet renews it. */
   readonly token: () => string | undefined;
 }
 
 export type Method = "GET" | "PUT" | "PATCH" | "DELETE";
 
 const defaultCallMs = 20_000;
-/** 100 nodes with long lists of images are 2 MB. */
+/** The maximum size of a response. For comparison, 100 Nodes with long lists of images take 2 MB. */
 const answerCharactersMax = 64 * 1024 * 1024;
-/** A connection to a machine that is gone ends after this and ten probes a second. */
+/** The idle time before TCP keepalive starts. A dead connection then ends after ten probes, one second apart. */
 const keepAliveMs = 15_000;
 
 /** @throws KUBE_UNREACHABLE, KUBE_ANSWER_INVALID, KUBE_CONFLICT, KUBE_VERSION_GONE, KUBE_REFUSED */
 export class ApiServer {
   readonly #access: Access;
   readonly #callMs: number;
-  /** One for all connections, because each context holds its own copy of the certificates. */
+  /** All connections share this TLS context, because each context holds its own copy of the certificates. */
   #secureContext: SecureContext | undefined;
 
   constructor(access: Access, callMs = defaultCallMs) {
@@ -40,7 +41,10 @@ export class ApiServer {
     this.#access = access;
   }
 
-  /** A `PATCH` of a node merges its conditions by type, others merge as JSON does: `null` removes a key. */
+  /**
+   * Sends one request and returns the parsed response. A `PATCH` of a Node or a workload is a strategic merge patch,
+   * which merges conditions by type and containers by name. Any other is a JSON merge patch: `null` removes a key.
+   */
   async call<T>(method: Method, path: string, body?: object): Promise<T> {
     const signal = AbortSignal.timeout(this.#callMs);
     const tooLong = () => kubeError("KUBE_ANSWER_INVALID", "the answer is too long", { path });
@@ -114,7 +118,8 @@ function send(
 
 function contentType(method: Method, path: string): string {
   if (method !== "PATCH") return "application/json";
-  return path.startsWith("/api/v1/nodes/") ? "application/strategic-merge-patch+json" : "application/merge-patch+json";
+  const isStrategic = ["/api/v1/nodes/", "/apis/apps/"].some((prefix) => path.startsWith(prefix));
+  return isStrategic ? "application/strategic-merge-patch+json" : "application/merge-patch+json";
 }
 
 function parsed<T>(text: string, path: string): T {

@@ -26,12 +26,16 @@ export class ClusterState {
   readonly policies = new Mirror<PolicyObject>();
   readonly clusterPolicies = new Mirror<ClusterPolicyObject>();
   readonly #nodes: Nodes;
-  /** As the router gets them. `policies` and `nodes` are filled when changes are taken: while a cluster starts, each node changes. */
+  /**
+   * The objects in the form in which the router gets them. `policies` and `nodes` are computed in `takeChanges` and not
+   * at each event, because every Node changes while a cluster starts.
+   */
   readonly #sent = { ...this.#watched, policies: new Mirror<PolicyObject>(), nodes: new Mirror<NodeObject>() };
   /** The names of the objects that were added, changed or deleted since changes were last taken. */
   readonly #news = byKind(() => new Set<string>());
-  /** The same for the policies and the nodes as the API server has them. */
+  /** The names of the policies that have changed on the API server since the last `takeChanges`. */
   readonly #newPolicies = new Set<string>();
+  /** Whether a Node has changed on the API server since the last `takeChanges`. */
   #areNodesNew = false;
 
   /** `noted` is called at every change. */
@@ -53,7 +57,10 @@ export class ClusterState {
     return { namespaces, pods, policies, clusterPolicies };
   }
 
-  /** Before that the policies must not be applied: half of a cluster forbids too much or allows too much. */
+  /**
+   * Whether every kind of object has been listed. Until then the policies must not be applied: with a partial view of
+   * the cluster they would deny or allow too much.
+   */
   get isKnown(): boolean {
     return [this.#nodes, ...Object.values(this.#watched)].every(({ isKnown }) => isKnown);
   }

@@ -11,20 +11,21 @@ import { kubeError, refusal } from "./error.ts";
 import type { KubeList, KubeObject, Status, WatchEvent } from "./objects.ts";
 
 export interface Collection<T, Kept> {
-  /** `/api/v1/nodes`. */
+  /** The URL path of the collection, such as `/api/v1/nodes`. */
   readonly path: string;
-  /** `fieldSelector`, and so on. */
+  /** Further query parameters, such as `fieldSelector`. */
   readonly query?: Readonly<Record<string, string>>;
   /** Extracts the needed fields. Whole objects are large, so only one page of them is in memory at a time. */
   readonly keep: (object: T) => Kept;
 }
 
 /**
- * A custom resource, whose definition (CRD) may be installed and removed at any time. While the API server answers 404 at
- * all its paths it has no objects, and it is listed again after `mayAppear`. No other failure means that.
+ * A custom resource, whose definition (CRD) may be installed and removed at any time. While the API server answers 404
+ * at all of `paths`, the collection counts as empty, and is listed again when `mayAppear` resolves. No other failure
+ * makes it count as empty.
  */
 export interface CustomCollection<T, Kept> extends Omit<Collection<T, Kept>, "path"> {
-  /** One for each version; the first that is served counts. */
+  /** One URL path for each API version. The first path that the server serves is used. */
   readonly paths: readonly string[];
   readonly mayAppear: () => Promise<void>;
 }
@@ -38,7 +39,7 @@ export interface Listener<Kept> {
 
 export const onAnyChange = (noted: () => void): Listener<unknown> => ({ replace: noted, set: noted, remove: noted });
 
-/** How the agent waits. */
+/** The sleep function and the source of jitter for retries. */
 export interface Pacing {
   readonly sleep: (ms: Millis) => Promise<void>;
   readonly random: Random;
@@ -49,21 +50,25 @@ export interface Surroundings extends Pacing {
   readonly failed: (error: WeaveError) => void;
 }
 
-/** Pods of 10 KB each: a page is some megabytes while it is read. */
+/** Objects per page of a list. A pod has about 10 KB, so a page takes some megabytes while it is parsed. */
 const pageSize = 100;
 const backoffMsFirst: Millis = 500;
 const backoffMsMax: Millis = 30_000;
-/** The server ends a watch after one to two times this, so that agents do not all reconnect together. */
+/** Each watch asks for a random timeout of one to two times this value, so that agents do not reconnect together. */
 const watchSeconds = 240;
 const watchGraceMs: Millis = 15_000;
 
-/** Half of it to all of it is waited, doubled with each failure in a row. */
+/** Returns the delay before a retry. It doubles with each consecutive failure, and has a jitter of 50 to 100%. */
 export function backoffMs(failures: number, random: Random): Millis {
   const full = Math.min(backoffMsMax, backoffMsFirst * 2 ** Math.min(failures, 10));
   return full * (0.5 + randomFraction(random) / 2);
 }
 
-/** Every object, by pages. A list that grew too old between two pages begins again with the caller. */
+/**
+ * Lists all objects of the collection, page by page.
+ * @throws KUBE_VERSION_GONE if the list expired between two pages, so that the caller must start again; the other
+ * errors of `ApiServer`
+ */
 export async function listAll<T extends KubeObject, Kept>(
   server: ApiServer,
   collection: Collection<T, Kept>,
@@ -80,7 +85,7 @@ export async function listAll<T extends KubeObject, Kept>(
   }
 }
 
-/** Adds the object's name to an exception of `read`. */
+/** Runs `read`, and adds the object's name to the message of any exception that it throws. */
 function naming<Result>(object: KubeObject, read: () => Result): Result {
   try {
     return read();
@@ -96,7 +101,7 @@ interface Position<T, Kept> {
   version: string;
 }
 
-/** Runs until `signal` aborts. */
+/** Lists and then watches a collection, and passes each change to `listener`. Runs until `signal` aborts. */
 export async function follow<T extends KubeObject, Kept>(
   server: ApiServer,
   wanted: Collection<T, Kept> | CustomCollection<T, Kept>,
@@ -118,7 +123,8 @@ export async function follow<T extends KubeObject, Kept>(
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof WeaveError)) {
-        // All nodes get the same objects, so an exception would end all routers.
+        // Report the exception instead of throwing it. All nodes get the same objects, so one unreadable object would
+        // crash every router.
         position = undefined;
         const path = "paths" in wanted ? wanted.paths.join(" or ") : wanted.path;
         failed(kubeError("KUBE_ANSWER_INVALID", `cannot read ${path}: ${(error as Error).message}`, { path }, error));
@@ -130,7 +136,10 @@ export async function follow<T extends KubeObject, Kept>(
   }
 }
 
-/** Gives the listener all objects. Undefined: a custom resource that is not served, so there is nothing to watch. */
+/**
+ * Passes all objects to the listener, and returns the position from which to watch. Returns undefined for a custom
+ * resource that the API server does not serve.
+ */
 async function list<T extends KubeObject, Kept>(
   server: ApiServer,
   wanted: Collection<T, Kept> | CustomCollection<T, Kept>,
@@ -150,7 +159,10 @@ async function list<T extends KubeObject, Kept>(
   return undefined;
 }
 
-/** An API server that starts answers 503, not 404, until it has read the definitions. */
+/**
+ * Whether the error means that a custom resource is not installed. A 404 is reliable: an API server that is starting
+ * answers 503 until it has read the CRDs.
+ */
 function isNotServed(wanted: object, error: unknown): boolean {
   return "paths" in wanted && error instanceof WeaveError && error.facts["status"] === 404;
 }

@@ -1,11 +1,14 @@
-/** Makes the router dial the other nodes. Targets from other sources stay; the agent stores its own on disk. */
+/**
+ * Makes the router dial the other nodes. The agent stores the targets that it added on disk, and removes only those, so
+ * that targets from other sources stay.
+ */
 
 import { join } from "node:path";
 import type { StatusView } from "../api/status.ts";
 import { parseHostPort } from "../base/address.ts";
-import { parseJson } from "../base/fields.ts";
-import { placeFile } from "../host/place-file.ts";
-import { readText } from "../host/text-file.ts";
+import { parseJson } from "../base/json/values.ts";
+import { placeFile } from "../host/files/place-file.ts";
+import { readText } from "../host/files/text-file.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 import { dialledBy, type MeshView, Targets } from "./targets.ts";
 
@@ -31,8 +34,10 @@ export class Dialling {
     const left = this.#ours.filter((address) => !wanted.includes(address));
     if (missing.length === 0 && left.length === 0) return this.#targets.isWaiting(time) ? "waiting" : "settled";
     this.#remember([...new Set([...this.#ours, ...missing])]);
-    // Separately, because the router refuses a Node's address that is inside the mesh.
-    const results = await Promise.allSettled(missing.map((one) => router.call("POST /v1/connect", { targets: [one] })));
+    // Send one request for each address. The router refuses a whole request if one address is inside the mesh's range.
+    const results = await Promise.allSettled(
+      missing.map((target) => router.call("POST /v1/connect", { targets: [target] })),
+    );
     if (left.length > 0) await router.call("POST /v1/forget", { targets: left });
     this.#remember(this.#ours.filter((address) => !left.includes(address)));
     for (const result of results) if (result.status === "rejected") throw result.reason;
@@ -53,7 +58,8 @@ function viewOf({ peers, connections, targets }: StatusView): MeshView {
   return {
     connected: new Map(reachable.flatMap(({ id, key }) => (remotes.has(id) ? [[key, remotes.get(id) ?? ""]] : []))),
     reachable: new Set(reachable.map(({ key }) => key)),
-    // A new Node may have the address of an ejected one.
+    // Leave out the targets at which an ejected router answered, so that they are added again: a new Node may have the
+    // same address.
     targets: new Set(targets.filter(({ state }) => state !== "ejected").map(({ target }) => target)),
     refused: new Set(targets.filter(({ state }) => state === "failed").map(({ target }) => target)),
   };
@@ -61,5 +67,5 @@ function viewOf({ peers, connections, targets }: StatusView): MeshView {
 
 function readTargets(file: string): readonly string[] {
   const read = parseJson(readText(file) ?? "");
-  return Array.isArray(read) ? read.filter((one) => typeof one === "string") : [];
+  return Array.isArray(read) ? read.filter((target) => typeof target === "string") : [];
 }

@@ -1,6 +1,7 @@
 /**
- * Gets this node's router into the mesh: writes its key on the Node object, where the controller finds it. A router that was
- * ejected while its Node was gone is reset, and kubelet starts it again with a new key.
+ * Gets this node's router into the mesh, by writing its key on the Node object, where the controller finds it. A router
+ * that was ejected while its Node was gone is reset, and kubelet starts it again with a new key. A router that belongs
+ * to the host, and not to the pod, is never reset.
  */
 
 import { createHash } from "node:crypto";
@@ -10,20 +11,24 @@ import { meshIdAnnotation, routerKeyAnnotation } from "./nodes.ts";
 import { rangeRefusal, serviceRanges } from "./service-ranges.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 
-/** The value of `meshIdAnnotation`. A hash, because the recovery key's public half opens a handshake. */
+/**
+ * Returns the value of `meshIdAnnotation`: a hash of the mesh's public recovery key. The key itself is not published,
+ * because anyone who knows it can start a handshake with the mesh's routers.
+ */
 export function meshIdOf(recoveryKey: PeerKey): string {
   return createHash("sha256").update(`weave mesh id\0${recoveryKey}`).digest("hex").slice(0, 16);
 }
 
-/** @throws KUBE_CONFIG_INVALID, and as `ApiServer` */
+/** Writes the router's key and mesh id on the Node. @throws KUBE_CONFIG_INVALID; the errors of `ApiServer` */
 export async function enrol(parts: Parts): Promise<Progress> {
   const { server, router, node, nodes, membership, say } = parts;
   const known = nodes.get(node);
   if (known === undefined) return "settled";
   const status = await router.call("GET /v1/status");
   const { key, excluded } = status.router;
-  // The list has all keys that were ever admitted, so a member does not fetch it.
-  const members = excluded === null ? [] : (await router.call("GET /v1/members")).members;
+  // Fetch the members only if the router is excluded from the mesh. The list can be long, because it has all keys that
+  // were ever admitted.
+  const members = excluded === null || parts.isBesideHost ? [] : (await router.call("GET /v1/members")).members;
   if (members.some((member) => member.key === key && member.state === "ejected")) {
     say("warn", "router-reset", { key, reason: "its key was ejected" });
     await router.call("POST /v1/leave", { force: true });
@@ -38,7 +43,8 @@ export async function enrol(parts: Parts): Promise<Progress> {
   }
   const progress = excluded === null && meshId !== undefined ? "settled" : "waiting";
   if (known.key === key && known.meshId === meshId) return progress;
-  // The controller founds or joins the mesh when it sees the first key. After that the range cannot change.
+  // Check the range before publishing the key. The controller founds or joins the mesh when it sees the first key, and
+  // after that the range cannot change.
   const refusal = meshId === undefined ? rangeRefusal(parts, await serviceRanges(server), status) : "";
   if (refusal !== "") throw kubeError("KUBE_CONFIG_INVALID", refusal);
   const annotations = { [routerKeyAnnotation]: key, [meshIdAnnotation]: meshId ?? "" };

@@ -32,7 +32,7 @@ export function unwritable(folder: string, cause: unknown): WeaveError {
   return kubeError("KUBE_FOLDER_UNWRITABLE", message, { folder }, cause);
 }
 
-/** The error for a status of the API server, with its words. */
+/** Converts an HTTP error status of the API server, and the server's message, to a `WeaveError`. */
 export function refusal(status: number, message: string, path: string): WeaveError {
   if (status === 409) return kubeError("KUBE_CONFLICT", message, { path });
   if (status === 410) return kubeError("KUBE_VERSION_GONE", message, { path });

@@ -1,17 +1,18 @@
 /**
  * Reports whether this host's network works: to kubelet by the presence of the CNI configuration, and to the scheduler
- * by the node's condition. A runtime needs the configuration to stop containers, too, so it stays while any is on the
- * mesh: then the condition alone keeps new pods away.
+ * by the node's condition. A runtime also needs the configuration to stop containers, so the file stays while any
+ * container is on the mesh. In that case the condition alone keeps new pods away.
  *
- * A network works when the host itself reaches pods, too: the API server calls webhooks from nodes that have no pod,
- * and load balancers use the NodePort of any node. So the host has its addresses on the mesh first.
+ * The network works only if the host itself reaches pods, too: the API server calls webhooks from nodes that have no
+ * pod, and load balancers use the NodePort of any node. So the host gets its addresses on the mesh first.
  */
 
 import { existsSync, mkdirSync, watch } from "node:fs";
 import { whyNotReady } from "../api/readiness.ts";
 import { ipOf } from "../base/ip.ts";
+import { areSameItems } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
-import { hasAttachments } from "../host/attachment.ts";
+import { hasAttachments } from "../host/containers/attachment.ts";
 import {
   type CniFolders,
   earlierNetworks,
@@ -20,15 +21,18 @@ import {
   putNetworkAside,
   setNetworkFamily,
   weaveNetsFiles,
-} from "../host/cni-files.ts";
+} from "../host/runtimes/cni-files.ts";
 import { unwritable } from "./error.ts";
-import { networkConditionOf, networkReasons } from "./network-condition.ts";
+import { networkConditionOf, networkReasons, removedCondition } from "./network-condition.ts";
 import { meshAddresses, meshAddressesMax } from "./nodes.ts";
 import { onlyFamily, rangeRefusal, serviceRanges } from "./service-ranges.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 import { Verdict } from "./verdict.ts";
 
-/** A router must run this long before it contradicts the controller: it may crash again, and kubelet probes it every 5 s. */
+/**
+ * How long the network must work before the agent clears the controller's "router not ready" condition. The router may
+ * crash again, and kubelet probes it only every 5 s.
+ */
 const provenAfterMs: Millis = 10_000;
 
 export class HostNetwork {
@@ -37,19 +41,19 @@ export class HostNetwork {
   readonly #pluginProblem: () => string;
   readonly #verdict = new Verdict();
   #works: boolean | undefined;
-  /** The host's own on the mesh; undefined: it has none yet. */
+  /** The host's own addresses on the mesh. Undefined if it has none yet. */
   #addresses: readonly string[] | undefined;
-  /** Undefined: not read yet. */
+  /** The cluster's Service ranges. Undefined until they have been read. */
   #services: readonly string[] | undefined;
-  /** Empty: the router's range avoids `#services`. Undefined: not compared yet. */
+  /** Why the router's range conflicts with the Service ranges; "" if it does not. Undefined until they are compared. */
   #refusal: string | undefined;
   #problem = "";
   #earlier = "";
   #hasWatchFailed = false;
-  /** The time since which the network works while the controller reports that the router is not ready. */
+  /** Since when the network has worked although the controller still reports that the router is not ready. */
   #doubtedSince: Millis | undefined;
 
-  /** `pluginProblem` returns why the plugins are not installed; empty: they are. */
+  /** `pluginProblem` returns why the CNI plugins are not installed, or "" if they are. */
   constructor(parts: Parts, folders: CniFolders, pluginProblem = () => "") {
     this.#parts = parts;
     this.#folders = folders;
@@ -57,8 +61,9 @@ export class HostNetwork {
   }
 
   /**
-   * Replaces Weave Net's configuration. Call it before the router answers, or pods would start with that one.
-   * @returns why pods cannot use the CNI files; empty: they can
+   * Replaces the CNI configuration that Weave Net left behind. Call it before the router serves requests, or pods would
+   * start with the old configuration.
+   * @returns why pods cannot use the CNI files, or "" if they can
    */
   async prepareFiles(): Promise<string> {
     const problem = this.#pluginProblem();
@@ -66,7 +71,10 @@ export class HostNetwork {
     return this.#place(networkFile(this.#folders));
   }
 
-  /** On a node that has used up its inotify instances, `reconcile` never settles instead. */
+  /**
+   * Calls `changed` when the CNI configuration folder changes. If the watch fails, as on a node that has used up its
+   * inotify instances, `reconcile` always returns "waiting", so that the agent polls instead.
+   */
   watchFiles(changed: () => void, signal: AbortSignal): void {
     const failed = ({ message }: Error) => {
       this.#parts.say("warn", "cni-folder-not-watched", { reason: message });
@@ -86,7 +94,7 @@ export class HostNetwork {
     const fileProblem = await this.prepareFiles();
     const knowsServices = this.#services !== undefined;
     this.#problem = (await this.#problemNow()) || fileProblem;
-    // The first pods would keep addresses of a family that the cluster does not have.
+    // Wait for the Service ranges, or the first pods would get addresses of an IP family that the cluster lacks.
     if (!knowsServices && !existsSync(file)) this.#problem ||= "the cluster's ServiceCIDRs are not known yet";
     const works = this.#verdict.update(this.#parts.now(), this.#problem === "");
     this.#tellEarlier(file);
@@ -115,7 +123,10 @@ export class HostNetwork {
       this.#parts.say("info", "ip-family-changed", { family: family ?? "both" });
   }
 
-  /** Warns once for each set of files that take precedence over ours: their pods are not on the mesh. */
+  /**
+   * Warns of CNI configurations that take precedence over weave's, because pods created with them are not on the mesh.
+   * The warning is repeated only if the list of those files changes.
+   */
   #tellEarlier(file: string): void {
     const earlier = earlierNetworks(this.#folders).join(" ");
     if (earlier !== "" && earlier !== this.#earlier)
@@ -123,7 +134,7 @@ export class HostNetwork {
     this.#earlier = earlier;
   }
 
-  /** Returns why the configuration cannot be written; empty: it is in place. */
+  /** Writes the CNI configuration. Returns why that failed, or "" on success. */
   async #place(file: string): Promise<string> {
     try {
       const { missing } = await placeNetwork(this.#folders, onlyFamily(this.#services ?? []));
@@ -139,7 +150,7 @@ export class HostNetwork {
     }
   }
 
-  /** Empty: packets can flow. */
+  /** Returns why packets cannot flow now, or "" if they can. On success it also updates the host's mesh addresses. */
   async #problemNow(): Promise<string> {
     const { router } = this.#parts;
     try {
@@ -156,6 +167,23 @@ export class HostNetwork {
     }
   }
 
+  /**
+   * Marks the Node's network as removed, and clears the Node's addresses on the mesh. The chart's uninstall hook waits
+   * until they are cleared. The agent calls this in place of `tell` once `helm uninstall` has begun.
+   */
+  async tellRemoved(): Promise<Progress> {
+    const { server, node, nodes, say } = this.#parts;
+    const known = nodes.get(node);
+    if (known === undefined || (known.network?.reason === networkReasons.removed && known.mesh.length === 0))
+      return "settled";
+    await server.call("PATCH", `/api/v1/nodes/${node}/status`, {
+      metadata: { annotations: { [meshAddresses]: null } },
+      status: { conditions: [removedCondition()] },
+    });
+    say("info", "node-condition-set", { networkUnavailable: "True", reason: "weave is being uninstalled" });
+    return "settled";
+  }
+
   /** Writes the current state to the Node object, and corrects changes by other writers. */
   async tell(): Promise<Progress> {
     const { server, node, nodes, now, say } = this.#parts;
@@ -165,11 +193,13 @@ export class HostNetwork {
     this.#doubtedSince = isDoubted ? (this.#doubtedSince ?? now()) : undefined;
     if (this.#doubtedSince !== undefined && now() - this.#doubtedSince < provenAfterMs) return "waiting";
     const status = this.#works ? "False" : "True";
-    const reason = networkReasons[this.#works ? "works" : this.#refusal ? "rangeRefused" : "down"];
+    let reason: string = networkReasons.down;
+    if (this.#works) reason = networkReasons.works;
+    else if (this.#refusal) reason = networkReasons.rangeRefused;
     const own = this.#addresses?.map(ipOf);
     const mesh = own?.slice(0, meshAddressesMax) ?? known.mesh;
     const isSaid = known.network?.status === status && known.network.reason === reason;
-    if (isSaid && known.mesh.join() === mesh.join()) return "settled";
+    if (isSaid && areSameItems(known.mesh, mesh)) return "settled";
     if (own !== undefined && own.length > meshAddressesMax)
       say("warn", "node-addresses-omitted", {
         reason: `policies on other nodes know only ${meshAddressesMax} of this node's ${own.length} addresses on the mesh. Remove some with weave hide`,

@@ -1,15 +1,19 @@
-/** The objects of a kind by name, as a watch reports them. Most updates change nothing that is kept, and end here. */
+/**
+ * A cache of the objects of one kind, by name, which a watch keeps current. Most updates change none of the cached
+ * fields, and are not passed on to the listeners.
+ */
+import { isSameJson } from "../base/json/values.ts";
 import type { Listener } from "./collection.ts";
 
 export interface Named<Kept> {
-  /** Unique among its kind: `shop/web-1`, or a namespace's own. */
+  /** A name that is unique within the kind: `shop/web-1`, or just `shop` for an object without a namespace. */
   readonly name: string;
-  /** Undefined: it counts as absent. */
+  /** The fields to cache. If undefined, the object is treated as absent. */
   readonly object: Kept | undefined;
 }
 
 export class Mirror<Kept, Given = Named<Kept>> implements Listener<Given> {
-  /** The objects were listed. */
+  /** Whether the first complete list of the objects has arrived. */
   isKnown = false;
   readonly #named: (given: Given) => Named<Kept>;
   readonly #byName = new Map<string, Kept>();
@@ -48,13 +52,13 @@ export class Mirror<Kept, Given = Named<Kept>> implements Listener<Given> {
     return [...this.#byName.values()];
   }
 
-  #change(one: Named<Kept>): void {
-    if (this.#put(one)) for (const noted of this.#listeners) noted([one.name]);
+  #change(entry: Named<Kept>): void {
+    if (this.#put(entry)) for (const noted of this.#listeners) noted([entry.name]);
   }
 
-  /** False: it is no change. Comparing JSON is enough, because the API server always writes the same object the same way. */
+  /** Stores or deletes the object, and returns whether that changed the cache. */
   readonly #put = ({ name, object }: Named<Kept>): boolean => {
-    if (JSON.stringify(object) === JSON.stringify(this.#byName.get(name))) return false;
+    if (isSameJson(object, this.#byName.get(name))) return false;
     if (object === undefined) this.#byName.delete(name);
     else this.#byName.set(name, object);
     return true;

@@ -1,7 +1,8 @@
 /**
- * `ipBlock`s that name a node. A node's packets to pods of other nodes have its mesh address as their source, while a
- * policy names the node by the address that `kubectl get nodes -o wide` shows. So where a block matches a node, the
- * node's addresses on the mesh are added to the rule; where `except` matches it, they are excepted, too. Pure.
+ * Extends the `ipBlock`s of a policy that match a node. A node's packets to pods of other nodes have its mesh address
+ * as their source, while a policy names the node by the address that `kubectl get nodes -o wide` shows. So where a
+ * block matches a node, the node's addresses on the mesh are added to the rule. Where `except` matches the node, they
+ * are excepted, too. This file does no I/O.
  */
 
 import { anonymousClient, type PeerObject, type PolicyObject } from "../api/policy-types.ts";
@@ -31,13 +32,16 @@ export function withNodes({ metadata, spec }: PolicyObject, nodes: readonly Node
   };
 }
 
-/** A block that is not valid matches no node: the router refuses it with the reason. */
+/**
+ * Returns the policy peers that replace `peer`, with the mesh addresses of the nodes that its `ipBlock` matches. An
+ * invalid block matches no node and is passed on, so that the router can refuse it with the reason.
+ */
 function peersFor(peer: PeerObject, nodes: readonly NodeAddresses[]): readonly PeerObject[] {
   const { ipBlock } = peer;
   if (ipBlock === undefined) return [peer];
   const { cidr, except = [] } = ipBlock;
   const isNamed = (address: string) => blockHas(cidr, address);
-  const isExcepted = (address: string) => except.some((one) => blockHas(one, address));
+  const isExcepted = (address: string) => except.some((block) => blockHas(block, address));
   const added: string[] = [];
   const removed: string[] = [];
   for (const { underlay, mesh } of nodes) {

@@ -8,51 +8,59 @@ import { Mirror } from "./mirror.ts";
 import type { Condition, Node } from "./objects.ts";
 
 export interface NodeAddresses {
-  /** Its addresses outside the mesh. */
+  /** The node's addresses outside the mesh. */
   readonly underlay: readonly string[];
-  /** The addresses that its agent reported. */
+  /** The node's addresses on the mesh, as its agent reported them. */
   readonly mesh: readonly string[];
-  /** The address of its anonymous client, which is not in `mesh`. */
+  /** The source address that pods see when other hosts connect to Services through this node. It is not in `mesh`. */
   readonly serviceClient?: string | undefined;
 }
 
-/** On each Node object: the addresses that the node itself has on the mesh, with commas. Its own agent writes it. */
+/** The Node annotation with the node's own addresses on the mesh, separated by commas. The node's agent writes it. */
 export const meshAddresses = "weave/mesh-addresses";
-/** The address with which pods see the other hosts' connections to Services through this node. */
+/** The Node annotation with the source address that pods see when other hosts connect to Services through this node. */
 export const serviceClientAnnotation = "weave/service-client";
-/** The public key of the node's router, which the controller admits. */
+/** The Node annotation with the public key of the node's router, which the controller admits. */
 export const routerKeyAnnotation = "weave/router-key";
-/** The mesh of the node's router (enrolment.ts); empty until the router has the address ring. */
+/**
+ * The Node annotation that identifies the router's mesh (enrolment.ts). Empty until the router has the address ring.
+ */
 export const meshIdAnnotation = "weave/mesh-id";
 
-/** The InternalIPs that are on the mesh, with commas. The controller writes both in one request. */
+/**
+ * The Node annotation that lists those InternalIPs that are on the mesh, separated by commas. The controller writes the
+ * annotation and the InternalIPs in one request.
+ */
 export const nodeIpsAnnotation = "weave/node-ips";
 
 export interface NodeFacts extends NodeAddresses {
   readonly name: string;
   readonly labels: Labels;
-  /** Its router's key; undefined until its agent has written a valid one. */
+  /** The key of the node's router. Undefined until the node's agent has written a valid key. */
   readonly key: PeerKey | undefined;
-  /** Undefined: its router has no address ring. */
+  /** Identifies the mesh of the node's router. Undefined if the router has no address ring. */
   readonly meshId: string | undefined;
-  /** Its first addresses in its site and its first ExternalIPs, where its router is dialled. */
+  /**
+   * The addresses at which the node's router is dialled. `internal` has the first few addresses within the node's site,
+   * and `external` the first few ExternalIPs.
+   */
   readonly internal: readonly string[];
   readonly external: readonly string[];
-  /** Its kubelet reports that it is ready. */
+  /** Whether kubelet reports the Node as ready. */
   readonly isReady: boolean;
   readonly kubeletVersion: string | undefined;
   /** The current `NetworkUnavailable` condition. */
   readonly network: Condition | undefined;
 }
 
-/** The limit for each address type. Some clouds list every address of every interface. */
+/** The maximum number of a Node's addresses of each type to dial. Some clouds list every address of every interface. */
 const addressesMax = 4;
-/** Enough for a gateway and some exposed addresses, in both families. */
+/** The limit on a Node's mesh addresses. It is enough for a gateway and some exposed addresses, in both families. */
 export const meshAddressesMax = 32;
 
 const namedMax = 10;
 
-/** For a message. */
+/** Returns the names of the nodes as an abridged list, for use in a message. */
 export function namesOf(nodes: readonly { readonly name: string }[]): string {
   const names = nodes.map(({ name }) => name);
   return abridged(names, namedMax);
@@ -64,15 +72,16 @@ export class Nodes extends Mirror<NodeFacts, Node> {
   }
 }
 
-/** The Node's InternalIPs that are on the mesh. An agent can write the annotation, but no addresses. */
+/**
+ * Returns the Node's InternalIPs that are on the mesh. An entry of the annotation counts only if it is also in the
+ * Node's status, because an agent is allowed to write the annotation, but not the addresses.
+ */
 export function nodeIpsOf({ metadata, status }: Node): readonly string[] {
   const named = (metadata.annotations?.[nodeIpsAnnotation] ?? "").split(",", 2);
-  return named.filter((one) =>
-    status?.addresses?.some(({ type, address }) => type === "InternalIP" && address === one),
-  );
+  return named.filter((ip) => status?.addresses?.some(({ type, address }) => type === "InternalIP" && address === ip));
 }
 
-/** Kubelet's `--node-ip`, the primary family first. Empty without `--cloud-provider=external`. */
+/** Returns kubelet's `--node-ip`, the primary family first. Empty unless kubelet has `--cloud-provider=external`. */
 export function siteAddresses({ metadata }: Node): readonly string[] {
   return (metadata.annotations?.["alpha.kubernetes.io/provided-node-ip"] ?? "").split(",", 2).filter(isIp);
 }
@@ -81,7 +90,8 @@ export function factsOf(node: Node): NodeFacts {
   const { metadata, status } = node;
   const addressesOf = (kind: string) =>
     (status?.addresses ?? []).flatMap(({ type, address }) => (type === kind && isIp(address) ? [address] : []));
-  // Routers cannot be dialled through the mesh, and a former address on it may be a pod's now.
+  // If the InternalIPs are on the mesh, use the site addresses instead. Routers cannot be dialled through the mesh, and
+  // a former address on the mesh may now belong to a pod.
   const internal = nodeIpsOf(node).length > 0 ? siteAddresses(node) : addressesOf("InternalIP");
   const condition = (kind: string) => status?.conditions?.find(({ type }) => type === kind);
   return {

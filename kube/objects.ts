@@ -68,7 +68,7 @@ export interface Pod extends NamespacedObject {
 }
 
 export interface Container {
-  /** `Always`: an init container that runs as long as the pod, a sidecar. */
+  /** `Always` marks a sidecar: an init container that runs as long as the pod. */
   readonly restartPolicy?: string;
   readonly ports?: readonly ContainerPort[];
 }

@@ -5,15 +5,15 @@
 
 import { runPaths } from "../api/paths.ts";
 import { formatCidr } from "../base/address.ts";
-import { recordTag } from "../host/attachment.ts";
-import { listAttached } from "../host/endpoint-files.ts";
+import { recordTag } from "../host/containers/attachment.ts";
+import { listAttached } from "../host/containers/endpoint-files.ts";
 import { type Collection, listAll } from "./collection.ts";
 import type { Pod } from "./objects.ts";
 import { Orphans } from "./orphans.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 
 export class Pods {
-  /** The pods of this node, as the tags that attachments have. */
+  /** The pods of this node, each reduced to the short tag made from its UID. Attachments refer to a pod by that tag. */
   readonly collection: Collection<Pod, string>;
   readonly #parts: Parts;
   readonly #orphans = new Orphans();
@@ -30,9 +30,12 @@ export class Pods {
       this.#orphans.pause();
       return "waiting";
     }
-    // List containers first, so that a pod that starts in between is in the later list.
+    // List the containers before the pods. A pod that starts in between is then in the list of pods, so its container
+    // does not look orphaned.
     const attached = listAttached(runPaths(process.env).endpoints);
-    const containers = attached.flatMap((one) => (one.pod === undefined ? [] : [{ ...one, pod: one.pod }]));
+    const containers = attached.flatMap((attachment) =>
+      attachment.pod === undefined ? [] : [{ ...attachment, pod: attachment.pod }],
+    );
     const pods = new Set((await listAll(server, this.collection)).items);
     for (const { containerId, interface: name, addresses } of this.#orphans.update(now(), containers, pods)) {
       await router.call("DELETE /v1/containers/{container}", { container: containerId, interface: name });

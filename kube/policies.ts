@@ -15,14 +15,14 @@ import type { Parts } from "./surroundings.ts";
 /** The pause between two requests. It doubles while changes keep arriving. */
 const pauseMsFirst: Millis = 20;
 const pauseMsMax: Millis = 500;
-/** New pods wait for a request that failed. */
+/** The maximum back-off after a failed request. It is short, because new pods wait until the request succeeds. */
 const retryMsMax: Millis = 5_000;
 const clusterPolicyDefinition = {
   path: "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
   query: { fieldSelector: "metadata.name=clusternetworkpolicies.policy.networking.k8s.io" },
   keep: () => ({ name: "", object: true as const }),
 };
-/** Both versions have the same fields. A cluster serves one or both, depending on the release of its CRD. */
+/** The URL paths of ClusterNetworkPolicy. Both versions have the same fields; the CRD's release decides which exist. */
 const clusterPolicyPaths = ["v1beta1", "v1alpha2"].map(
   (version) => `/apis/policy.networking.k8s.io/${version}/clusternetworkpolicies`,
 );
@@ -32,10 +32,10 @@ export class Policies {
   readonly #pacing: Pacing;
   readonly #cluster: ClusterState;
   readonly #changed = new Trigger();
-  /** The API server's last logged error; empty after it has sent an update. */
+  /** The last logged error of the API server. It is cleared when the server next sends an update. */
   #problem = "";
   #pauseMs = pauseMsFirst;
-  /** The router has all changes that were taken. */
+  /** Whether the router has received all changes so far. If false, the next request sends all objects again. */
   #isInStep = false;
 
   constructor(parts: Pick<Parts, "server" | "router" | "nodes" | "say">, pacing: Pacing) {
@@ -63,7 +63,8 @@ export class Policies {
     const defined = new Trigger();
     const definition = new Mirror<true>();
     definition.onChange(() => definition.all().length > 0 && defined.fire());
-    // A new CRD is served a moment after its event, so the lists pause only while it is known to be absent.
+    // The API server begins to serve a new resource a moment after it reports the resource's CRD. So listing is
+    // retried, and pauses only while the CRD is known to be absent.
     const mayAppear = async () =>
       definition.isKnown && definition.all().length === 0 ? defined.wait(signal) : undefined;
     const custom = { paths: clusterPolicyPaths, keep: keepClusterPolicy, mayAppear };

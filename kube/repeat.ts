@@ -2,12 +2,12 @@
 import { backoffMs, type Pacing } from "./collection.ts";
 import type { Say } from "./surroundings.ts";
 
-/** Wakes one waiter. An event that comes while it works is kept for its next wait. */
+/** Wakes one waiting task. If the trigger fires while the task is busy, the task's next `wait` returns at once. */
 export class Trigger {
   #next = Promise.withResolvers<void>();
   readonly fire = (): void => this.#next.resolve();
 
-  /** Also returns when `signal` aborts. */
+  /** Waits until the trigger fires or `signal` aborts. */
   async wait(signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", this.fire);
     if (!signal.aborted) await this.#next.promise;
@@ -18,7 +18,7 @@ export class Trigger {
 interface Part {
   readonly name: string;
   readonly reconcile: () => Promise<void>;
-  /** The wait after a successful run. */
+  /** Called after a successful run. Resolves when the next run is due. */
   readonly pause: () => Promise<unknown>;
 }
 
@@ -33,7 +33,8 @@ export async function repeat(part: Part, { sleep, random, say }: Surroundings, s
     try {
       await part.reconcile();
       if (said !== "") say("info", "works-again", { part: part.name });
-      [said, failures] = ["", 0];
+      said = "";
+      failures = 0;
       await part.pause();
     } catch (error) {
       const { message } = error as Error;

@@ -2,13 +2,17 @@
 
 import { join } from "node:path";
 import { familyOf } from "../base/ip.ts";
-import { readText } from "../host/text-file.ts";
+import { readText } from "../host/files/text-file.ts";
 import type { Access } from "./api-server.ts";
 import { kubeError } from "./error.ts";
 
 const folder = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/** `url` or WEAVE_KUBE_SERVER replaces the pod's own. A token is sent over HTTPS only. @throws KUBE_CONFIG_INVALID */
+/**
+ * Returns how to reach the API server. `url` or WEAVE_KUBE_SERVER overrides the address that Kubernetes gives the pod.
+ * The token is sent over HTTPS only.
+ * @throws KUBE_CONFIG_INVALID
+ */
 export function accessOfPod(environment: Readonly<Record<string, string | undefined>>, url?: string): Access {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = "443" } = environment;
   const server =

@@ -1,4 +1,7 @@
-/** A cluster's Service ranges. They decide the pods' IP families (decision 0051), and the mesh's range must avoid them. */
+/**
+ * A cluster's Service ranges. They decide the pods' IP families (docs/design/kubernetes.md#ip-families-of-pods), and
+ * the mesh's range must avoid them.
+ */
 
 import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
@@ -9,14 +12,20 @@ import type { ServiceCidr } from "./objects.ts";
 import type { Parts } from "./surroundings.ts";
 
 export const serviceRangesPath = "/apis/networking.k8s.io/v1/servicecidrs";
-/** The range that kube-proxy expects in k3s and RKE2, then the usual one with kubeadm. */
+/** Pod ranges to suggest: the one that kube-proxy expects in k3s and RKE2, then the usual one with kubeadm. */
 const podRanges = ["10.42.0.0/16", "10.244.0.0/16"];
 const spareServiceRanges = ["10.96.0.0/16", "10.43.0.0/16", "172.28.0.0/16"];
 const spareRanges = ["10.48.0.0/12", "10.208.0.0/12", "172.24.0.0/14", "198.18.0.0/15"];
-/** Without the flag Helm drops the values `join` and `sites`. */
+/**
+ * The start of a remedy in messages. Without `--reset-then-reuse-values`, Helm would drop the values `join` and
+ * `sites`.
+ */
 const runUpgrade = "Run helm upgrade --reset-then-reuse-values";
 
-/** Empty before Kubernetes 1.33, which has no ServiceCIDRs. Throws as `ApiServer`. */
+/**
+ * Returns the cluster's Service ranges. The list is empty before Kubernetes 1.33, which has no ServiceCIDRs.
+ * @throws the errors of `ApiServer`
+ */
 export async function serviceRanges(server: ApiServer): Promise<readonly string[]> {
   try {
     const keep = ({ spec }: ServiceCidr) => spec?.cidrs ?? [];
@@ -27,13 +36,13 @@ export async function serviceRanges(server: ApiServer): Promise<readonly string[
   }
 }
 
-/** Undefined for dual stack, and without ranges. */
+/** Returns the IP family of a single-stack cluster. Undefined for dual stack, or if there are no ranges. */
 export function onlyFamily(ranges: readonly string[]): IpFamily | undefined {
   const [first, second] = new Set(ranges.map(familyOf));
   return second === undefined ? first : undefined;
 }
 
-/** Why the router's range cannot be used beside these Service ranges, with the remedy. Empty: it can. */
+/** Returns why the router's range cannot be used beside these Service ranges, with the remedy, or "" if it can. */
 export function rangeRefusal(
   { nodes, apiServiceAddress, isSecondary, membership }: Parts,
   ranges: readonly string[],
@@ -42,19 +51,20 @@ export function rangeRefusal(
   const invited = membership?.invitedRange;
   const range = ipam.range ?? invited ?? router.configuredRange;
   const services = prefixes([...ranges, apiServiceAddress ?? ""]);
-  const hit = services.find((one) => overlap(one, range as Prefix));
+  const hit = services.find((service) => overlap(service, range as Prefix));
   const underlay = prefixes(nodes.all().flatMap(({ underlay }) => underlay));
-  // With another range than the pods', kube-proxy hides the clients of Services from policies.
+  // The chart's range must be the mesh's. If kube-proxy expects another pod range, it masquerades the clients of
+  // Services, and policies cannot see them.
   if (hit === undefined && invited !== undefined && ipam.range === null && router.configuredRange !== invited)
     return `the chart's range ${router.configuredRange} is not the mesh's range ${invited}. ${runUpgrade} with --set options.ipalloc-range=${invited}, and give kube-proxy the same (k3s: --cluster-cidr=${invited}; kubeadm: --pod-network-cidr=${invited})`;
   if (hit === undefined) return "";
   const taken = [...services, ...underlay];
-  // Another pod network probably has one of the usual ranges.
+  // If weave is the secondary network, the primary pod network probably uses one of the usual pod ranges.
   const candidates = prefixes(isSecondary ? spareRanges : [...podRanges, ...spareRanges]);
-  const free = candidates.find((one) => !taken.some((other) => overlap(one, other))) ?? "ANOTHER-RANGE";
+  const free = candidates.find((candidate) => !taken.some((used) => overlap(candidate, used))) ?? "ANOTHER-RANGE";
   if (invited !== undefined && ipam.range === null) {
     const spare = prefixes(spareServiceRanges).find(
-      (one) => ![range as Prefix, ...underlay].some((other) => overlap(one, other)),
+      (candidate) => ![range as Prefix, ...underlay].some((used) => overlap(candidate, used)),
     );
     const flags = (pods: string) =>
       `${isSecondary ? "" : `--${pods}=${range} `}--service-cidr=${spare ?? "ANOTHER-RANGE"}`;

@@ -1,9 +1,9 @@
-/** The plugin folder of a node that has some plugins. test/cluster/k3s.test.ts runs the real ones. */
+/** The plugin folder of a node that has some plugins. test/k3s/guide.test.ts runs the real ones. */
 import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { placeNetwork } from "../host/cni-files.ts";
+import { placeNetwork } from "../host/runtimes/cni-files.ts";
 import { placeStandardPlugins } from "./standard-plugins.ts";
 
 test("a node keeps and uses its own plugins, also links that the agent cannot follow, and ours are upgraded", async () => {

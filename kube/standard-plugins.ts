@@ -2,12 +2,13 @@
  * The standard CNI plugins for nodes that lack them, such as those of k3s. containerd starts no pod without `loopback`, and
  * ignores `hostPort` without `portmap`.
  *
- * The image has Debian's builds. A node may have another C library or none, so a script runs them with the image's.
+ * The image contains Debian's builds of the plugins. A node may have another C library or none, so a wrapper script
+ * runs them with the image's C library.
  */
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { hasEntry } from "../host/cni-files.ts";
-import { placeFile } from "../host/place-file.ts";
+import { placeFile } from "../host/files/place-file.ts";
+import { hasEntry } from "../host/runtimes/cni-files.ts";
 
 const folderName = "weave-plugins";
 const names = ["loopback", "portmap"];
@@ -18,7 +19,10 @@ folder=\${0%/*}/${folderName}
 exec "$folder/ld.so" --library-path "$folder" "$folder/${name}"
 `;
 
-/** Never replaces a plugin of the node. Does nothing outside the image, where `deploy/image/rootfs.sh` has filled `source`. */
+/**
+ * Installs the standard plugins that `binDir` lacks, and never replaces a plugin of the node. Does nothing outside the
+ * container image, because only `deploy/image/rootfs.sh` creates the folder `source`.
+ */
 export function placeStandardPlugins(binDir: string, source = join("/usr/lib", folderName)): void {
   const folder = join(binDir, folderName);
   const missing = names.filter((name) => !hasEntry(join(binDir, name)));

@@ -17,12 +17,17 @@ export interface Parts {
    * condition and NetworkPolicy then belong to that plugin.
    */
   readonly isSecondary?: boolean;
+  /**
+   * True if the router belongs to the machine, and not to the pod. The agent then never resets or restarts the router,
+   * and does not choose its peers.
+   */
+  readonly isBesideHost?: boolean;
   /** The address of the Service `kubernetes`. It reveals the Service range of a cluster without ServiceCIDRs. */
   readonly apiServiceAddress?: string | undefined;
-  /** Absent: the router has no token and no mesh. */
+  /** The router's membership in a mesh. Absent if the router has no token and no mesh. */
   readonly membership?: {
     recoveryKey(): PeerKey | undefined;
-    /** The range of the mesh that the cluster joins; undefined: it founds one. */
+    /** The range of the mesh that the cluster joins. Undefined if the cluster founds a mesh. */
     readonly invitedRange: string | undefined;
     /** Whether the controller has replaced the token with which the router was launched. */
     hasNewToken(): boolean;
@@ -32,7 +37,7 @@ export interface Parts {
   readonly say: Say;
 }
 
-/** `waiting`: the part must run again, even without an event. */
+/** The result of one run of a reconcile loop. After `waiting`, the loop runs again even without an event. */
 export type Progress = "settled" | "waiting";
 
 export type Say = (level: "info" | "warn" | "error", event: string, facts?: EventOutput["facts"]) => void;

@@ -1,8 +1,9 @@
 /**
  * Chooses the addresses that a router dials to connect to the cluster's nodes. Pure.
  *
- * A Node does not name its site, so its addresses are tried. Its key decides whether an address works, because two
- * sites may use the same private addresses. See docs/decisions/0050-nodes-in-several-sites.md.
+ * A Node does not say which site it is in, so its addresses are tried in turn. An address works only if the router with
+ * the Node's key answers, because two sites may use the same private addresses.
+ * See docs/design/kubernetes.md#nodes-in-several-sites.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
@@ -11,33 +12,48 @@ import type { NodeFacts } from "./nodes.ts";
 type Dialled = Pick<NodeFacts, "name" | "key" | "internal" | "external">;
 
 export interface MeshView {
-  /** The remote address of each established connection. */
+  /** The remote address of each established connection, by the peer's key. */
   readonly connected: ReadonlyMap<string, string>;
-  /** Keys of the routers that it reaches, also through others. */
+  /** The keys of the routers that this router reaches, directly or through other routers. */
   readonly reachable: ReadonlySet<string>;
-  /** The addresses that it dials now. */
+  /** The addresses that this router dials now. */
   readonly targets: ReadonlySet<string>;
-  /** Targets at which a router refused it. */
+  /** The targets at which another router refused this router. */
   readonly refused: ReadonlySet<string>;
 }
 
 const dialledMax = 20;
 const externalMin = 3;
-/** A node's first address gets this head start. Within a site it is the shortest path, and an ExternalIP may cost money. */
+/**
+ * How long only a node's first address is dialled before the others are tried. Within a site the first address is the
+ * shortest path, and traffic to an ExternalIP may cost money.
+ */
 export const headStartMs: Millis = 10_000;
-/** The head start where a router has answered. It is probably restarting, or waits for an admission. */
+/**
+ * How long only the first address is dialled, in place of `headStartMs`, if the node is unreachable but its router has
+ * answered before. That router is probably restarting, or waiting for an admission.
+ */
 export const longHeadStartMs: Millis = 120_000;
-/** A node that runs and was not connected within this time is behind another NAT. A target that fails is a warning. */
+/**
+ * How long to dial a node that is reachable only through other routers. After this time the node is assumed to be
+ * behind another NAT. Dialling stops because every failing target causes a warning.
+ */
 export const giveUpMs: Millis = 30_000;
 
-/** The first nodes, and the first ones with an ExternalIP: all others may be behind NATs. The mesh finds the rest by itself. */
-function firstOf<One extends Dialled>(nodes: readonly One[]): readonly One[] {
+/**
+ * Returns the first `dialledMax` nodes, plus the first `externalMin` nodes with an ExternalIP, because nodes without
+ * one may all be behind NATs. The mesh discovers the remaining nodes by itself.
+ */
+function firstOf<Node extends Dialled>(nodes: readonly Node[]): readonly Node[] {
   const withExternal = nodes.filter(({ external }) => external.length > 0);
   return [...new Set([...nodes.slice(0, dialledMax), ...withExternal.slice(0, externalMin)])];
 }
 
-/** The next nodes in a circle of all names, so that the hosts stay connected when many are gone. */
-export function dialledBy<One extends Dialled>(self: string, nodes: readonly One[]): readonly One[] {
+/**
+ * Returns the nodes that the node `self` dials: its successors in a circle of all node names, so that the hosts stay
+ * connected when many are gone.
+ */
+export function dialledBy<Node extends Dialled>(self: string, nodes: readonly Node[]): readonly Node[] {
   const others = nodes.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return firstOf([...others.filter(({ name }) => name > self), ...others.filter(({ name }) => name < self)]);
 }
@@ -51,7 +67,10 @@ interface Attempt {
 }
 
 export class Targets {
-  /** By a node's name, key and addresses: when one of them changes, the attempt starts again. */
+  /**
+   * The attempts to connect, indexed by a node's name, key and addresses. If one of these changes, a new attempt
+   * begins.
+   */
   #attempts: ReadonlyMap<string, Attempt> = new Map();
 
   /** Whether time alone may still change the targets. */
@@ -61,7 +80,10 @@ export class Targets {
     );
   }
 
-  /** `own`: the addresses of the dialling router's node, which a node of another site may have too. */
+  /**
+   * Returns the addresses to dial now. The addresses of this node itself, `own`, are left out: a node in another site
+   * may have the same ones.
+   */
   update(now: Millis, nodes: readonly Dialled[], view: MeshView, own: readonly string[] = []): readonly string[] {
     const attempts = new Map<string, Attempt>();
     const targets = nodes.flatMap(({ name, key, internal, external }) => {
@@ -84,7 +106,9 @@ function nextAttempt(
   addresses: readonly string[],
   { connected, reachable, refused }: MeshView,
 ): Attempt {
-  const state = connected.has(key) ? "connected" : reachable.has(key) ? "indirect" : "unreachable";
+  let state: Attempt["state"] = "unreachable";
+  if (connected.has(key)) state = "connected";
+  else if (reachable.has(key)) state = "indirect";
   return {
     state,
     since: before?.state === state ? before.since : now,

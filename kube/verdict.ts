@@ -4,21 +4,25 @@
  */
 import type { Millis } from "../base/time.ts";
 
-/** A datapath process that is restarted or upgraded is back by then. */
+/** How long checks must fail before the network counts as down. A restart or upgrade of the datapath takes less. */
 export const badAfterMs: Millis = 30_000;
 export const goodAfterMs: Millis = 4_000;
 
 export class Verdict {
   #works: boolean | undefined;
-  /** The time since which all checks have contradicted the verdict. */
+  /** The time since which every check has contradicted the current verdict on whether the network works. */
   #otherwiseSince: Millis | undefined;
 
-  /** @returns the verdict after this check; undefined if the network has never worked and has not failed for long yet */
+  /**
+   * Records the result of one check, and returns whether the network counts as working. Returns undefined if the
+   * network has never worked, and has not yet failed for `badAfterMs`.
+   */
   update(now: Millis, works: boolean): boolean | undefined {
     if (works === this.#works) this.#otherwiseSince = undefined;
     else {
       this.#otherwiseSince ??= now;
-      const dueMs = works ? (this.#works === undefined ? 0 : goodAfterMs) : badAfterMs;
+      const recoveryMs = this.#works === undefined ? 0 : goodAfterMs;
+      const dueMs = works ? recoveryMs : badAfterMs;
       if (now - this.#otherwiseSince >= dueMs) {
         this.#works = works;
         this.#otherwiseSince = undefined;

@@ -1,18 +1,24 @@
 /**
- * The fence of a host whose identity another running host, its twin, has too. Each sign of the twin renews the fence. After
- * `quietMs` without one the host publishes its record again, which a running twin answers with a higher one. If `probeMs` more pass
- * without a sign, the fence lifts (decision 0084).
+ * A host is fenced, and so assigns no addresses, while another running host, its twin, has the same identity. Each sign
+ * of the twin renews the fence. After `quietMs` without a sign, the host probes: it publishes its topology record
+ * again, which a running twin answers with a higher version. If a further `probeMs` pass without a sign, the fence
+ * lifts (mesh/README.md#fencing).
  */
 import { type Millis, never } from "../base/time.ts";
 import type { MeshStatus } from "./mesh-types.ts";
 
-/** Two dials of a refused twin (destination.ts). */
+/**
+ * The time without a sign of the twin before probing begins. It covers two dials of a refused twin (destination.ts).
+ */
 const quietMs: Millis = 8_000;
-/** Two rounds of anti-entropy: to the twin, and back. */
+/**
+ * How long a probe waits for the twin's answer. It covers two rounds of anti-entropy (gossip's periodic comparison of
+ * records): one to the twin, and one back.
+ */
 const probeMs: Millis = 14_000;
 
 export class Fence {
-  /** Undefined: the host is not fenced. */
+  /** Why the host is fenced. Undefined if it is not fenced. */
   cause: MeshStatus["fenced"];
   #isProbing = false;
   #nextAt: Millis = never;
@@ -21,14 +27,14 @@ export class Fence {
     return this.cause === undefined || this.#isProbing;
   }
 
-  /** Takes a sign of the twin. */
+  /** Raises or renews the fence, after a sign that another running host has this host's identity. */
   raise(now: Millis, cause: NonNullable<MeshStatus["fenced"]>): void {
-    // Show the report that names most addresses.
+    // Of several reports, the status shows the one that names the most addresses.
     if (!this.cause || cause.addresses.length > this.cause.addresses.length) this.cause = cause;
     this.renew(now);
   }
 
-  /** Starts the wait again, if the host is fenced. */
+  /** Restarts the quiet period that must pass before the fence can lift. Has no effect if the host is not fenced. */
   renew(now: Millis): void {
     this.#isProbing = false;
     if (this.cause) this.#nextAt = now + quietMs;
@@ -38,7 +44,7 @@ export class Fence {
     return this.#nextAt;
   }
 
-  /** Call it at `wakeAt`. `roundTripMs`: to any host. */
+  /** Starts the probe or lifts the fence; call it at `wakeAt`. `roundTripMs` estimates the round trip to any host. */
   advance(now: Millis, roundTripMs: Millis): void {
     if (this.#isProbing) this.cause = undefined;
     this.#isProbing = !this.#isProbing;

@@ -1,8 +1,8 @@
 /**
- * The stored records: by key, and by the ids that packed links use for peers. A link to a peer without a record counts
- * only when that record arrives and lists the link's owner, too. No link is used before that, so this file stores
- * nothing for peers that may not exist. O(log peers) for a record; while a link is unresolved, each new record also
- * costs a check of its links.
+ * Indexes the stored topology records by peer key, and by the short ids that packed links use for peers. A link to a
+ * peer without a record is unresolved: it counts only once that peer's record arrives and lists the link's owner too.
+ * Since an unresolved link is never used, the index stores nothing for peers that may not exist. Cost: O(log peers) for
+ * a record; while any link is unresolved, each new record also costs a check of its links.
  */
 
 import type { PeerKey } from "../base/host-id.ts";
@@ -12,7 +12,7 @@ import { lists, type PeerRecord, resolveLink } from "./peer-record.ts";
 export class KeyIndex {
   readonly #records = new Map<PeerKey, PeerRecord>();
   readonly #keys = new Map<LinkId, PeerKey>();
-  /** Links to unknown peers, of all records. */
+  /** The number of links, over all records, that lead to peers whose keys are unknown. */
   #unresolved = 0;
 
   constructor(self: PeerKey) {
@@ -25,7 +25,7 @@ export class KeyIndex {
 
   readonly keyOfId = (id: LinkId): PeerKey | undefined => this.#keys.get(id);
 
-  /** Returns the peers whose links to this one, unknown until now, count from now on. */
+  /** Stores a record. Returns the peers whose links to the record's owner were unresolved and are resolved now. */
   set(record: PeerRecord): readonly PeerKey[] {
     const { key } = record;
     const before = this.#records.get(key);
@@ -43,15 +43,18 @@ export class KeyIndex {
     if (this.#keys.get(linkIdOf(key)) === key) this.#keys.delete(linkIdOf(key));
   }
 
-  /** `before`: the peers that the previous version listed, which need no second check.  */
+  /**
+   * Resolves other records' links to the owner of `record`, and returns the owners of those records.
+   * `before` holds the peers that the previous version of the record listed, which need no second check.
+   */
   #complete(record: PeerRecord, before: readonly PeerKey[]): readonly PeerKey[] {
     const completed: PeerKey[] = [];
     for (const peer of record.linked) {
       if (lists(before, peer)) continue;
-      const other = this.#records.get(peer);
-      if (!other || other.unresolved === 0) continue;
-      const whole = resolveLink(other, record);
-      if (whole === other) continue;
+      const linkedRecord = this.#records.get(peer);
+      if (!linkedRecord || linkedRecord.unresolved === 0) continue;
+      const whole = resolveLink(linkedRecord, record);
+      if (whole === linkedRecord) continue;
       this.#unresolved--;
       this.#records.set(peer, whole);
       completed.push(peer);

@@ -1,7 +1,7 @@
 /**
  * This host's knowledge of the mesh: all peers' records, the link graph, and the routes and view derived from them. It
- * merges records from gossip and publishes our own, after persisting it. At a limited pace (pacing.ts) it settles: it
- * derives routes and view again, removes unreachable peers, and redraws a colliding short id.
+ * merges records from gossip, and publishes our own record after persisting it. At a limited rate (pacing.ts) it
+ * derives routes and view again, removes unreachable peers, and draws a new short id if ours collides with another.
  *
  * Records of reachable peers are persisted, at most once in `rememberMs`. So a restarted router starts with its
  * previous view, and its tables do not change while it reconnects.
@@ -29,7 +29,7 @@ import { deltasOf, type MergeOutcome, type News, peersMax, Topology } from "./to
 import { topologyViewOf } from "./topology-view.ts";
 import { decodeTopologyDelta } from "./wire.ts";
 
-/** Durable: the record of a peer, by its key. */
+/** The prefix of the store keys under which peers' topology records are persisted. The peer's key follows it. */
 export const rememberedPrefix = "mesh/peer/";
 /** Paces the derivation of routes and view. */
 const derivePacing = { leastMs: 50, mostMs: 200, mostPerPeerMs: 2 };
@@ -38,7 +38,10 @@ const rememberMs = 5_000;
 const tellWithinMostMs = 500;
 const tellWithinPerPeerMs = 5;
 const introduceMs = 100;
-/** Patches of one delta that cost a signature's check for nothing; the rest of it is left unread. */
+/**
+ * After this many record patches in one gossip payload have failed the costly signature check, the rest of the payload
+ * is ignored.
+ */
 const unverifiedPerDeltaMax = 4;
 
 export interface KnownMeshDeps extends MeshDeps {
@@ -53,7 +56,7 @@ export class KnownMesh {
   readonly own: OwnRecord;
   readonly rejected = new RejectedRecords();
   readonly topology: Topology;
-  /** The members whose datapath answers ours directly, and where. */
+  /** The members whose datapath answers ours directly, each with the UDP endpoint at which it answers. */
   readonly answering = new Map<PeerKey, Endpoint>();
   readonly #deps: KnownMeshDeps;
   readonly #self: PeerKey;
@@ -62,7 +65,7 @@ export class KnownMesh {
   readonly #graph = new LinkGraph();
   /** New neighbours whose record we publish with ours, because no other host can have it yet. */
   readonly #introduce = new Set<PeerKey>();
-  /** See `routerAway`. */
+  /** For each peer whose datapath still answers: when its router was last known to be gone (see `routerAway`). */
   readonly #awayAt = new Map<PeerKey, Millis>();
   readonly #restartWindowMs: Millis;
   readonly #toPublish = new Set<PeerKey>();
@@ -81,7 +84,7 @@ export class KnownMesh {
   /** The external endpoints of hosts with a port mapping. */
   mapped: ReadonlyMap<PeerKey, Endpoint> = new Map();
 
-  /** `active`: the neighbours, as neighbours.ts keeps them. */
+  /** `active` is the live map of neighbours and their connections, which neighbours.ts maintains. */
   constructor(deps: KnownMeshDeps, options: MeshOptions, active: ReadonlyMap<PeerKey, Connection>) {
     this.#deps = deps;
     this.#self = options.identity.key;
@@ -120,14 +123,16 @@ export class KnownMesh {
     return this.#routes.reaches(peer);
   }
 
-  /** Whether other links than ours lead there, too. */
+  /** Whether the peer would still be reachable without this host's own link to it. */
   reachesWithout(peer: PeerKey): boolean {
     return this.#graph.hasDetour(this.#self, peer, (neighbour) => this.#active.has(neighbour));
   }
 
   /**
-   * Returns the `peers` that need a connection by datagrams: no chain of TCP connections reaches them, without late and stale
-   * neighbours. So do those with a stale link by datagrams: routes use it, and nothing else would bring it back.
+   * Returns those `peers` that need a control connection over datagrams, because no chain of TCP connections reaches
+   * them. A chain must not pass a neighbour that is late with an answer or is stale (its connection was lost, but its
+   * link is still listed). Peers with a stale link over datagrams need a connection too, because routes use that link
+   * and nothing else would restore it.
    */
   needingDatagrams(peers: readonly PeerKey[]): ReadonlySet<PeerKey> {
     const isTcp = (peer: PeerKey) => this.#active.get(peer)?.isTcp === true;
@@ -137,7 +142,7 @@ export class KnownMesh {
     return new Set([...this.#graph.withoutTcpChain(this.#self, others, { isTcp, isSilent }), ...stale]);
   }
 
-  /** Cached since the routes were last derived, because every handshake needs it. */
+  /** Returns the records of all reachable peers. They are cached until the routes change: each handshake needs them. */
   reachableRecords(): readonly PeerRecord[] {
     this.#reachable ??= Array.from(this.#routes.reachable()).flatMap((peer) => this.topology.records.get(peer) ?? []);
     return this.#reachable;
@@ -155,7 +160,7 @@ export class KnownMesh {
     return known;
   }
 
-  /** We list it, perhaps from our last launch. */
+  /** Whether our own topology record lists a link to the peer. The link may date from before our restart. */
   wasLinked(peer: PeerKey): boolean {
     return this.own.remoteOf(peer) !== undefined;
   }
@@ -164,7 +169,9 @@ export class KnownMesh {
     return this.wasLinked(peer) && !isDatagramLink(this.own.remoteOf(peer) ?? "");
   }
 
-  /** A report of our datapath. `endpoint`: where the peer's datapath answers; undefined: it does not. */
+  /**
+   * Records a report of our datapath. `endpoint` is where the peer's datapath answers, or undefined if it is silent.
+   */
   datapath(now: Millis, peer: PeerKey, endpoint: Endpoint | undefined): void {
     if (endpoint && this.#isMember(peer)) this.answering.set(peer, endpoint);
     else this.answering.delete(peer);
@@ -172,12 +179,16 @@ export class KnownMesh {
     this.own.datapath(now, peer, endpoint !== undefined);
   }
 
-  /** The peer's router stopped, or its restart window is over. It must not become stale again when other hosts drop it too. */
+  /**
+   * Records that the peer's router has stopped, or has not returned within the time allowed for a restart. When other
+   * hosts drop the peer too, `#keepAnswering` must not give it a new stale link just because its datapath still
+   * answers.
+   */
   routerAway(now: Millis, peer: PeerKey): void {
     if (this.answering.has(peer)) this.#awayAt.set(peer, now);
   }
 
-  /** Where `peer` may listen: where we saw it ourselves, then where others see it. */
+  /** Returns the endpoints at which `peer` may listen: first where this host saw it, then where other hosts see it. */
   locate(peer: PeerKey): readonly Endpoint[] {
     const record = this.topology.records.get(peer);
     const own = this.own.remoteOf(peer);
@@ -205,7 +216,10 @@ export class KnownMesh {
     this.#changed = true;
   }
 
-  /** A random delay: a new host connects to several peers, and only one of them needs to announce it at once. */
+  /**
+   * Returns a random delay before a new neighbour is announced.
+   * A new host connects to several peers, and only one of them needs to announce it at once.
+   */
   #tellWithin(): Millis {
     return randomFraction(this.#deps.random) * Math.min(tellWithinMostMs, tellWithinPerPeerMs * this.#routes.reached);
   }
@@ -234,7 +248,7 @@ export class KnownMesh {
   }
 
   mergeRecord(now: Millis, source: PeerKey, bytes: Uint8Array): void {
-    // It may be a new member whose admission is still on its way: then gossip brings the record again.
+    // The author may be a new member whose admission has not arrived yet. Gossip then delivers the record again later.
     if (!this.#isMember(authorOf(bytes))) this.#deps.count("record-of-stranger");
     else this.#take(now, source, this.topology.merge(bytes));
   }
@@ -307,7 +321,10 @@ export class KnownMesh {
     return Math.min(this.own.wakeAt(), this.#deriveAt(), this.#rememberAt);
   }
 
-  /** Persists our record now, and publishes it after the routes are updated: the old ones may use the link that is gone. */
+  /**
+   * Signs and persists our record now, and returns it. The record is published only after the routes are updated,
+   * because the old routes may use a link that is gone.
+   */
   publishOwn(now: Millis): Uint8Array {
     const { record, patch, writes } = this.own.publish(now, this.#routes.reached);
     this.topology.setOwn(record);
@@ -345,8 +362,9 @@ export class KnownMesh {
   }
 
   /**
-   * A peer that the new routes no longer reach becomes stale if its datapath answers. So it stays present, and its frames pass, until
-   * the connection by datagrams is up.
+   * Adds a stale link (a link without a control connection) to each peer that the new routes no longer reach but whose
+   * datapath answers. The peer then stays in the routes, and its frames keep flowing, until a control connection over
+   * datagrams is up.
    */
   #keepAnswering(now: Millis, routes: Routes): void {
     for (const [peer, { host }] of this.answering) {
@@ -360,8 +378,8 @@ export class KnownMesh {
   }
 
   /**
-   * Our record if it is new, and those of neighbours that are reachable through us alone: they cannot reach others by
-   * their own broadcasts, so we introduce them, with our record, to which they are linked.
+   * Publishes our record if it changed, and the records of new neighbours that are reachable only through this host.
+   * Their own broadcasts cannot reach other hosts yet, so we send their records together with ours, which links them.
    */
   #publish(): void {
     const patch = this.#ownPatch;

@@ -1,6 +1,7 @@
 /**
- * The rows of `weave status connections`: each control connection, each destination that is not connected with the reason of its last
- * failure, and each stale neighbour. A dial to a host that is cut off takes seconds, and the reason stays visible meanwhile.
+ * The rows of `weave status connections`: each control connection, each destination that is not connected with the
+ * reason of its last failure, and each stale neighbour. A dial to a host that is cut off takes seconds, and the reason
+ * stays visible meanwhile.
  */
 import { formatEndpoint } from "../base/address.ts";
 import { linkAddress } from "../base/link-address.ts";
@@ -17,13 +18,16 @@ export function connectionStatuses(
   maker: ConnectionMaker,
   view: TopologyView,
 ): readonly ConnectionStatus[] {
-  const connections = [...neighbours.connections].filter((one) => !one.outbound || openState(one) !== "connecting");
+  const connections = [...neighbours.connections].filter(
+    (connection) => !connection.outbound || openState(connection) !== "connecting",
+  );
   const open = connections.map((connection) =>
     openStatus(connection, maker, connection.isTunnelled || isTranslated(connection, neighbours.ownAddresses, view)),
   );
   const shown = new Set(open.map(({ peer }) => peer));
   const answered = new Set(connections.map(({ id }) => maker.destinationOf(id)));
-  // One address of a host that works is enough: a token has all of them. An earlier failure there is over, too.
+  // A token lists all addresses of a host, and one that works is enough. So targets at any address of a connected host
+  // are not shown, and neither are their earlier failures.
   const reached = new Set(
     connections
       .filter(({ state, isTcp }) => state === "active" && isTcp)
@@ -31,18 +35,26 @@ export function connectionStatuses(
   );
   const isSpare = ({ target = "" }: Destination) => reached.has(target);
   const tried = [...maker.destinations, ...maker.failingFronts].filter(
-    (at) => at.state !== "connected" && !answered.has(at) && !isSpare(at) && !maker.tokenTargets.isRedundant(at),
+    (destination) =>
+      destination.state !== "connected" &&
+      !answered.has(destination) &&
+      !isSpare(destination) &&
+      !maker.tokenTargets.isRedundant(destination),
   );
-  // TCP cannot connect two hosts behind NATs, so its attempts beside their connection by datagrams are no news.
+  // TCP cannot connect two hosts behind NATs, so their failed TCP dials are hidden while the hosts have a connection
+  // over datagrams.
   const behindNats = new Set(open.filter((row) => row.byDatagrams && row.translated).map(({ peer }) => peer));
   const atTargets = new Set(tried.filter(({ target }) => target !== undefined).map(({ peer }) => peer));
   const waiting = tried
     .filter(
-      (at) =>
-        at.target !== undefined ||
-        (at.peer !== undefined && !atTargets.has(at.peer) && !behindNats.has(at.peer) && !isShownOtherwise(at, view)),
+      (destination) =>
+        destination.target !== undefined ||
+        (destination.peer !== undefined &&
+          !atTargets.has(destination.peer) &&
+          !behindNats.has(destination.peer) &&
+          !isShownOtherwise(destination, view)),
     )
-    .map((at) => waitingStatus(now, at, view));
+    .map((destination) => waitingStatus(now, destination, view));
   const stale = [...view.peers.values()]
     .filter((peer) => peer.stale && !shown.has(peer.key))
     .map(({ key, id, name, underlay }) => ({
@@ -57,7 +69,10 @@ export function connectionStatuses(
   return [...open, ...stale, ...waiting];
 }
 
-/** A stale peer has a row of its own. A full peer that is reachable needs none. */
+/**
+ * Whether a destination needs no row: its peer is stale and so has a row already, or the peer is at its connection
+ * limit but reachable through others.
+ */
 function isShownOtherwise({ peer, lastEnd }: Destination, view: TopologyView): boolean {
   const known = peer === undefined ? undefined : view.peers.get(peer);
   return known !== undefined && (known.stale || (known.reachable && isPeerFull(lastEnd)));
@@ -96,8 +111,9 @@ function openStatus(connection: Connection, maker: ConnectionMaker, translated: 
 }
 
 /**
- * Whether the dialling end is behind a NAT: whether the other end sees it at an address that is not its own. The peer's
- * record lists where it sees us. By datagrams either end may open, so both must be. False while either is unknown.
+ * Whether the dialling end is behind a NAT, that is, whether the other end sees it at an address that is not its own.
+ * The peer's record lists where it sees us. Over datagrams either end may open the connection, so the result is true
+ * only if both ends are behind a NAT. Returns false while the addresses are unknown.
  */
 function isTranslated(
   { outbound, isTcp, remote, remoteEndpoint, theirAddresses }: Connection,
@@ -117,21 +133,21 @@ function openState({ state }: Connection): ConnectionStatus["state"] {
   return state === "authenticated" ? "pending" : "connecting";
 }
 
-function waitingStatus(now: Millis, at: Destination, view: TopologyView): ConnectionStatus {
-  const known = at.peer === undefined ? undefined : view.peers.get(at.peer);
-  const endpoint = at.candidates[0] ?? at.metAt[0] ?? known?.underlay;
+function waitingStatus(now: Millis, destination: Destination, view: TopologyView): ConnectionStatus {
+  const known = destination.peer === undefined ? undefined : view.peers.get(destination.peer);
+  const endpoint = destination.candidates[0] ?? destination.metAt[0] ?? known?.underlay;
   return {
     ...quiet,
     outbound: true,
-    address: at.target ?? (endpoint ? formatEndpoint(endpoint) : ""),
-    target: at.target,
-    state: waitingState(at, known?.reachable ?? false),
-    peer: at.peer,
+    address: destination.target ?? (endpoint ? formatEndpoint(endpoint) : ""),
+    target: destination.target,
+    state: waitingState(destination, known?.reachable ?? false),
+    peer: destination.peer,
     id: known?.id,
     name: known?.name,
-    reason: at.lastEnd,
-    failedAt: at.lastEndAt,
-    retryInMs: at.state === "waiting" ? Math.max(0, at.dueAt - now) : undefined,
+    reason: destination.lastEnd,
+    failedAt: destination.lastEndAt,
+    retryInMs: destination.state === "waiting" ? Math.max(0, destination.dueAt - now) : undefined,
   };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Inputs, outputs, options and status of the mesh. Control connections are numbers here; `tcp.ts` or the simulator holds the
- * sockets.
+ * Inputs, outputs, options and status of the mesh. Control connections are numbers here; `tcp.ts` or the simulator
+ * holds the sockets.
  */
 import type { Endpoint } from "../base/address.ts";
 import type { DialTarget } from "../base/dial-target.ts";
@@ -14,20 +14,24 @@ import type { DecodeCache } from "../gossip/decode-cache.ts";
 import type { GossipRoutes } from "../gossip/gossip-types.ts";
 import type { RejectedRecord } from "./rejected-records.ts";
 
-/** The number of a connection, unique in the life of a router. The shell chooses even ones for accepts, the mesh odd ones for the rest. */
+/**
+ * The number of a connection, unique in the life of a router. The socket layer (tcp.ts) assigns even numbers to the
+ * connections that it accepts, and the mesh assigns odd numbers to all others.
+ */
 export type ConnectionId = number;
 
 import type { Millis } from "../base/time.ts";
 
-/** A dial failed at a proxy or a front. Only the user can fix `tunnel-refused`. */
+/** A dial failed at an HTTP proxy or at a front (a reverse proxy). Only the user can fix `tunnel-refused`. */
 export type TunnelCode = "tunnel-failed" | "tunnel-refused";
 
-/** Why the shell ended a TLS handshake: the proof in the ClientHello was wrong, or the dialer broke a rule of the handshake. */
+/** Why the socket layer aborted a TLS handshake: the ClientHello's proof was wrong, or the dialer broke a rule. */
 export type HandshakeRefusal = Extract<RefusalCode, "wrong-password" | "malformed">;
 
 /**
- * What the mesh knows about the peer of a TCP connection. `member-address`: a member was connected at the peer's address, so the
- * handshake does not wait behind those of strangers. `authenticated`: the peer is a member, so the limits of handshakes end.
+ * What the mesh knows about the peer of a TCP connection. `member-address`: a member was connected at the peer's
+ * address, so the handshake does not wait behind those of strangers. `authenticated`: the peer is a member, so the
+ * limits of handshakes end.
  */
 export type Trust = "stranger" | "member-address" | "authenticated";
 
@@ -39,7 +43,7 @@ export interface SecureChannel {
   readonly exporter: Uint8Array;
 }
 
-/** Reports of the sockets. `accepted` and `dialed` mean that TCP is open; bytes follow only after `secured`. */
+/** Events of the socket layer. `accepted` and `dialed` mean that TCP is open; `bytes` follow only after `secured`. */
 export type TransportInput =
   | {
       readonly kind: "accepted";
@@ -54,7 +58,7 @@ export type TransportInput =
       readonly reason: string;
       readonly code?: TunnelCode;
     }
-  /** A front sent a line of the PROXY protocol before TLS. `client`: the address that the line names, if any. */
+  /** A front (a reverse proxy) sent a PROXY protocol line before TLS. `client` is the address in that line, if any. */
   | { readonly kind: "forwarded"; readonly connection: ConnectionId; readonly client: string | undefined }
   | { readonly kind: "secured"; readonly connection: ConnectionId; readonly channel: SecureChannel }
   | { readonly kind: "bytes"; readonly connection: ConnectionId; readonly bytes: Uint8Array }
@@ -64,14 +68,17 @@ export type TransportInput =
       readonly reason: string;
       readonly refusal?: HandshakeRefusal;
     }
-  /** How many bytes the kernel has not taken yet. */
+  /** Reports how many written bytes still wait for room in the kernel's send buffer. */
   | { readonly kind: "backlog"; readonly connection: ConnectionId; readonly bytes: number }
   | { readonly kind: "resolved"; readonly target: string; readonly endpoints: readonly DialTarget[] };
 
 export type MeshInput =
   | Wake
   | TransportInput
-  /** `replace` forgets all targets that are not listed. `isOfLaunch`: they are the launch's targets again, and not newly named. */
+  /**
+   * Adds targets. With `replace`, all targets that are not listed are removed.
+   * `isOfLaunch` is set if the input only repeats the targets that were given at the launch.
+   */
   | {
       readonly kind: "connect";
       readonly targets: readonly string[];
@@ -79,27 +86,36 @@ export type MeshInput =
       readonly isOfLaunch?: true;
     }
   | { readonly kind: "forget"; readonly targets: readonly string[] }
-  /** Replaces the earlier ones. `mapped`: the external endpoints of hosts with a port mapping. */
+  /**
+   * Replaces all spare addresses, which are dialled only as a fallback. `mapped` holds the external endpoints of hosts
+   * that have a port mapping.
+   */
   | {
       readonly kind: "spare-addresses";
       readonly addresses: readonly SpareAddress[];
       readonly mapped: ReadonlyMap<PeerKey, Endpoint>;
     }
-  /** A payload of our gossip for a neighbour. */
+  /** Sends a gossip payload to a neighbour. */
   | { readonly kind: "send"; readonly to: PeerKey; readonly bytes: Uint8Array }
-  /** Datagrams of our datapath for a neighbour that UDP does not reach; dropped when the connection is busy. */
+  /**
+   * Datagrams from our datapath, to send over TCP to a neighbour that UDP does not reach. They are dropped when the
+   * connection is busy.
+   */
   | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly datagrams: Uint8Array }
-  /** A delivery of gossip on the channel `topology`. */
+  /** A payload that gossip received on the channel `topology`. */
   | { readonly kind: "topology"; readonly source: PeerKey; readonly payload: Uint8Array }
-  /** The genesis fixed the mesh id (16 bytes) and the mode. Sent in every handshake from now on. */
+  /** The mesh was founded, which fixed its id (16 bytes) and mode. Both are sent in every handshake from now on. */
   | { readonly kind: "mesh-id"; readonly meshId: Uint8Array; readonly mode?: string }
-  /** `MeshDeps.members` may answer otherwise from now on. */
+  /** The membership has changed, so `MeshDeps.members` may give different answers from now on. */
   | { readonly kind: "members-changed" }
   /** The addresses of this host's interfaces. Sent to all neighbours. */
   | { readonly kind: "own-addresses"; readonly addresses: readonly string[] }
   /** This host's wall clock. Sent to neighbours, for display only. */
   | { readonly kind: "unix-time"; readonly unixMs: number }
-  /** Whether the datapath of a peer answers ours, and where. If it does, a peer that no connections lead to is stale rather than gone. */
+  /**
+   * Reports whether a peer's datapath answers ours, and at which endpoint. While it answers, a peer to which no control
+   * connections lead keeps its routes: it is stale rather than gone.
+   */
   | {
       readonly kind: "datapath";
       readonly peer: PeerKey;
@@ -113,15 +129,17 @@ export type MeshInput =
       readonly endpoint: Endpoint | undefined;
       readonly bytes: Uint8Array;
     }
-  /** This host depends on the neighbour: drop it within seconds unless it answers. */
+  /** Checks a neighbour that this host depends on. The neighbour is dropped within seconds unless it answers. */
   | { readonly kind: "check"; readonly peer: PeerKey }
-  /** This host uses another uplink, so each destination that waits is dialled now. */
+  /** This host has changed to another uplink, so each destination that is in back-off is dialled now. */
   | { readonly kind: "redial" }
-  /** The router ends: close all connections. `leave` also withdraws our record. */
+  /** Closes all connections because the router stops. With `leave`, our topology record is also withdrawn. */
   | { readonly kind: "stop"; readonly leave: boolean };
 
 export type MeshOutput =
-  /** `isLearned`: this host's user did not name the address. It is from another host, or one of several in a token. */
+  /**
+   * Opens a TCP connection. `isLearned` marks an address that came from another host or is one of several in a token.
+   */
   | {
       readonly kind: "dial";
       readonly connection: ConnectionId;
@@ -131,23 +149,23 @@ export type MeshOutput =
   | { readonly kind: "resolve"; readonly target: string }
   | { readonly kind: "write"; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   | { readonly kind: "trust"; readonly connection: ConnectionId; readonly trust: Trust }
-  /** Close after all written bytes are flushed, or after 1 s. */
+  /** Closes the socket after all written bytes are flushed, or after 1 s at the latest. */
   | { readonly kind: "close"; readonly connection: ConnectionId }
-  /** `endpoint`: the remote end of the control connection. */
+  /** A peer has become a neighbour. `endpoint` is the remote end of its control connection. */
   | { readonly kind: "neighbour-up"; readonly peer: PeerKey; readonly endpoint: Endpoint }
   | { readonly kind: "neighbour-down"; readonly peer: PeerKey }
-  /** The neighbour is late with an answer. */
+  /** The neighbour is late with its answer to a liveness check. */
   | { readonly kind: "neighbour-overdue"; readonly peer: PeerKey }
   | { readonly kind: "neighbour-backlog"; readonly peer: PeerKey; readonly bytes: number }
   /** Peers or routes changed. */
   | { readonly kind: "topology-changed"; readonly view: TopologyView }
   /** A payload from a neighbour, for our gossip. */
   | { readonly kind: "received"; readonly from: PeerKey; readonly bytes: Uint8Array }
-  /** Datagrams of a neighbour's datapath, for ours. */
+  /** Datagrams that a neighbour's datapath sent over TCP. They must be passed to our datapath. */
   | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly datagrams: Uint8Array }
   /** A segment of a connection by datagrams, for our datapath to send. */
   | { readonly kind: "segment"; readonly to: PeerKey; readonly bytes: Uint8Array }
-  /** Another living host has our identity: allocate nothing until `fence-lifted`. See `status().fenced`. */
+  /** Another running host has our identity, so no address may be allocated until `fence-lifted` (see fence.ts). */
   | { readonly kind: "fenced"; readonly addresses: readonly string[]; readonly reason: string }
   | { readonly kind: "fence-lifted" }
   /** The credentials of a peer that is not a member yet, or the records with which a peer refuses us. */
@@ -157,14 +175,17 @@ export type MeshOutput =
       readonly name: string;
       readonly credentials: Uint8Array;
     }
-  /** A change of a record arrived that we do not have: gossip must ask neighbours for it. */
+  /**
+   * This host lacks records, for example because a patch arrived for a version that it does not have. Gossip must ask
+   * the neighbours for them.
+   */
   | { readonly kind: "lacking" }
-  /** Publish on the channel `topology`. */
+  /** A payload that gossip must broadcast on the channel `topology`. */
   | { readonly kind: "publish"; readonly payload: Uint8Array }
   | PersistOutput
   | EventOutput;
 
-/** An immutable snapshot. `peers` includes ourselves. */
+/** An immutable snapshot of the topology and its routes. `peers` includes this host. */
 export interface TopologyView {
   readonly self: PeerKey;
   readonly peers: ReadonlyMap<PeerKey, PeerView>;
@@ -178,15 +199,21 @@ export interface PeerView {
   readonly key: PeerKey;
   readonly id: HostId;
   readonly name: string;
-  /** 32 bits, unique in the settled topology; never 0. */
+  /** A 32-bit id of the peer, which is never 0 and is unique once the topology has converged. */
   readonly shortId: number;
-  /** Reachable from us over established links. */
+  /** Whether a path of established links leads from this host to the peer. */
   readonly reachable: boolean;
-  /** The control connections to it were lost, but its datapath answers, or did within the restart window. */
+  /**
+   * Whether the peer's control connections were lost, but its router may only be restarting: its datapath answers, or
+   * did so within `restartWindowMs`.
+   */
   readonly stale: boolean;
-  /** It relays no packets of other hosts. */
+  /** Whether the peer is a stub, which relays no packets for other hosts. */
   readonly isStub?: boolean;
-  /** The endpoint of its UDP port: as we see it if we have or had a control connection, else as its neighbours report it. */
+  /**
+   * The endpoint of the peer's UDP port: as this host sees it if it has or had a control connection to the peer,
+   * and otherwise as the peer's neighbours report it.
+   */
   readonly underlay: Endpoint | undefined;
   readonly connections: readonly {
     readonly peer: PeerKey;
@@ -198,13 +225,13 @@ export interface PeerView {
 /** Decides which peers may take part (`mesh/members/members.ts`). */
 export interface MeshMembers {
   isMember(peer: PeerKey): boolean;
-  /** For our hellos. */
+  /** Returns this host's encoded credentials, which it sends in each hello. */
   credentials(): Uint8Array;
   /** Why an authenticated peer that showed `credentials` may not connect. */
   whyRefuse(peer: PeerKey, credentials: Uint8Array): RefusalCode | undefined;
   /** The text for the refusal `invitation-expired`. */
   expiryText(credentials: Uint8Array): string | undefined;
-  /** Credentials that prove why the peer is refused, or nothing. */
+  /** Returns the signed records that prove why the peer is refused, encoded as credentials. They may be empty. */
   refusalProof(peer: PeerKey, credentials?: Uint8Array): Uint8Array;
 }
 
@@ -213,36 +240,39 @@ export interface MeshDeps {
   readonly random: Random;
   readonly durable: DurableState;
   readonly decodeCache?: DecodeCache | undefined;
-  /** One or two secrets. Called for each handshake, which succeeds if the peer has one of them. */
+  /** Returns the mesh's one or two secrets. A handshake succeeds if the peer proves one of them. */
   readonly secrets: () => readonly Uint8Array[];
-  /** The signed name of a host, this one included; empty: unknown. */
+  /** Returns the signed name of any host, including this host, or an empty string if the name is unknown. */
   readonly nameOf: (peer: PeerKey) => string;
   readonly members: MeshMembers;
 }
 
-/** The router's configuration has the defaults. */
+/** The settings of the mesh. Their defaults are in the router's configuration. */
 export interface MeshOptions {
   readonly identity: Identity;
-  /** Random at each launch, 8 bytes. */
+  /** 8 random bytes that are drawn at each launch. They tell two runs of the same identity apart. */
   readonly bootNonce: Uint8Array;
   /** Our TCP and UDP port, and the port of targets without one. */
   readonly port: number;
-  /** From the command line. Targets of earlier `connect` inputs are added. */
+  /** The targets from the command line. The stored targets of earlier `connect` inputs are added to them. */
   readonly targets: readonly string[];
-  /** Those of `targets` that only the token names. */
+  /** The subset of `targets` that only the token names, and not the user. */
   readonly tokenTargets?: readonly string[];
   readonly discovery: boolean;
-  /** Then every target is resolved, because the shell decides which ones the proxy may dial. */
+  /** Whether an HTTP proxy is set. If so, every target goes to `resolve`, because tcp.ts decides which may use it. */
   readonly hasProxy?: boolean;
-  /** The limit of control connections; 0: none. */
+  /** The maximum number of control connections, or 0 for no limit. */
   readonly connectionLimit: number;
   readonly restartWindowMs: number;
-  /** False: others should prefer paths that do not lead over this host. */
+  /** If false, this host is a stub: other hosts should prefer paths that do not lead through it. */
   readonly relays?: boolean;
-  /** The address range as text. Compared with a peer's if both users chose it and neither side has a mesh id. */
+  /**
+   * The address range as text. It must match a peer's range if the users of both hosts chose a range explicitly, and
+   * neither host has a mesh id yet.
+   */
   readonly rangeText: string;
   readonly rangeExplicit: boolean;
-  /** `bridged` or `routed`, as the user chose; absent: the mode of the mesh. */
+  /** `bridged` or `routed`, as the user chose. If it is absent, the host adopts the mode of the mesh. */
   readonly mode?: string | undefined;
 }
 
@@ -252,28 +282,31 @@ export interface MeshStatus {
   readonly name: string;
   readonly shortId: number;
   readonly port: number;
-  /** 0: none. */
+  /** The maximum number of control connections, or 0 for no limit. */
   readonly connectionLimit: number;
-  /** More hosts are known than the connection limit allows. */
+  /** Whether more hosts are known than the connection limit allows, so that this host connects to only some of them. */
   readonly sparse: boolean;
-  /** See `Mesh.roundTripMs`. */
+  /** An estimate of the time for an answer from any host (see `Mesh.roundTripMs`). */
   readonly roundTripMs: Millis;
-  /** In hex; undefined before there is a mesh. */
+  /** The mesh's id in hex. Undefined until the mesh is founded. */
   readonly meshId: string | undefined;
-  /** Another living host has our identity: no allocations and no new records. `addresses`: where both hosts are, if known. */
+  /**
+   * Set while another running host has our identity. This host then allocates no addresses and publishes no records.
+   * `addresses` says where the two hosts are, if that is known.
+   */
   readonly fenced: { readonly addresses: readonly string[]; readonly reason: string } | undefined;
-  /** Why a host of a mesh last refused us. It proves nothing. */
+  /** Why a host of a mesh last refused this host. It is only that host's claim, and proves nothing. */
   readonly refusedAs?: { readonly code: string; readonly message: string } | undefined;
   readonly targets: readonly string[];
   /** The targets of ejected hosts. They are not dialled, and have no row in `connections`. */
   readonly ejectedTargets?: ReadonlySet<string>;
   readonly connections: readonly ConnectionStatus[];
-  /** Recently refused in handshakes. */
+  /** The other meshes whose hosts were recently refused in handshakes. */
   readonly otherMeshes: readonly OtherMesh[];
   /** The latest rejected records of the topology, by sender and reason. */
   readonly refusedRecords: readonly RejectedRecord[];
   readonly peers: TopologyView["peers"];
-  /** By event, e.g. `refused wrong-password`, `admission rate-limited`, `record-refused`. */
+  /** Counts of events by name, e.g. `refused wrong-password`, `admission rate-limited`, `record-refused`. */
   readonly counters: Readonly<Record<string, number>>;
 }
 
@@ -281,55 +314,61 @@ export interface MeshStatus {
 export interface TcpNeighbour {
   readonly peer: PeerKey;
   readonly outbound: boolean;
-  /** The other end of the socket: the neighbour, its front or the proxy. */
+  /** The other end of the socket: the neighbour, a front (a reverse proxy) before it, or our HTTP proxy. */
   readonly remote: Endpoint;
-  /** What we dialled, if that was through a proxy or a front. */
+  /** The target that this host dialled, if the connection leads through a proxy or a front. */
   readonly tunnel: DialTarget | undefined;
-  /** The user's target for which it was dialled. */
+  /** The user's target for which the connection was dialled, if any. */
   readonly target: string | undefined;
-  /** When its last frame arrived. */
+  /** When the last frame from the neighbour arrived. */
   readonly heardAt: Millis;
 }
 
 /** A mesh that was created independently of ours. */
 export interface OtherMesh {
   readonly meshId: Uint8Array;
-  /** Its host in the latest handshake. */
+  /** The id of the other mesh's host that took part in the latest handshake. */
   readonly id: HostId;
   readonly name: string;
   readonly address: string;
 }
 
 export interface ConnectionStatus {
-  /** Undefined for a host that we dial, until it has proved its identity. */
+  /** The connection's number. For a host that we dial, it is undefined until the host has proved its identity. */
   readonly connection: ConnectionId | undefined;
   readonly outbound: boolean;
   /** Outbound: `host:port`, or the target's text before it is resolved. Inbound: the remote address. */
   readonly address: string;
-  /** The user's target for which it was dialled. */
+  /** The user's target for which the connection was dialled, if any. */
   readonly target: string | undefined;
   /**
-   * `connecting` the first dial or handshake is under way; `pending` authenticated, not yet accepted by both; `established`;
-   * `retrying` the last attempt failed; `failed` the same, but only the user can fix it; `stale` see `PeerView`;
-   * `not-needed` a target that is full, and reachable over other peers.
+   * - `connecting`: the first dial or handshake is under way.
+   * - `pending`: the peer is authenticated, but not both ends have accepted the connection yet.
+   * - `established`: the connection is active.
+   * - `retrying`: the last attempt failed.
+   * - `failed`: the last attempt failed, and only the user can fix the cause.
+   * - `stale`: the connection was lost, but the peer's datapath answers (see `PeerView`).
+   * - `not-needed`: the target is at its connection limit, and is reachable through other peers.
    */
   readonly state: "connecting" | "pending" | "established" | "retrying" | "failed" | "stale" | "not-needed";
   readonly peer: PeerKey | undefined;
   readonly id: HostId | undefined;
   readonly name: string | undefined;
-  /** Why it is not established: a code of `crypto/refusal.ts` or `lost`, `unreachable`, `slow`, and a message. */
+  /**
+   * Why the connection is not established. `code` is one of `crypto/refusal.ts`, or `lost`, `unreachable` or `slow`.
+   */
   readonly reason: { readonly code: string; readonly message: string; readonly byRemote: boolean } | undefined;
-  /** When `reason` happened. */
+  /** When the failure that `reason` describes happened. */
   readonly failedAt?: Millis;
-  /** It runs in the session of the two datapaths, not over TCP. */
+  /** True if the connection runs inside the UDP session of the two datapaths instead of over TCP. */
   readonly byDatagrams?: boolean;
-  /** The end that was dialled cannot dial the other one. */
+  /** True if the end that accepted the connection cannot dial the other end back. */
   readonly oneWay?: boolean;
   /** The dialling end is behind a NAT: its address as the other end sees it is not one of its own. */
   readonly translated?: boolean;
   /** The address of the proxy or front at which the socket ends. */
   readonly through?: string;
-  /** The front sent a line of the PROXY protocol. */
+  /** True if a front (a reverse proxy) sent a PROXY protocol line on this connection. */
   readonly isForwarded?: boolean;
   /** How far the peer's wall clock is ahead of ours; undefined when either is unknown. */
   readonly clockAheadMs?: number | undefined;
@@ -338,9 +377,9 @@ export interface ConnectionStatus {
   readonly bytesOut: number;
 }
 
-/** See `connections/spare-addresses.ts`. */
+/** An address that the user did not give, and that is dialled only as a fallback (`connections/spare-addresses.ts`). */
 export interface SpareAddress {
   readonly target: string;
-  /** Undefined for a former address of this host, which any peer may have now. */
+  /** The peer that is expected there. Undefined for a former address of this host, which any peer may have now. */
   readonly peer: PeerKey | undefined;
 }

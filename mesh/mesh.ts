@@ -2,8 +2,9 @@
  * The mesh of one router, as a state machine without I/O: control connections, topology and routes.
  *
  * It composes `Neighbours` (connections), `ConnectionMaker` (which peers to dial), `KnownMesh` (the topology, routes
- * and view), `ConnectionLimit` (which connections to keep) and `ReachabilityCheck`; for connections by datagrams, `DatagramDialer` and
- * `DatagramTransport`. Each input goes to one of them. Then everything runs that is due: heartbeats and deadlines, publication, routes, dials.
+ * and view), `ConnectionLimit` (which connections to keep) and `ReachabilityCheck`; and for connections over datagrams,
+ * `DatagramDialer` and `DatagramTransport`. Each input goes to one of these parts. Then all work that is due runs:
+ * heartbeats and deadlines, the publication of our record, the computation of routes, and dials.
  */
 
 import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
@@ -42,7 +43,7 @@ import type {
 import { throughMapping } from "./peer-endpoints.ts";
 import { alternativesMax, gossipBytesMax } from "./wire.ts";
 
-/** A wake-up that is later than this means that this host lacked processor time, so silent neighbours get more time. */
+/** A wake-up that is later than this means that the router was starved of CPU time, so neighbours get more time. */
 const starvedMs = 1_000;
 
 export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
@@ -64,7 +65,10 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   #outputs: MeshOutput[] = [];
   #lifetime: "new" | "running" | "stopped" = "new";
   #wakeAt: Millis = 0;
-  /** When topology and dials are due; undefined when that may have changed. Most bytes from neighbours change neither. */
+  /**
+   * The cached wake-up times of the topology and of the dials; undefined when they must be computed again.
+   * They are cached because most bytes from neighbours change neither.
+   */
   #knownWakeAt: Millis | undefined;
   #makerWakeAt: Millis | undefined;
   #now: Millis = 0;
@@ -114,12 +118,12 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     return this.#known.topology;
   }
 
-  /** The latest view; each change is also a `topology-changed`. */
+  /** The latest snapshot of the topology. Each change is also emitted as a `topology-changed` output. */
   get view(): TopologyView {
     return this.#known.view;
   }
 
-  /** A neighbour's clock minus ours; undefined: unknown. */
+  /** Returns a neighbour's wall clock minus ours, or undefined if that is unknown. */
   clockAheadMs(peer: PeerKey): number | undefined {
     return this.#neighbours.active.get(peer)?.clockAheadMs;
   }
@@ -136,27 +140,24 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     );
   }
 
-  /** O(neighbours). */
+  /** Describes the neighbours whose control connection runs over TCP. Cost: O(neighbours). */
   tcpNeighbours(): readonly TcpNeighbour[] {
     return [...this.#neighbours.active]
       .filter(([, { isTcp }]) => isTcp)
-      .map(
-        ([
-          peer,
-          {
-            id,
-            outbound,
-            remoteEndpoint: remote,
-            tunnel,
-            heartbeat: { heardAt },
-          },
-        ]) => {
-          return { peer, outbound, remote, tunnel, target: this.#maker.destinationOf(id)?.target, heardAt };
-        },
-      );
+      .map(([peer, connection]) => ({
+        peer,
+        outbound: connection.outbound,
+        remote: connection.remoteEndpoint,
+        tunnel: connection.tunnel,
+        target: this.#maker.destinationOf(connection.id)?.target,
+        heardAt: connection.heartbeat.heardAt,
+      }));
   }
 
-  /** Whether the target is an address of a neighbour, or its name. The neighbour may have dialled us, and be unable to accept. */
+  /**
+   * Whether the target is an address or the name of a neighbour. That can be so even if dials to the target fail,
+   * because the neighbour may have dialled us and be unable to accept connections.
+   */
   isNeighbourAt(target: string): boolean {
     const wanted = parseTarget(target, this.#options.port);
     return [...this.#neighbours.active].some(
@@ -166,7 +167,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     );
   }
 
-  /** It has withdrawn its record, by `weave reset`. This is known for a few minutes. */
+  /** Whether the peer has withdrawn its record with `weave reset`. That is remembered for only a few minutes. */
   hasLeft(peer: PeerKey): boolean {
     return this.#known.topology.records.get(peer)?.withdrawn === true;
   }
@@ -182,7 +183,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   step(now: Millis, input: MeshInput): readonly MeshOutput[] {
     this.#now = now;
     this.#outputs = [];
-    // The most frequent inputs, which can only plan a check.
+    // A fast path for the most frequent inputs. They run no timers, and can at most schedule a liveness check.
     if (input.kind === "send" || input.kind === "tcp-fallback") {
       if (input.kind === "send") this.#send(input.to, input.bytes);
       else if (!this.#neighbours.send(now, input.to, "datagrams", input.datagrams)) this.#count("datagrams-dropped");
@@ -196,7 +197,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     if (this.#lifetime === "new") this.#start(now);
     else if (now - this.#wakeAt > starvedMs) {
       this.#neighbours.extendDeadlines(now - this.#wakeAt);
-      // Signs of a twin may wait in the sockets.
+      // This router was stalled, so signs of a host with our identity may be unread. The fence must not lift yet.
       if (this.#fence.wakeAt() <= now) this.#fence.renew(now);
     }
     if (input.kind === "topology") this.#knownWakeAt = undefined;
@@ -205,7 +206,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     else this.#take(now, input);
     if (this.#earliestWake() <= now) this.#runTimers(now);
     this.#datagrams.flush(now);
-    this.#wakeAt = Math.max(now, this.#earliestWake()); // not late, although a new deadline may lie in the past
+    // A new deadline may lie in the past. It is raised to `now`, so that the next wake-up does not count as late.
+    this.#wakeAt = Math.max(now, this.#earliestWake());
     return this.#outputs;
   }
 
@@ -233,7 +235,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       connections: [
         ...connectionStatuses(this.#now, this.#neighbours, this.#maker, this.view),
         ...this.#failures.refusals(this.#now),
-        // A dial that began before the ejection may have reached a new host.
+        // Hide the targets of ejected hosts. An established connection is shown, because a dial that began before the
+        // ejection may have reached a new host at that address.
       ].filter(
         ({ target, state }) => target === undefined || state === "established" || !this.#targets.ejected.has(target),
       ),
@@ -301,7 +304,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   #start(now: Millis): void {
     this.#lifetime = "running";
     this.#known.start(now);
-    // The neighbours of the last launch must get through a flood, too. The link of a tunnel is no address.
+    // Handshakes from the addresses of our neighbours before the restart count against the members' limit, so that a
+    // flood from strangers cannot block them. Links through tunnels are skipped: they do not parse as addresses.
     for (const peer of this.#known.own.linkedPeers) {
       const seen = parseHostPort(this.#known.own.remoteOf(peer) ?? "", this.#options.port);
       if (seen) this.#neighbours.expectMemberAt(peer, seen.host);
@@ -383,7 +387,10 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     );
   }
 
-  /** A datapath may answer before the process has reported where. */
+  /**
+   * Returns the endpoint that our datapath reported for a peer, or a dummy. The peer's datapath may answer before ours
+   * has reported the endpoint.
+   */
   #endpointOr(reported: Endpoint | undefined): Endpoint {
     return reported ?? { host: dummyAddress, port: this.#options.port };
   }
@@ -401,12 +408,12 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       record = this.#known.publishOwn(now);
     }
     this.#lifetime = "stopped";
-    // The record goes only to members.
+    // The withdrawn record is sent only on authenticated connections, so only members get it.
     for (const connection of Array.from(this.#neighbours.connections))
       connection.close(now, "stopping", undefined, connection.isAdmitted ? { record } : {});
   }
 
-  /** Passes the credentials of a peer that is not a member yet to the members, which may then admit it. */
+  /** Passes the credentials of a peer that is not a member yet to the membership machine, which may admit the peer. */
   #introduced(connection: Connection): void {
     const { remote, hello } = connection;
     if (!remote || !hello || this.#admission.isOfOtherMesh(hello)) return;
@@ -433,7 +440,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       this.#outputs.push({ kind: "credentials", peer: remote.key, name: hello?.name ?? "", credentials });
   }
 
-  /** Disconnects and forgets hosts that are no longer members. Other hosts may have become members. */
+  /** Disconnects and forgets hosts that are no longer members, and asks gossip for the records of any new members. */
   #dropStrangers(): void {
     const isMember = (peer: PeerKey) => this.#deps.members.isMember(peer);
     for (const connection of Array.from(this.#neighbours.connections)) {
@@ -463,7 +470,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       this.#maker.connected(this.#now, peer, connection.endpoints);
       this.#outputs.push(...this.#targets.announced(peer, connection.endpoints));
     } else {
-      // TCP is still dialled beside a connection by datagrams, which may have replaced a dead one.
+      // The peer counts as disconnected so that TCP is still dialled: this connection over datagrams may have replaced
+      // a dead TCP connection.
       this.#maker.disconnected(this.#now, peer, { code: "lost", message: "TCP does not answer", byRemote: false });
     }
     this.#outputs.push({ kind: "neighbour-up", peer, endpoint: remoteEndpoint });
@@ -491,10 +499,12 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#maker.ended(this.#now, connection.id, end);
     if (connection.outbound) this.#limit.neighboursChanged(this.#now);
     if (!isUneventful(end)) this.#count(`ended ${end.code}`);
-    // A host that returns with an ended token learns only from the refusal that it has left.
+    // A refusal may carry signed records. A host that returns with a token that is no longer valid learns only from
+    // these records that it has left the mesh.
     const mayHaveProof = ["ejected", "not-a-member", "invitation-invalid", "invitation-expired"].includes(end.code);
     if (mayHaveProof && end.byRemote) this.#credentialsShown(connection, end.record);
-    // The peer's router may be restarting, and its TCP port then shows the same.
+    // An unanswered connection over datagrams is not reported. The peer's router may be restarting, and the failing
+    // TCP dials show that already.
     if (!connection.isTcp && !connection.remote) return;
     const isNeighbour = connection.remote !== undefined && this.#neighbours.active.has(connection.remote.key);
     const refused = this.#failures.ended(this.#now, connection, end, isNeighbour);
@@ -512,7 +522,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   #advanceFence(now: Millis): void {
     this.#forgetWakeAts();
-    // A host that is cut off from its mesh would not notice a twin.
+    // A host that is cut off from its mesh would not notice another host with its identity, so it stays fenced.
     if (this.#neighbours.active.size === 0 && this.#known.others().size > 0) {
       this.#fence.renew(now);
       return;
@@ -527,7 +537,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     if (this.#fence.wakeAt() <= now) this.#advanceFence(now);
     this.#outputs.push(...this.#reachability.wake(now));
     this.#datagramDialer.wake(now);
-    if (Math.min(this.#knownWakeAt ?? now, this.#makerWakeAt ?? now) > now) return; // heartbeats alone
+    // Skip the topology and the dials if only the connections' timers were due.
+    if (Math.min(this.#knownWakeAt ?? now, this.#makerWakeAt ?? now) > now) return;
     this.#forgetWakeAts();
     const changed = this.#known.runTimers(now);
     if (changed) this.#datagramDialer.changed(now);

@@ -1,12 +1,13 @@
 /**
- * Our own record: its content, when it is published, and how it outlives a restart.
+ * This host's own topology record: its content, when it is published, and how it survives a restart.
  *
- * Each publication is persisted first, so the incarnation is durable before another host gets it; the next launch
- * starts one above. The links of the last launch stay listed as stale: if our datapath process outlived the router,
- * peers see no change while we connect again. A link whose connection died stays listed while the peer's datapath
- * answers, for the restart window (compare graceful restart, RFC 4724). Changes are combined (base/pacing.ts): the
- * first is sent at once, the next after a wait that grows with the number of changes and peers. A change is sent
- * earlier if a peer cannot be reached without it.
+ * Each version is persisted before it is published, so its incarnation (a counter that rises with each launch) is
+ * durable before another host gets it; the next launch starts one above. The links of the last launch stay listed as
+ * stale, that is, without a connection: if our datapath process outlived the router, peers see no change while we
+ * connect again. A link whose connection died stays listed while the peer's datapath answers, at most for
+ * `restartWindowMs` (compare graceful restart, RFC 4724). Changes are combined (base/pacing.ts): the first is sent at
+ * once, the next after a wait that grows with the number of changes and peers. A change is sent earlier if a peer
+ * cannot be reached without it.
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { mesh } from "../base/generated/mesh.js";
@@ -24,17 +25,24 @@ import { patchOf, type RecordPatch } from "./record-patch.ts";
 import { linksPerRecordMax } from "./wire.ts";
 
 export const ownRecordKey = "mesh/self";
-/** Paces the publications. */
+/** The rate limits for publishing our record: for urgent changes, and for ordinary changes of links. */
 const urgentPacing = { leastMs: 100, mostMs: 800 };
 const publishPacing = { leastMs: 400, mostMs: 800, mostPerPeerMs: 5 };
-/** How long a link of our last launch is listed before the peer's datapath was heard. */
+/** How long a link from before our restart stays listed if the peer's datapath has not been heard yet. */
 const restoredGraceMs = 30_000;
-/** A stale peer whose datapath falls silent, too, is gone after this. */
+/** How long a stale link stays listed after the peer's datapath has fallen silent too. */
 const silentDatapathMs = 5_000;
 const ownSightingsMs = 60_000;
-/** The first sighting is our own past; two more above our jumps are a twin. */
+/**
+ * How often within `ownSightingsMs` a newer record of ours may arrive before we assume a twin: another host with our
+ * identity. The first may be from an earlier launch of this host. We raise our incarnation above each such record, so
+ * two more that are newer again must come from a twin.
+ */
 const ownSightingsMax = 2;
-/** A patch applies to this many earlier versions, so a lost patch does no harm. Older changes have reached all peers. */
+/**
+ * A patch applies to this many earlier versions, so a host that missed one patch can still apply the next. Older
+ * changes have reached all peers.
+ */
 const patchedVersions = 4;
 const patchedMs = 10_000;
 
@@ -49,7 +57,7 @@ export interface OwnRecordOptions {
   readonly identity: Identity;
   readonly port: number;
   readonly restartWindowMs: number;
-  /** As in `MeshOptions`. */
+  /** If false, the record marks this host as a stub, which prefers not to relay for others. */
   readonly relays?: boolean;
 }
 
@@ -63,13 +71,13 @@ export class OwnRecord {
   #version = 0;
   #shortId: number;
   #dirty = true;
-  /** Something else than links changed. */
+  /** Whether something other than the links has changed, so that the record is published at the faster pace. */
   #isUrgent = true;
   #tellAt: Millis = never;
   #withdrawn = false;
   readonly #pacing = new Pacing(publishPacing);
   readonly #urgentPacing = new Pacing(urgentPacing);
-  /** The newest record that was published, and whose links changed in it and in those before. */
+  /** The last record that was published. `#touched` lists the links that changed in it and in its predecessors. */
   #published: PeerRecord | undefined;
   #touched: { readonly at: Millis; readonly links: readonly LinkId[] }[] = [];
   readonly #fence: Fence;
@@ -103,7 +111,7 @@ export class OwnRecord {
     return this.#links.keys();
   }
 
-  /** The first step's time: the links of the last launch count as stale from now on. */
+  /** Call it at the first step. It starts the time limit of the stale links that were restored from the last launch. */
   started(now: Millis): void {
     for (const link of this.#links.values()) {
       link.staleSince = now;
@@ -115,12 +123,12 @@ export class OwnRecord {
     return this.#links.get(peer)?.staleSince !== undefined;
   }
 
-  /** Where we see `peer`: `host:port` where we dialled it, else the host. */
+  /** Returns the peer's address in our record: `host:port` if we dialled the peer, or else only the host. */
   remoteOf(peer: PeerKey): string | undefined {
     return this.#links.get(peer)?.remote;
   }
 
-  /** `tellAt`: the latest time to publish the link, because no other path leads to the peer. */
+  /** Adds or refreshes a link. `tellAt` is a deadline for publishing it, if no other path leads to the peer. */
   linkUp(peer: PeerKey, remote: string, outbound: boolean, tellAt: Millis = never): void {
     const known = this.#links.get(peer);
     this.#links.set(peer, { remote, outbound, staleSince: undefined, staleUntil: never });
@@ -129,7 +137,7 @@ export class OwnRecord {
     this.#tellAt = Math.min(this.#tellAt, tellAt);
   }
 
-  /** Other peers now lead to all new neighbours, so our announcement is not urgent. */
+  /** Cancels the deadline for publishing new links, because all new neighbours are reachable through other peers. */
   othersLeadThere(): void {
     this.#tellAt = never;
   }
@@ -154,7 +162,7 @@ export class OwnRecord {
     link.staleUntil = alive ? windowEnd : Math.min(windowEnd, now + silentDatapathMs);
   }
 
-  /** Peers whose restart window is over; their links are gone. */
+  /** Removes the stale links whose restart window is over, and returns their peers. */
   expire(now: Millis): readonly PeerKey[] {
     const expired: PeerKey[] = [];
     for (const [peer, link] of this.#links) if (link.staleUntil <= now) expired.push(peer);
@@ -163,10 +171,10 @@ export class OwnRecord {
   }
 
   /**
-   * Another host has a record of ours that is newer than the one we published: from our past, whose numbers we lost, or
-   * from a twin. We continue above its number; true when that happened so often that there must be a twin, or while
-   * we are fenced. Reports of
-   * one old record by several neighbours before we publish again count once.
+   * Handles a record with our key that is newer than the one we published. It comes from an earlier launch whose
+   * counters we lost, or from a twin: another running host with our identity. We raise our incarnation above the
+   * record's. Returns true if that has happened so often that there must be a twin, or if this host is already fenced
+   * because of a twin. If several neighbours report the same old record before we publish again, it counts once.
    */
   heardOwn(now: Millis, record: PeerRecord): boolean {
     if (record.incarnation < this.#incarnation) return false;
@@ -176,7 +184,7 @@ export class OwnRecord {
     return this.#sightings.length > ownSightingsMax || this.#fence.cause !== undefined;
   }
 
-  /** Publishes a record that a running twin must answer. */
+  /** Raises our incarnation. Another running host with our identity must answer the new record with a higher one. */
   probe(): void {
     this.continueAbove(this.#incarnation);
   }
@@ -184,17 +192,19 @@ export class OwnRecord {
   continueAbove(incarnation: number): void {
     this.#incarnation = Math.min(counterMax, incarnation + 1);
     this.#version = 0;
-    this.#dirty = this.#isUrgent = true;
+    this.#dirty = true;
+    this.#isUrgent = true;
   }
 
-  /** If two peers have the same short id, the one with the larger key picks again. */
+  /** Draws a new short id, and returns true, if a peer with a smaller key has the same short id as this host. */
   resolveShortIdConflict(records: ReadonlyMap<PeerKey, PeerRecord>): boolean {
     const own = this.#options.identity.key;
     const others = [...records.values()].filter((record) => record.key !== own && !record.withdrawn);
     if (!others.some((record) => record.shortId === this.#shortId && record.key < own)) return false;
     const taken = new Set(others.map((record) => record.shortId));
     this.#shortId = this.#drawShortId((shortId) => taken.has(shortId));
-    this.#dirty = this.#isUrgent = true;
+    this.#dirty = true;
+    this.#isUrgent = true;
     return true;
   }
 
@@ -204,7 +214,7 @@ export class OwnRecord {
     this.#dirty = true;
   }
 
-  /** When the record wants to be published, or a stale link expires. */
+  /** Returns the earliest time at which the changed record may be published or a stale link expires. */
   wakeAt(): Millis {
     let earliest = this.#dirty && this.#fence.mayPublish ? this.#notBefore : never;
     for (const link of this.#links.values()) earliest = Math.min(earliest, link.staleUntil);
@@ -217,7 +227,7 @@ export class OwnRecord {
 
   /**
    * Signs the next version. Also returns a patch from earlier versions, if that is shorter, and the writes that must be
-   * durable before it is sent. `peers`: the number of receivers.
+   * durable before the record is sent. `peers` is the number of receivers, which slows the pace of publications.
    */
   publish(
     now: Millis,
@@ -277,7 +287,10 @@ export class OwnRecord {
     return 2 * patch.bytes.length < record.bytes.length ? patch : undefined;
   }
 
-  /** Lists only one of two keys with the same prefix: a packed record cannot distinguish them. Only an attacker has such keys. */
+  /**
+   * Returns the links for the record. Of two peers whose keys begin with the same 8 bytes, only one is listed, because
+   * a packed link holds no more of the key. Only an attacker has such keys.
+   */
   #listedLinks(): readonly Link[] {
     return [...this.#links]
       .map(([peer, { remote, outbound }]) => ({ peer, remote, outbound }))
@@ -303,7 +316,9 @@ export class OwnRecord {
   }
 }
 
-/** For our next launch, which knows no peers yet. So it contains the whole keys of the linked peers. */
+/**
+ * Encodes our record for the store. It adds the linked peers' full keys, because the next launch knows no peers yet.
+ */
 export function storedRecord({ bytes, linked }: PeerRecord): Uint8Array {
   return plain(mesh.OwnRecord.encode({ record: bytes, linked: linked.map(keyBytes) }).finish());
 }

@@ -1,15 +1,15 @@
 /**
  * The links of a record, packed: about 13 bytes a link where plain fields take 57, so that a record of 100 links is a
- * little more than a kilobyte (docs/decisions/0009).
+ * little more than a kilobyte (mesh/README.md#packed-links-and-patches).
  *
- *   link      8 bytes id: the first of the peer's key; ids ascend, so there is one form of each set of links
- *             1 byte  bit 0: we dialled it; bits 1-2:  1 IPv4, 2 text; bit 3: a port follows
+ *   id        8 bytes: the start of the peer's key. Ids ascend, so each set of links has exactly one encoding
+ *   flags     1 byte. Bit 0: the record's owner dialled; bits 1-2: 1 for IPv4, 2 for text; bit 3: a port follows
  *             address 4 bytes, or 1 byte length and so many of UTF-8 text
  *             port    2 bytes, big endian
  *
- * An id names a peer whose record is known. If two keys have the same id (64 bits, so not by accident), it means the
- * first known one. Links are read in place, at an offset into the packed bytes, because an object for each would take
- * ten times the memory. Walks are O(links).
+ * An id names a peer whose record is known. If two keys have the same id (64 bits, so not by accident), the id means
+ * the key that was known first. Links are read in place, at an offset into the packed bytes, because an object for each
+ * link would take ten times the memory. A walk over the links is O(links).
  */
 import { formatIpv4, parseIpv4 } from "../base/address.ts";
 import { concatBytes, toHex, utf8Encode } from "../base/bytes.ts";
@@ -24,20 +24,21 @@ export type LinkId = string & { readonly linkId: unique symbol };
 
 export interface Link {
   readonly peer: PeerKey;
-  /** `host:port` where the peer was dialled; the host alone where it dialled us. */
+  /** The peer's address: `host:port` if the record's owner dialled the peer, or only the host if the peer dialled. */
   readonly remote: string;
   readonly outbound: boolean;
 }
 
 const idLength = 8;
 const headLength = idLength + 1;
-const [ipv4Address, textAddress] = [1, 2];
+const ipv4Address = 1;
+const textAddress = 2;
 
 export function linkIdOf(key: PeerKey): LinkId {
   return key.slice(0, 2 * idLength) as LinkId;
 }
 
-/** `packLinks` joins the results in the order of their peers. */
+/** Encodes one link. `packLinks` concatenates the results, sorted by peer. */
 function packLink({ peer, remote, outbound }: Link): Uint8Array {
   const port = /:(\d{1,5})$/.exec(remote);
   const host = parseIpv4(port ? remote.slice(0, port.index) : remote);
@@ -64,7 +65,7 @@ export function packLinks(links: readonly Link[]): Uint8Array {
   return concatBytes(...links.toSorted((a, b) => (a.peer < b.peer ? -1 : 1)).map(packLink));
 }
 
-/** `packed` again, when its links are right in form, order and number. */
+/** Validates the encoding, order and number of packed links, and returns `packed` itself if they are valid. */
 export function checkLinks(packed: Uint8Array): Result<Uint8Array> {
   let count = 0;
   let previous = -1;
@@ -123,7 +124,7 @@ export function findLink(packed: Uint8Array, publicKey: Uint8Array): number | un
   return undefined;
 }
 
-/** The ids of the links by datagrams. Decodes only addresses that are text, which few are. */
+/** Returns the ids of the links that run over datagrams. It is cheap: only the few text addresses are decoded. */
 export function datagramLinkIds(packed: Uint8Array): ReadonlySet<LinkId> {
   const ids = new Set<LinkId>();
   forEachLink(packed, (at) => {
@@ -133,7 +134,7 @@ export function datagramLinkIds(packed: Uint8Array): ReadonlySet<LinkId> {
   return ids;
 }
 
-/** Numbers are; text need not be. */
+/** Whether the link's address is safe to display. A binary IPv4 address always is, but text must be printable. */
 function isShownRemote(packed: Uint8Array, at: number): boolean {
   const form = ((packed[at + idLength] as number) >> 1) & 3;
   return form !== textAddress || isPrintable(remoteAt(packed, at), addressTextMax);
@@ -169,7 +170,7 @@ function textOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => (byte < 0x80 ? String.fromCharCode(byte) : "\u0000")).join("");
 }
 
-/** `packed` with the links of `changed` put in or replaced, and those of `gone` left out. */
+/** Returns a copy of `packed` in which the links of `changed` are added or replaced, and those in `gone` removed. */
 export function patchLinks(packed: Uint8Array, changed: Uint8Array, gone: ReadonlySet<LinkId>): Uint8Array {
   const parts: Uint8Array[] = [];
   let next = 0;

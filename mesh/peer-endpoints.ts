@@ -1,7 +1,7 @@
 /**
- * Where a peer can be reached in the underlay, by the records of its neighbours. A neighbour that dialled the peer lists its address
- * and port. A neighbour that the peer dialled lists the address alone; the port is in the peer's own record. Cost: O(links of the
- * peer x log links of a neighbour).
+ * Finds where a peer can be reached in the underlay, from the records of its neighbours. A neighbour that dialled the
+ * peer lists its address and port. A neighbour that the peer dialled lists the address alone; the port is in the peer's
+ * own record. Cost: O(links of the peer x log links of a neighbour).
  */
 import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -9,10 +9,10 @@ import { linkAddress } from "../base/link-address.ts";
 import type { Link } from "./packed-links.ts";
 import { linkTo, type PeerRecord } from "./peer-record.ts";
 
-/** The limit of endpoints for one peer. */
+/** The maximum number of candidate endpoints for one peer. */
 export const candidatesMax = 8;
 
-/** Distinct TCP endpoints where `peer` may listen. Those at which it was dialled come first. */
+/** Returns the distinct TCP endpoints at which `peer` may listen, first those at which a neighbour has dialled it. */
 export function candidateEndpoints(
   records: ReadonlyMap<PeerKey, PeerRecord>,
   peer: PeerRecord,
@@ -28,8 +28,9 @@ export function candidateEndpoints(
 }
 
 /**
- * The endpoint of the peer's UDP port, by its neighbours' records: the address on which two of them agree. Otherwise the first one,
- * and neighbours that dialled it come first. So a single neighbour that lies, or that is behind a NAT of its own, does not decide.
+ * Returns the endpoint of the peer's UDP port according to its neighbours' records: the address on which two neighbours
+ * agree. Failing that, it is the first address, preferring neighbours that dialled the peer. So a single neighbour that
+ * lies, or that is behind a NAT of its own, does not decide.
  */
 export function sightedUnderlay(
   records: ReadonlyMap<PeerKey, PeerRecord>,
@@ -43,18 +44,22 @@ export function sightedUnderlay(
     if (host === undefined) continue;
     if (hosts.includes(host)) return { host, port: peer.port };
     if (sighting.outbound) firstDialled ??= host;
-    if (hosts.push(host) >= candidatesMax) break;
+    hosts.push(host);
+    if (hosts.length >= candidatesMax) break;
   }
   const host = firstDialled ?? hosts[0];
   return host === undefined ? undefined : { host, port: peer.port };
 }
 
-/** A peer that is seen at the address of its port mapping listens at the mapping's port. */
+/**
+ * Returns where a peer listens: at its port mapping `mapped` if the peer is seen at that mapping's IP address, and
+ * otherwise at `seen`.
+ */
 export function throughMapping(seen: Endpoint, mapped: Endpoint | undefined): Endpoint {
   return mapped?.host === seen.host ? mapped : seen;
 }
 
-/** The links to `peer` in its neighbours' records. Links through tunnels or by datagrams count only if there is no other. */
+/** Yields the links to `peer` in its neighbours' records. Links through tunnels or datagrams are only a last resort. */
 function* sightingsOf(records: ReadonlyMap<PeerKey, PeerRecord>, peer: PeerRecord, notBy: PeerKey): Generator<Link> {
   const guesses: Link[] = [];
   let isSeen = false;

@@ -6,7 +6,8 @@
  * not arrived yet is counted in `unresolved` until it does.
  *
  * Records of one peer are ordered by (incarnation, version). If two routers with one identity sign different records
- * with equal numbers, the ids decide, so that all hosts keep the same one. Round trips and counters stay out of it.
+ * with equal numbers, the record ids decide, so that all hosts keep the same record. Round-trip times and traffic
+ * counters are not part of a record.
  */
 
 import { decodeSafely, plain } from "../base/bytes.ts";
@@ -40,7 +41,7 @@ import {
 import { isPort } from "./wire.ts";
 
 export const recordBytesMax = 131_072;
-/** Beyond this an incarnation or version is refused, so that "one above" always exists. */
+/** The highest incarnation or version that is accepted. It leaves room in 32 bits to count one higher. */
 export const counterMax = 0xffff_0000;
 
 const domain: SignatureDomain = { kind: "peer", context: new Uint8Array(0) };
@@ -54,19 +55,19 @@ export interface PeerRecord {
   readonly version: number;
   /** TCP and UDP port. */
   readonly port: number;
-  /** The peers to which it lists a link, in order, without those that are `unresolved`. */
+  /** The keys of the peers to which the record lists a link, sorted. Links that are `unresolved` are left out. */
   readonly linked: readonly PeerKey[];
   readonly withdrawn: boolean;
   /** The peer prefers not to relay: other peers route through it only if there is no other path. */
   readonly isStub: boolean;
-  /** Its links, as they were signed; `linksOf` reads them. */
+  /** The record's links in packed form, as they were signed. `linksOf` decodes them. */
   readonly packed: Uint8Array;
   /** The number of links that are not in `linked`, because their peers are not known yet. */
   readonly unresolved: number;
-  /** As it was signed. */
+  /** The whole encoded record with its signature, exactly as it was signed. */
   readonly bytes: Uint8Array;
   readonly id: string;
-  /** See `digestEntry`. */
+  /** The record's entry in the digest with which neighbours compare their records (see `digestEntry`). */
   readonly entry: Uint8Array;
 }
 
@@ -75,7 +76,7 @@ export type RecordContent = Pick<
   "publicKey" | "shortId" | "incarnation" | "version" | "port" | "withdrawn"
 > & { readonly links: readonly Link[]; readonly isStub?: boolean };
 
-/** Finds the peer that an id means, among those that are known. */
+/** Returns the full key of the known peer that a link's id stands for, or undefined if no such peer is known. */
 export type KeyOfId = (id: LinkId) => PeerKey | undefined;
 
 export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordContent): PeerRecord {
@@ -100,7 +101,10 @@ export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordCont
   };
 }
 
-/** The same bytes wherever it is done: a patch is signed as the record that results. */
+/**
+ * Encodes a record's content. The bytes must be identical on all hosts, because a host that applies a patch encodes the
+ * new record itself, and checks the owner's signature against the result.
+ */
 function encodeContent(fields: Omit<RecordContent, "links">, links: Uint8Array): Uint8Array {
   const { shortId, port, withdrawn, isStub } = fields;
   return plain(mesh.PeerRecord.encode({ shortId, port, withdrawn, ...(isStub && { isStub }), links }).finish());
@@ -113,7 +117,7 @@ function digested(
   return { bytes, id, entry: digestEntry(crypto, author, { bytes, id }) };
 }
 
-/** The bytes of a later version of `known`, with these links and its owner's signature. */
+/** Assembles the bytes of a later version of `known` from its new links and its owner's signature. */
 export function laterVersion(
   known: PeerRecord,
   { version, signature }: { readonly version: number; readonly signature: Uint8Array },
@@ -123,7 +127,9 @@ export function laterVersion(
   return joinRecord(signature, known.publicKey, fields);
 }
 
-/** Resolves the record's link to a peer that is now known. Returns the same object if there is no such unresolved link. */
+/**
+ * Resolves the record's link to a peer that is now known. Returns the same object if there is no such unresolved link.
+ */
 export function resolveLink(record: PeerRecord, { key: peer, publicKey }: PeerRecord): PeerRecord {
   const { packed, linked } = record;
   if (findLink(packed, publicKey) === undefined) return record;
@@ -132,7 +138,7 @@ export function resolveLink(record: PeerRecord, { key: peer, publicKey }: PeerRe
   return { ...record, linked: linked.toSpliced(at, 0, peer), unresolved: record.unresolved - 1 };
 }
 
-/** The record's links to known peers, sorted. O(links) for each call. */
+/** Decodes the record's links to known peers, sorted by key. Each call costs O(links). */
 export function linksOf({ packed, linked }: PeerRecord): readonly Link[] {
   const links: Link[] = [];
   forEachLink(packed, (at) => {
@@ -151,19 +157,19 @@ function linkAt(packed: Uint8Array, at: number, peer: PeerKey): Link {
   return { peer, remote: remoteAt(packed, at), outbound: outboundAt(packed, at) };
 }
 
-/** Whether `peer` is among `linked`, which is in order. */
+/** Whether `peer` is in `linked`, which must be sorted. */
 export function lists(linked: readonly PeerKey[], peer: PeerKey): boolean {
   return linked[placeIn(linked, peer)] === peer;
 }
 
 /** The index at which `peer` is, or would be inserted, in the sorted `peers`. */
 function placeIn(peers: readonly PeerKey[], peer: PeerKey): number {
-  return partitionPoint(peers, (other) => other < peer);
+  return partitionPoint(peers, (listed) => listed < peer);
 }
 
 /**
- * `keyOfId` knows the peers of its links. Everything but the signature is checked; `verifyRecord` is slower and runs after the comparison with the
- * stored record.
+ * Decodes a record and checks everything except its signature. `verifyRecord` does that; it is slower, so it runs after
+ * the comparison with the stored record. `keyOfId` resolves the ids in the links to the keys of known peers.
  */
 export function decodeRecord(
   crypto: Crypto,
@@ -178,7 +184,7 @@ export function decodeRecord(
   return ok({ ...record, linked, unresolved: linkIds.length - linked.length });
 }
 
-/** The record as a host reads it that knows none of the linked peers, and the ids of these peers. */
+/** Decodes a record with all its links unresolved, and also returns the ids of the linked peers. */
 function decodeUnresolved(
   crypto: Crypto,
   bytes: Uint8Array,
@@ -221,5 +227,8 @@ export function verifyRecord(crypto: Crypto, record: PeerRecord): boolean {
 
 /** Total order of the records of one peer: positive when `a` supersedes `b`. */
 export function compareRecords(a: PeerRecord, b: PeerRecord): number {
-  return a.incarnation - b.incarnation || a.version - b.version || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0);
+  const order = a.incarnation - b.incarnation || a.version - b.version;
+  if (order !== 0) return order;
+  if (a.id === b.id) return 0;
+  return a.id < b.id ? -1 : 1;
 }

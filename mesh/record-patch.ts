@@ -1,10 +1,11 @@
 /**
- * A patch makes a newer version of a record that is known: the links that changed, and the signature of the whole record
- * that results. So a link that comes or goes costs about 100 bytes at each router, however many links its peer has.
+ * A patch turns a known topology record into a newer version. It holds the links that changed, and the signature of the
+ * whole resulting record. So a link that comes or goes costs about 100 bytes at each router, however many links its
+ * peer has.
  *
  * A patch applies to any version from `base` on, because it has the current state of every link that changed after
- * `base`. A host without any of these versions, or with a patch whose signature is not valid, ignores it, and
- * anti-entropy brings the record. So the result is the same as with whole records, with fewer bytes.
+ * `base`. A host ignores a patch if it has none of these versions, or if the signature is not valid. It then gets the
+ * whole record from anti-entropy, gossip's comparison of records. So patches save bytes, and do not change the result.
  */
 
 import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
@@ -29,7 +30,7 @@ export interface RecordPatch {
   readonly incarnation: number;
   readonly base: number;
   readonly version: number;
-  /** Packed. */
+  /** The links that were added or changed since version `base`, in packed form (packed-links.ts). */
   readonly changed: Uint8Array;
   readonly gone: ReadonlySet<LinkId>;
   readonly signature: Uint8Array;
@@ -39,7 +40,7 @@ export interface RecordPatch {
 const idLength = 8;
 const signatureLength = 64;
 
-/** A patch that turns any version from `base` on into `record`. `touched`: the links that changed since `base`. */
+/** Builds a patch that turns any version from `base` on into `record`. `touched` are the links changed since `base`. */
 export function patchOf(record: PeerRecord, base: number, touched: ReadonlySet<LinkId>): RecordPatch {
   const { packed, incarnation, version } = record;
   const changed = linksOfIds(packed, touched);
@@ -76,7 +77,9 @@ export function decodePatch(bytes: Uint8Array): Result<RecordPatch> {
   });
 }
 
-/** The bytes of the record that results from `known`, still to be decoded and verified. Undefined: the patch does not apply. */
+/**
+ * Applies a patch to `known`, or returns undefined if it does not apply. The caller must decode and verify the result.
+ */
 export function patched(known: PeerRecord, patch: RecordPatch): Uint8Array | undefined {
   if (known.withdrawn || !goesOnto(patch, known)) return undefined;
   const packed = patchLinks(known.packed, patch.changed, patch.gone);

@@ -1,6 +1,7 @@
 /**
- * Counts the topology records that were rejected, by sender and reason, for the status. A rejected record changes nothing and
- * ends no connection, so there is no other sign of a host that sends wrong ones. At most `rowsMax` rows; the oldest makes room.
+ * Counts the topology records that were rejected, by sender and reason, for the status. A rejected record changes
+ * nothing and ends no connection, so there is no other sign of a host that sends invalid records. At most `rowsMax`
+ * rows are kept, and the oldest is evicted.
  */
 
 import type { PeerKey } from "../base/host-id.ts";
@@ -16,7 +17,7 @@ export interface RejectedRecord {
 }
 
 export class RejectedRecords {
-  /** By sender and reason, the latest last. */
+  /** The rows, keyed by sender and reason. The most recent row is last. */
   readonly #rows = new Map<string, RejectedRecord>();
 
   note(peer: PeerKey, reason: string): void {

@@ -1,10 +1,11 @@
 /**
- * The sockets of control connections, with TLS (tls.ts). Executes the mesh's `dial`, `resolve`, `write`, `trust` and `close`,
- * and reports each `TransportInput`.
+ * The sockets of control connections, with TLS (tls.ts). Executes the mesh's `dial`, `resolve`, `write`, `trust` and
+ * `close`, and reports each `TransportInput`.
  *
- * `accepted` and `dialed` are reported when TCP is open, before TLS costs anything. The mesh counts handshakes and limits their time
- * from then on, and may close the connection at once. `secured` follows, and only then are there bytes in either direction.
- * The peer's bytes and their processor time are limited until the mesh says by `trust` that it has authenticated the peer.
+ * `accepted` and `dialed` are reported when TCP is open, before TLS costs anything. The mesh counts handshakes and
+ * limits their time from then on, and may close the connection at once. `secured` follows, and only then are there
+ * bytes in either direction. The peer's bytes and their processor time are limited until the mesh says by `trust` that
+ * it has authenticated the peer.
  *
  * Connections that the mesh dials have odd numbers, accepted ones even numbers. After `close` nothing more is reported
  * of a connection. Its socket gets up to `lingerMs` to flush its output, and discards its input: closing a socket with
@@ -22,6 +23,7 @@ import type { TLSSocket } from "node:tls";
 import type { Endpoint } from "../base/address.ts";
 import { type DialTarget, isTunnel, parseTarget } from "../base/dial-target.ts";
 import { WeaveError } from "../base/error.ts";
+import { fallBackTo } from "../base/ignored-errors.ts";
 import { parseIp, unmapped } from "../base/ip.ts";
 import { bypasses, type HttpProxy } from "../base/proxy.ts";
 import { readProxyLine } from "./connections/fronts.ts";
@@ -36,19 +38,22 @@ export type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "res
 export interface TcpTransportOptions extends HostTlsOptions {
   /** The address to listen on; undefined for all, IPv4 and IPv6. */
   readonly host: string | undefined;
-  /** 0 lets the kernel choose; see `port`. */
+  /** The port to listen on. With 0 the kernel chooses, and `TcpTransport.port` returns its choice. */
   readonly port: number;
   /** A second port to listen on, such as 443. */
   readonly tlsPort?: number | undefined;
-  /** The port of targets without one. */
+  /** The port that is dialled if a target names no port. */
   readonly defaultPort: number;
   /** The limit of accepted sockets at each port, including closing ones. More are dropped and counted. */
   readonly acceptedMax: number;
   readonly proxy?: HttpProxy | undefined;
   readonly egress?: Egress;
-  /** Whether the host's addresses may have changed since the last call; absent: always. */
+  /** Tells whether the host's addresses may have changed since the last call. If omitted, they are always re-read. */
   readonly mayHaveMoved?: () => boolean;
-  /** For each of the two queues of handshakes; absent: `defaultProcessorShare`. */
+  /**
+   * The share of CPU time for each of the two handshake queues, the strangers' and the members'. The default is
+   * `defaultProcessorShare`.
+   */
   readonly processorShare?: ProcessorShare;
   /** Called whenever handshakes must wait because their queue has used its share. */
   readonly onHandshakesDelayed?: (queue: "strangers" | "members") => void;
@@ -59,11 +64,11 @@ export const defaultAcceptedMax = 1_536;
 const lingerMs = 1_000;
 /** A peer that sends more than this after `close` is not going to read our reason: its socket is destroyed. */
 const lingerBytesMax = 524_288;
-/** A backlog is reported from this size on, whenever it has doubled, and as 0 once it is below. */
+/** A send backlog is first reported at this many bytes, again whenever it doubles, and as 0 once it falls below. */
 const backlogReportedFrom = 65_536;
 const tlsRecordBytesMax = 16_384;
 const endpointsMax = 7;
-/** A site with a proxy may drop DNS queries for outside names. */
+/** How long to wait for DNS before the proxy is used. A site with a proxy may drop DNS queries for outside names. */
 const lookupBeforeProxyMs = 3_000;
 const checkAddressesEachMs = 250;
 
@@ -74,13 +79,13 @@ interface Held {
   readonly remote: string;
   /** The queue in which the steps of the handshake wait. */
   queue: HandshakeQueue;
-  /** Between `socket` and OpenSSL, from the start of the handshake. */
+  /** The filtering stream between `socket` and OpenSSL. It is set when the TLS handshake starts. */
   stream?: GuardedStream;
-  /** Above `stream`, from the end of the handshake. */
+  /** The TLS socket on top of `stream`. It is set when the TLS handshake has finished. */
   secured?: TLSSocket;
-  /** The first error. */
+  /** The first error on the connection, which is reported when the socket closes. */
   failure?: { readonly reason: string; readonly refusal?: HandshakeRefusal };
-  /** All bytes that the mesh wrote. */
+  /** The total number of bytes that the mesh has written to this connection. */
   written: number;
   isMeasuringBacklog: boolean;
   backlogReported: number;
@@ -93,7 +98,7 @@ export class TcpTransport {
   readonly #openingTunnels = new Map<ConnectionId, AbortController>();
   readonly #tls: HostTls;
   readonly #strangerQueue: HandshakeQueue;
-  /** For our own dials and for the addresses of members, so that strangers cannot delay them. */
+  /** A separate queue for our own dials and for handshakes from members' addresses, which strangers cannot delay. */
   readonly #memberQueue: HandshakeQueue;
   readonly #servers: Server[] = [];
   #nextAccepted: ConnectionId = 2;
@@ -116,7 +121,7 @@ export class TcpTransport {
     return address && typeof address === "object" ? address.port : this.#options.port;
   }
 
-  /** Open sockets, and connections that the listener dropped at its limit. */
+  /** The number of open sockets, and the number of connections that the listeners dropped. */
   get counters(): { readonly open: number; readonly dropped: number } {
     return { open: this.#held.size, dropped: this.#dropped };
   }
@@ -151,8 +156,9 @@ export class TcpTransport {
   }
 
   /**
-   * Dials the target through `egress`, and closes the connection after the TLS handshake. Returns whether a router of this mesh answered.
-   * An open TCP connection would not show that, because a captive portal accepts each one. The mesh learns nothing of the probe.
+   * Dials the target through `egress`, and closes the connection after the TLS handshake. Returns whether a router of
+   * this mesh answered. An open TCP connection would not show that, because a captive portal accepts every connection.
+   * The probe is not reported to the mesh.
    */
   async probe(target: DialTarget, egress: Egress, signal: AbortSignal): Promise<boolean> {
     const { openTunnel } = await import("./tunnel.ts");
@@ -167,19 +173,20 @@ export class TcpTransport {
       });
     return openTunnel(target, target.proxied && this.#options.proxy, ended, egress)
       .then(handshake)
-      .catch(() => false)
+      .catch(fallBackTo(false, "test-connection-failed"))
       .finally(() => end.abort());
   }
 
   /**
-   * Ends the connections and dials whose remote IP address matches, and reports each at once. `includesTunnels`: also all tunnels that
-   * are still opening.
+   * Ends the connections and dials whose remote IP address matches, and reports each as closed at once.
+   * With `includesTunnels`, all tunnels that are still opening are ended too.
    */
   closeWhere(matches: (remote: string) => boolean, includesTunnels: boolean, reason: string): void {
     const held = [...this.#held].flatMap(([connection, { remote }]) => (matches(remote) ? [connection] : []));
     for (const connection of [...held, ...(includesTunnels ? this.#openingTunnels.keys() : [])]) {
       const socket = this.#held.get(connection)?.socket;
-      // After an ordinary close the kernel would go on sending through the old interface. Node cannot reset a TLS socket.
+      // Reset the connection, because after an ordinary close the kernel would go on sending through the old interface.
+      // A TLS socket is only destroyed, because Node cannot reset it.
       if (socket?.readyState === "open" && !("encrypted" in socket)) socket.resetAndDestroy();
       else socket?.destroy();
       this.#close(connection);
@@ -208,7 +215,7 @@ export class TcpTransport {
     }, checkAddressesEachMs).unref();
   }
 
-  /** `remedy`: the option that chooses another port. */
+  /** Listens on a port. `remedy` is the option that the error message suggests for choosing another port. */
   async #listenAt(port: number, remedy: string): Promise<void> {
     const { host } = this.#options;
     try {
@@ -258,7 +265,7 @@ export class TcpTransport {
     this.#onInput({ kind: "accepted", connection, remote, local });
   }
 
-  /** A front may name its client before TLS begins. */
+  /** Reads the PROXY protocol line, if a front sent one before TLS, and then starts the TLS handshake. */
   async #firstBytes(connection: ConnectionId, held: Held): Promise<void> {
     const { socket } = held;
     const first: Buffer | null = socket.read();
@@ -266,10 +273,10 @@ export class TcpTransport {
     const line = readProxyLine(first);
     if (line) this.#onInput({ kind: "forwarded", connection, client: line.client });
     socket.unshift(line?.rest ?? first);
-    // The mesh may have refused the connection, and its `close` may wait for the end of this turn.
+    // Wait for one iteration of the event loop: if the mesh has refused the connection, its `close` may run only then.
     await nextTurn();
     if (!this.#held.has(connection)) return;
-    // TLS would not notice an end that the socket has read already.
+    // If the socket has already reached end of file, destroy it here, because TLS would not notice that.
     if (socket.readableEnded || socket.destroyed) socket.destroy();
     else held.stream = this.#tls.accept(socket, held.queue, this.#tlsEventsOf(connection, held));
   }
@@ -309,7 +316,8 @@ export class TcpTransport {
       (error: Error) => {
         opening.abort();
         const code = error instanceof TunnelError ? error.code : "tunnel-failed";
-        // The proxy was only the last resort, and may be meant for other programs.
+        // For a target without `tls://` the proxy was only the last resort, and may have been configured for other
+        // programs. So the message first says that the direct connection failed.
         const reason = target.tls ? error.message : `the direct connection failed; ${error.message}`;
         if (this.#openingTunnels.delete(connection)) this.#onInput({ kind: "dial-failed", connection, reason, code });
       },
@@ -332,7 +340,8 @@ export class TcpTransport {
       held.failure ??= { reason: error.code ?? error.message };
       socket.destroy();
     });
-    // A TLS socket closes the socket below it. Its error may follow within the same turn.
+    // A TLS socket closes the socket below it, and may emit its error only afterwards. So the report waits for the end
+    // of this event loop iteration.
     socket.once("close", () =>
       setImmediate(() => {
         const failure = held.failure ?? { reason: "closed by the other end" };
@@ -381,7 +390,10 @@ export class TcpTransport {
     this.#onInput({ kind: "resolved", target, endpoints: await this.#waysTo(target) });
   }
 
-  /** In the order in which to try them. A router's own port is tried directly first, because few proxies allow it. */
+  /**
+   * Resolves a target to the endpoints to dial, in the order in which to try them.
+   * A target without `tls://` is tried directly before the proxy, because few proxies allow a router's own port.
+   */
   async #waysTo(text: string): Promise<readonly DialTarget[]> {
     const { proxy, defaultPort, egress } = this.#options;
     const target = parseTarget(text, defaultPort);
@@ -393,7 +405,7 @@ export class TcpTransport {
       lookup(target.host, { all: true }).then((found) => found.map(({ address }) => address));
     const direct = addresses.then(
       (found) => found.slice(0, endpointsMax).map((host) => ({ host, port: target.port })),
-      () => [],
+      fallBackTo([], "dial-reports-an-unknown-name"),
     );
     if (!proxied) return direct;
     return [...(await Promise.race([direct, sleep(lookupBeforeProxyMs, [], { ref: false })])), proxied];
@@ -408,8 +420,9 @@ export class TcpTransport {
   }
 
   /**
-   * A TLS socket counts bytes as unwritten for up to two turns of the event loop, even if the kernel takes them at once. So only
-   * bytes that are older count as a backlog. Otherwise each large write would make the TCP fallback drop packets.
+   * Reports the send backlog after a delay. A TLS socket counts bytes as unwritten for up to two iterations of the
+   * event loop, even if the kernel takes them at once. So only older bytes count as a backlog. Otherwise each large
+   * write would make the TCP fallback drop packets.
    */
   async #measureBacklog(connection: ConnectionId, held: Held): Promise<void> {
     if (held.isMeasuringBacklog) return;
@@ -417,7 +430,8 @@ export class TcpTransport {
     const before = held.written;
     for (let turn = 0; turn < 3; turn++) await nextTurn();
     held.isMeasuringBacklog = false;
-    const [waiting, newer] = [held.secured?.writableLength ?? 0, held.written - before];
+    const waiting = held.secured?.writableLength ?? 0;
+    const newer = held.written - before;
     this.#reportBacklog(connection, waiting > newer ? waiting : 0);
     if (newer > 0 && waiting >= backlogReportedFrom && this.#held.has(connection))
       void this.#measureBacklog(connection, held);
@@ -458,8 +472,9 @@ export class TcpTransport {
 }
 
 /**
- * TLS splits a large write into records, and reports each by itself. Joins them again, because each input costs the router a step.
- * A record that is not full ends a write. Full ones wait until the end of the turn at most.
+ * Passes received data to `onBytes`, and joins the TLS records of one large write first. Node reports each record
+ * separately, and each report would cost the router a step of its state machines. A record that is not full ends a
+ * write. Full records wait at most until the end of the current event loop iteration.
  */
 function readWholeWrites(socket: TLSSocket, onBytes: (bytes: Uint8Array) => void): void {
   const records: Buffer[] = [];
@@ -478,7 +493,7 @@ function endpointOf(host: string | undefined, port: number | undefined): Endpoin
   return host === undefined || port === undefined ? undefined : { host: hostOf(host), port };
 }
 
-/** IPv4 addresses on an IPv6 socket are shown as IPv4. An address with a zone stays as it is. */
+/** Converts an IPv4-mapped address of an IPv6 socket to IPv4. An address with a zone is returned unchanged. */
 function hostOf(text: string): string {
   const ip = parseIp(text);
   return ip === undefined ? text : unmapped(ip);

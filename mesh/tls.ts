@@ -1,9 +1,10 @@
 /**
- * TLS on the sockets of control connections: version 1.3, mutual, with the hosts' Ed25519 keys and the hybrid group X25519MLKEM768
- * only (decision 0104). A certificate only carries its host's key: the handshake proves that the peer has the key, and the mesh
- * decides what that key may do.
+ * TLS on the sockets of control connections: version 1.3, mutual, with the hosts' Ed25519 keys and the hybrid group
+ * X25519MLKEM768 only (decision 0104). A certificate only carries its host's key: the handshake proves that the peer
+ * has the key, and the mesh decides what that key may do.
  *
- * OpenSSL never reads a socket itself. It reads a `GuardedStream`, which limits what a peer can make it do (tls-guard/).
+ * OpenSSL never reads a socket itself. It reads a `GuardedStream`, which limits what a peer can make it do
+ * (tls-guard/).
  */
 import { constants, createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
@@ -28,11 +29,17 @@ import { checkHelloProof, helloNonceBytes, helloProofOf } from "./tls-guard/hell
 const exporterLabel = "EXPORTER-weave-control";
 const exporterBytes = 32;
 
-/** The fatal alerts for a ClientHello that OpenSSL does not get (RFC 8446, section 6). */
+/**
+ * The fatal alerts (RFC 8446, section 6) for a ClientHello whose proof of the mesh's secret is absent or wrong. We send
+ * them ourselves, because OpenSSL never gets such a ClientHello.
+ */
 const alerts = {
   /** handshake_failure */
   absent: Uint8Array.of(21, 3, 3, 0, 2, 2, 40),
-  /** unknown_psk_identity. Web filters send access_denied, but no other program sends this alert to a client without a PSK. */
+  /**
+   * unknown_psk_identity. It is chosen because no other program sends it to a client without a PSK, so the dialer knows
+   * that a router refused it. access_denied would not do, because web filters send that.
+   */
   wrong: Uint8Array.of(21, 3, 3, 0, 2, 2, 115),
 } as const;
 const wrongProofError = "ERR_SSL_TLSV1_ALERT_UNKNOWN_PSK_IDENTITY";
@@ -48,7 +55,7 @@ export interface HostTlsOptions {
 export interface TlsEvents {
   /** The handshake has finished. */
   secured(socket: TLSSocket): void;
-  /** The connection failed, and its socket closes next. `refusal`: the reason concerns the user, and not only this attempt. */
+  /** The connection failed, and its socket closes next. `refusal` is set if the cause needs the user's attention. */
   failed(reason: string, refusal?: HandshakeRefusal): void;
 }
 
@@ -56,7 +63,10 @@ export class HostTls {
   readonly #options: HostTlsOptions;
   readonly #context: SecureContext;
   readonly #server: Server;
-  /** The accepted connection whose bytes OpenSSL is reading. The server's events do not name the stream that they concern. */
+  /**
+   * The accepted connection whose bytes OpenSSL is reading. The server's events do not name the stream that they
+   * concern.
+   */
   #reading: { readonly stream: GuardedStream; readonly events: TlsEvents } | undefined;
 
   constructor(options: HostTlsOptions) {
@@ -77,7 +87,7 @@ export class HostTls {
     });
   }
 
-  /** Starts the handshake on a dialled socket. `host`: the name or address that was dialled. */
+  /** Starts the TLS handshake on a dialled socket. `host` is the name or address that was dialled, for SNI. */
   connect(socket: Socket, host: string, queue: HandshakeQueue, events: TlsEvents): GuardedStream {
     const { crypto, secrets } = this.#options;
     const stream = new GuardedStream(socket, queue, {
@@ -111,7 +121,10 @@ export class HostTls {
     return stream;
   }
 
-  /** Answers the handshake on an accepted socket. OpenSSL learns of the connection only after a ClientHello with the right proof. */
+  /**
+   * Answers the handshake on an accepted socket. OpenSSL learns of the connection only after a ClientHello with the
+   * right proof.
+   */
   accept(socket: Socket, queue: HandshakeQueue, events: TlsEvents): GuardedStream {
     const { crypto, secrets } = this.#options;
     let hasProof = false;
@@ -130,7 +143,7 @@ export class HostTls {
         destroyAfterDelivery(socket);
       },
       delivering: (deliver) => {
-        // Before the hello only an alert can arrive.
+        // Before the ClientHello, the filter passes only alerts. An alert ends the connection without OpenSSL.
         if (!hasProof) {
           socket.destroy();
           return;
@@ -144,13 +157,15 @@ export class HostTls {
   }
 }
 
-/** Gives the peer's handshake traffic secret to the stream's filter. `line` has the format of SSLKEYLOGFILE (RFC 9850). */
+/**
+ * Gives the peer's handshake traffic secret to the stream's filter. `line` has the format of SSLKEYLOGFILE (RFC 9850).
+ */
 function takeSecret(stream: GuardedStream | undefined, line: Buffer, peerRole: "CLIENT" | "SERVER"): void {
   const [label, , secret = ""] = line.toString().trim().split(" ");
   if (label === `${peerRole}_HANDSHAKE_TRAFFIC_SECRET`) stream?.useSecret(Buffer.from(secret, "hex"));
 }
 
-/** The records before a refused one may hold a frame, which the mesh must get first. */
+/** Destroys the socket after a delay, because the records before a refused record may hold a frame for the mesh. */
 function destroyAfterDelivery(socket: Socket): void {
   setImmediate(() => socket.destroy());
 }
@@ -159,7 +174,7 @@ function codeOf(error: NodeJS.ErrnoException): string {
   return error.code ?? error.message;
 }
 
-/** `detail`: OpenSSL's code, or the filter's reason. */
+/** Words the error for a server that is not a router. `detail` is OpenSSL's error code or the filter's reason. */
 function notARouter(detail: string): string {
   return `the answer is not from a router, but perhaps from a web server or a proxy that inspects TLS (${detail})`;
 }
@@ -178,7 +193,10 @@ export function channelOf(secured: TLSSocket): SecureChannel | undefined {
   }
 }
 
-/** SNI, by which a front chooses the router. RFC 6066 allows neither an address nor a final dot. */
+/**
+ * Returns the SNI option, by which a reverse proxy chooses the router. RFC 6066 allows neither an IP address nor a
+ * final dot in the name.
+ */
 export function serverNameOf(host: string): { readonly servername?: string } {
   return isIP(host) === 0 ? { servername: host.replace(/\.$/, "") } : {};
 }
@@ -194,7 +212,8 @@ export function contextOptionsOf(crypto: Crypto, identitySeed: Uint8Array): Secu
     sigalgs: "ed25519",
     // Without this Node loads the public CAs, which takes megabytes.
     ca: [],
-    // A ticket would resume a member's session without its private key. OpenSSL now sends only ids of sessions, which Node does not keep.
+    // A ticket would resume a member's session without its private key. With tickets off, OpenSSL sends only ids of
+    // sessions, and Node keeps no session that such an id could resume.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
 }

@@ -1,6 +1,7 @@
 /**
- * The snapshot that the rest of the router sees: every peer with its record, whether we reach it, whether it is stale,
- * and where its UDP port is. Cost: O(peers) a change, plus the links of peers that are not our neighbours.
+ * The snapshot that the rest of the router sees: every peer with its record, whether we reach it, whether it is stale
+ * (its control connections are lost, but its datapath answers), and where its UDP port is. Cost: O(peers) for each
+ * change, plus the links of peers that are not our neighbours.
  */
 import { type Endpoint, parseHostPort } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
@@ -29,12 +30,14 @@ export function topologyViewOf(sources: ViewSources): TopologyView {
   return { self: sources.self, peers, routes: sources.routes.view() };
 }
 
-/** The one meaning of *present*: connections lead to the peer, or it is stale. The datapath and all features go by it. */
+/**
+ * Whether a peer is *present*: reachable over control connections, or stale. The datapath and all features use this.
+ */
 export function isPresent(peer: Pick<PeerView, "reachable" | "stale"> | undefined): boolean {
   return peer !== undefined && (peer.reachable || peer.stale);
 }
 
-/** Computes the endpoint and the links lazily, because most are never read. */
+/** The view of one peer. It computes the peer's endpoint and links lazily, because most are never read. */
 class RecordView implements PeerView {
   readonly reachable: boolean;
   readonly stale: boolean;
@@ -48,7 +51,8 @@ class RecordView implements PeerView {
     this.#sources = sources;
     this.#record = record;
     this.reachable = isSelf || sources.routes.reaches(record.key);
-    // A new connection by datagrams counts for routes only when both records list it. Frames must pass meanwhile.
+    // A new connection over datagrams counts for routes only when both records list it. Until then the peer counts as
+    // stale, so that its frames pass.
     const isUnlisted = !this.reachable && sources.active.get(record.key)?.isTcp === false;
     this.stale = sources.own.isStale(record.key) || isUnlisted;
     this.#isUnderlayKnown = isSelf;
@@ -85,7 +89,7 @@ class RecordView implements PeerView {
   }
 }
 
-/** The peer's address on our own connection, current or last; else the one that its neighbours see. */
+/** Returns the peer's UDP endpoint: from our current or last connection to it, or else as its neighbours see it. */
 function underlayOf(sources: ViewSources, record: PeerRecord): Endpoint | undefined {
   const active = sources.active.get(record.key);
   if (active) return { host: active.peerHost, port: record.port };

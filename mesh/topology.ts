@@ -1,12 +1,13 @@
 /**
  * The topology: the newest signed record of each peer, a state-based CRDT. The join keeps, per peer, the record that
  * is greatest in a total order (peer-record.ts), hence it is commutative, associative and idempotent; a record is
- * verified before it is kept, and only when it is newer, so that repeats cost a comparison. A patch (record-patch.ts) is
- * a shorter way to broadcast a record.
+ * verified before it is kept, and only when it is newer, so that repeats cost a comparison. A patch (record-patch.ts)
+ * is a shorter way to broadcast a record.
  *
- * Digest and differences cover the records of reachable peers, ours, and withdrawn ones: peers that reach each other
- * and have the same records reach the same peers, so their digests are equal, and the record of a peer that is gone
- * spreads no further. It is collected after it was unreachable for `collectAfterMs`.
+ * Neighbours compare a digest of their records, and exchange the differences. Both cover only our own record, the
+ * records of reachable peers, and withdrawn records. Hosts that reach each other and have the same records reach the
+ * same peers, so their digests are equal, and the record of a peer that is gone spreads no further. That record is
+ * removed after the peer has been unreachable for `collectAfterMs`.
  */
 
 import { bytesEqual } from "../base/bytes.ts";
@@ -24,18 +25,19 @@ import { decodePatch, patched } from "./record-patch.ts";
 import { encodeTopologyDelta, patchesPerDeltaMax, recordsPerDeltaMax } from "./wire.ts";
 
 /**
- * With records of `recordBytesMax`, one member can make every host store at most 512 MiB. Decoding adds little: a
- * record with 1,024 links to unknown peers has 15 kB and takes 18 kB; one with 100 known peers has 2 kB and takes 10
- * kB. Digests and the datapath's tables have room for three times as many peers.
+ * The most peers whose records are stored. With records of `recordBytesMax`, one member can make every host store at
+ * most 512 MiB. Decoding adds little: a record with 1,024 links to unknown peers has 15 kB and takes 18 kB of memory;
+ * one with 100 known peers has 2 kB and takes 10 kB. Digests and the datapath's tables have room for three times as
+ * many peers.
  */
 export const peersMax = 4_096;
-/** A delta is closed when it has this many bytes; one more record may follow. */
+/** The size in bytes at which a topology delta is full. A single record may still exceed it. */
 const deltaBytesSoftMax = 32_768;
 
 export interface News {
   readonly kind: "news";
   readonly record: PeerRecord;
-  /** Peers whose links to this one, unknown until now, count from now on. */
+  /** The peers whose links to this record's owner were unresolved until now, and count from now on. */
   readonly completed: readonly PeerKey[];
   /** The peer whose record was removed to make room. */
   readonly evicted: PeerKey | undefined;
@@ -43,7 +45,7 @@ export interface News {
 
 export type MergeOutcome =
   | News
-  /** A record with our signature that differs from the one we published: from a twin, or from an earlier launch. */
+  /** A record with our signature that we did not just publish: from another host with our key, or an earlier launch. */
   | { readonly kind: "own"; readonly record: PeerRecord }
   | { readonly kind: "known" }
   /** A patch for a version that we lack, or (`unverified`) one whose result does not match its signature. */
@@ -60,11 +62,11 @@ export class Topology implements ChannelState {
   readonly #options: TopologyOptions;
   readonly #decodeCache: DecodeCache;
   readonly #index: KeyIndex;
-  /** Covers only the records that we pass on: those of reachable or withdrawn peers. */
+  /** The digest for anti-entropy. It covers only the records that we pass on: of reachable or withdrawn peers. */
   readonly #digest = new RecordDigest<PeerRecord>();
   readonly #spreading = new Map<PeerKey, PeerRecord>();
   readonly #unreachableSince = new Map<PeerKey, Millis>();
-  /** Peers that were reachable once, so they exist. */
+  /** The peers that were reachable at some time, and so really exist. A member could invent the others. */
   readonly #proven = new Set<PeerKey>();
   #isReached: (peer: PeerKey) => boolean = () => false;
 
@@ -79,17 +81,20 @@ export class Topology implements ChannelState {
     return this.#index.records;
   }
 
-  /** Reachable now, or before and not collected since. */
+  /** The peers that are reachable now, or were reachable earlier and whose records have not been removed since. */
   get proven(): ReadonlySet<PeerKey> {
     return this.#proven;
   }
 
-  /** Marks a peer that was reachable when its record was stored. */
+  /**
+   * Adds a peer to `proven`. Call it for records that are loaded from disk, because only the records of reachable peers
+   * are persisted.
+   */
   prove(peer: PeerKey): void {
     this.#proven.add(peer);
   }
 
-  /** Our own new record: nothing is checked. */
+  /** Stores this host's own new record, without any checks. */
   setOwn(record: PeerRecord): void {
     this.#keep(record);
   }
@@ -143,7 +148,7 @@ export class Topology implements ChannelState {
     return this.#digest.questionFor(message);
   }
 
-  /** Notes which peers are reachable now, and returns the peers whose records were removed. */
+  /** Notes which peers are reachable, removes the records of long unreachable peers, and returns those peers. */
   collect(now: Millis, isReached: (peer: PeerKey) => boolean): readonly PeerKey[] {
     this.#isReached = isReached;
     const collected: PeerKey[] = [];
@@ -156,13 +161,14 @@ export class Topology implements ChannelState {
       }
       const since = this.#unreachableSince.get(key) ?? now;
       this.#unreachableSince.set(key, since);
-      if (now >= since + this.#options.collectAfterMs) collected.push(key); // as in collectAt: rounding counts
+      // This is the same sum as in `collectAt`, so that floating-point rounding cannot make the two disagree.
+      if (now >= since + this.#options.collectAfterMs) collected.push(key);
     }
     for (const key of collected) this.drop(key);
     return collected;
   }
 
-  /** When `settle` has something to do by time alone. */
+  /** Returns the earliest time at which `collect` would remove the record of an unreachable peer. */
   collectAt(): Millis {
     let earliest = never;
     for (const since of this.#unreachableSince.values())
@@ -174,7 +180,7 @@ export class Topology implements ChannelState {
     return key === this.#options.self || this.#isReached(key);
   }
 
-  /** Puts the record into the digest, or takes it out. */
+  /** Keeps the record in the digest if its peer is reachable or has withdrawn, and otherwise takes it out. */
   #spread(record: PeerRecord): void {
     const before = this.#spreading.get(record.key);
     const spreads = record.withdrawn || this.#isReachable(record.key);
@@ -192,7 +198,7 @@ export class Topology implements ChannelState {
     return completed;
   }
 
-  /** Drops a peer that was never reachable, else the one that is unreachable for the longest time. */
+  /** Makes room by dropping a peer that was never reachable, or else the peer that has been unreachable the longest. */
   #evict(): PeerKey | undefined {
     let [oldest] = this.#unreachableSince.keys();
     for (const key of this.#unreachableSince.keys())
@@ -214,7 +220,7 @@ export class Topology implements ChannelState {
   }
 }
 
-/** Signed records, and patches, in as few payloads as their limits allow. */
+/** Packs signed records and patches into as few gossip payloads as the limits allow. */
 export function deltasOf(records: readonly Uint8Array[], patches: readonly Uint8Array[] = []): readonly Uint8Array[] {
   const of = (chunk: readonly Uint8Array[]) => encodeTopologyDelta({ records: chunk, patches: [] });
   const ofPatches = (chunk: readonly Uint8Array[]) => encodeTopologyDelta({ records: [], patches: chunk });

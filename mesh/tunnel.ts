@@ -1,6 +1,6 @@
 /**
- * Opens the socket of a tunnel: to a `tls://` address, through an HTTP proxy (CONNECT), or both. The routers' TLS then runs on it.
- * tcp.ts loads this file for the first such dial, or for the first probe of an uplink.
+ * Opens the socket of a tunnel: to a `tls://` address, through an HTTP proxy (CONNECT), or both. The routers' TLS then
+ * runs on it. tcp.ts loads this file for the first such dial, or for the first probe of an uplink.
  */
 import { once } from "node:events";
 import { type IncomingMessage, request, STATUS_CODES } from "node:http";
@@ -16,14 +16,19 @@ import type { Egress } from "./egress.ts";
 import type { TunnelCode } from "./mesh-types.ts";
 import { serverNameOf } from "./tls.ts";
 
-/** For each of TCP, TLS with the proxy, and CONNECT: two round trips of a very slow link, and a lost packet. */
+/**
+ * The time limit of each step: the TCP connect, TLS with the proxy, and CONNECT.
+ * It covers two round trips of a very slow link, and a lost packet.
+ */
 const stepMs = 15_000;
-/** For each address of a name but the last. */
+/** The time limit for connecting to each address of a name, except the last address. */
 const attemptMs = 6_000;
 const noProxy = "; if this network needs a proxy, set HTTPS_PROXY and run weave set proxy=env";
 const formerProxy = "; if this network needs no proxy, run weave set proxy=off";
 
-/** The message is one sentence for the user. It contains no text of the proxy, which might repeat the password. */
+/**
+ * A tunnel failed. The message is one sentence for the user. It never quotes the proxy, which might echo a password.
+ */
 export class TunnelError extends Error {
   readonly code: TunnelCode;
 
@@ -33,7 +38,11 @@ export class TunnelError extends Error {
   }
 }
 
-/** `signal` destroys the socket. The caller must abort it after a failure. @throws TunnelError */
+/**
+ * Returns a socket that is connected to the target, through the proxy if there is one.
+ * Aborting `signal` destroys the socket, and the caller must abort it after a failure.
+ * @throws TunnelError
+ */
 export async function openTunnel(
   target: DialTarget,
   proxy: HttpProxy | undefined,
@@ -49,7 +58,7 @@ export async function openTunnel(
   return socket;
 }
 
-/** `label` names the server in errors. `advice` follows if it is unreachable. */
+/** Opens a TCP connection to `server`. In the error message, `label` names the server and `advice` is appended. */
 async function open(
   server: DialTarget,
   label: string,
@@ -61,7 +70,7 @@ async function open(
     const addresses = egress?.lookup(server.host);
     if (egress && addresses) return await connectToAny(await addresses, server.port, signal, egress);
     const { host, port } = server;
-    // Node abandons an address of a name when it tries the next one, by default too soon for a slow link.
+    // Node abandons one address of a name when it tries the next. Its default timeout is too short for a slow link.
     return await connected(
       connect({ host, port, signal, noDelay: true, autoSelectFamilyAttemptTimeout: attemptMs }),
       stepMs,
@@ -90,13 +99,13 @@ async function connectToAny(
 }
 
 async function connected(socket: Socket, withinMs: number): Promise<Socket> {
-  // Each step reports its own errors.
+  // Socket errors are ignored here, because each step of opening the tunnel reports its own failure.
   socket.on("error", () => ignoreError("tunnel-step-reports-failure"));
   await once(socket, "connect", { signal: AbortSignal.timeout(withinMs) });
   return socket;
 }
 
-/** Returns the HTTP status. */
+/** Sends an HTTP CONNECT request for the target to the proxy, and returns the status code of the response. */
 async function requestConnect(
   socket: Socket,
   target: DialTarget,
@@ -128,13 +137,13 @@ function refusalOf(status: number, target: DialTarget, { credentials }: HttpProx
   if (status >= 500) return new TunnelError("tunnel-failed", `${label} cannot reach ${place} (${answer})`);
   const forbids = `${label} forbids ${place} (${answer})`;
   if (target.tls) return new TunnelError("tunnel-refused", `${forbids}; ask its operator to allow it`);
-  // The direct dial may succeed next time.
+  // This is not the permanent `tunnel-refused`, because the direct dial to the target may succeed next time.
   return new TunnelError("tunnel-failed", `${forbids}; most proxies need tls://NAME:443`);
 }
 
 let secureContext: SecureContext | undefined;
 
-/** TLS with an `https://` proxy, which needs a certificate of a trusted CA. */
+/** Runs the TLS handshake with an `https://` proxy, which must have a certificate from a trusted CA. */
 async function secure(socket: Socket, host: string, label: string): Promise<Socket> {
   secureContext ??= createSecureContext({
     ca: [...new Set([...getCACertificates("system"), ...getCACertificates("default")])],

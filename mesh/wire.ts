@@ -1,9 +1,10 @@
 /**
  * The wire format of control connections, decoded and bounded. Decoding never throws: it returns a Result.
  *
- *   frame in TLS    4 bytes length (big endian), then that many bytes: a Control, or the batch that a `datagrams` announced
- *   Control         one of proof | hello | gossip | ping | pong | close | accept | fence | need | addresses | datagrams | receipt;
- *                   otherwise it is of a newer version and ignored
+ *   frame in TLS    4 bytes length (big endian), then that many bytes: a Control, or the batch that a `datagrams`
+ *                   message announced
+ *   Control         one of proof | hello | gossip | ping | pong | close | accept | fence | need | addresses |
+ *                   datagrams | receipt; any other message comes from a newer version and is ignored
  *   TopologyDelta   at most `recordsPerDeltaMax` signed records (peer-record.ts), and patches of them (record-patch.ts)
  *
  * Strings that are shown to users (name, reasons, addresses) have no control characters and a length limit, so that
@@ -31,17 +32,17 @@ import {
 
 export const protocolVersion = 1;
 
-/** The longest frame of a peer that the mesh has not admitted yet. */
+/** The longest frame, in bytes, that is accepted from a peer that the mesh has not admitted yet. */
 export const handshakeFrameBytesMax = 8_192;
-/** Limits the signatures that a hello makes its receiver check. */
+/** The maximum size of a hello's credentials. It limits how many signatures a hello makes its receiver check. */
 export const credentialsBytesMax = 2_048;
 const secretsMax = 2;
 export const secretProofBytes = 32;
-/** The longest frame. */
+/** The longest frame on a control connection, in bytes. */
 export const frameBytesMax = 524_288;
 /** The longest payload of gossip: a frame without its field tags. */
 export const gossipBytesMax: number = frameBytesMax - 256;
-/** Datagrams of the datapath in one frame: each follows its length in two bytes. */
+/** The size range of a frame with datagrams of the datapath. Each datagram is prefixed with its length in two bytes. */
 const datagramsBytesMin = 3;
 const datagramsBytesMax = 66_000;
 export const hostNameBytesMax = 63;
@@ -53,7 +54,7 @@ export const linksPerRecordMax = 1_024;
 export const targetsMax = 1_024;
 export const alternativesMax = 4;
 const addressesMax = 8;
-/** The year 10000, after which dates have more digits. */
+/** The Unix time in seconds of the year 10000. Later times are rejected, because their dates have more digits. */
 const unixTimeMax = 253_402_300_800;
 
 // wire.proto explains the fields.
@@ -79,7 +80,10 @@ export type Hello = v.InferOutput<typeof Hello>;
 const needs = ["none", "wanted", "named"] as const;
 export type Need = (typeof needs)[number];
 
-/** See connections/launch-proof.ts. */
+/**
+ * A router's signature over its incarnation (launch counter) and boot nonce, which identify one run of the router (see
+ * connections/launch-proof.ts).
+ */
 const LaunchProof = v.object({ incarnation: v.number(), bootNonce: nonce, signature: bytesOf(64) });
 export type LaunchProof = v.InferOutput<typeof LaunchProof>;
 
@@ -106,7 +110,7 @@ const controls = {
   }),
   pong: caseOf("pong", {
     number: v.number(),
-    // For display only, so an invalid time is ignored.
+    // The peer's clock is for display only, so an invalid time is ignored.
     unixTime: v.fallback(unlessDefault(numberIn(0, unixTimeMax)), undefined),
     launch: unlessDefault(LaunchProof),
     slowestMs: unlessDefault(v.number()),
@@ -121,7 +125,7 @@ const controls = {
   fence: caseOf("fence", { firstAddress: address, secondAddress: address, twin: LaunchProof }),
   need: v.pipe(
     v.object({ level: v.number() }),
-    // An unknown level is of a newer version.
+    // An unknown level comes from a newer version, and is read as the default.
     v.transform(({ level }) => ({ kind: "need", need: needs[level] ?? "wanted" }) as const),
   ),
   addresses: caseOf("addresses", {
@@ -137,11 +141,14 @@ const controls = {
 export type Control =
   | v.InferOutput<(typeof controls)[keyof typeof controls]>
   | { readonly kind: "gossip"; readonly bytes: Uint8Array }
-  /** A message of a newer version. */
+  /** A message that this version does not know, because a newer version sent it. */
   | { readonly kind: "unknown" };
 export type Proof = Extract<Control, { kind: "proof" }>;
 
-/** Not copied, because the result is framed at once and every frame passes here. */
+/**
+ * Encodes a control message. The result is a view of the encoder's buffer and not a copy,
+ * because every frame passes through here and the caller frames the result at once.
+ */
 export function encodeControl(control: Exclude<Control, { kind: "unknown" }>): Uint8Array {
   const { buffer, byteOffset, length } = mesh.Control.encode({ [control.kind]: bodyOf(control) }).finish();
   return new Uint8Array(buffer, byteOffset, length);
@@ -154,7 +161,7 @@ function bodyOf(control: Control): unknown {
   return control.kind === "addresses" ? { addresses: control.addresses.slice(0, addressesMax) } : control;
 }
 
-/** Payloads of gossip are views of `bytes`, which must not change. Copy what you keep. */
+/** Decodes a control message. A gossip payload is a view of `bytes`, which must not change; copy it to keep it. */
 export function decodeControl(bytes: Uint8Array): Result<Control> {
   const decoded = decodeSafely(bytes, (input) => mesh.Control.decode(input));
   if (!decoded.ok) return decoded;
@@ -166,7 +173,7 @@ export function decodeControl(bytes: Uint8Array): Result<Control> {
 const TopologyDelta = v.object({
   /** Signed records. Each is verified on its own, so that an invalid one does not affect the others. */
   records: listOf(anyBytes, recordsPerDeltaMax),
-  /** Encoded (record-patch.ts). */
+  /** Encoded patches of records (record-patch.ts). */
   patches: listOf(anyBytes, patchesPerDeltaMax),
 });
 type TopologyDelta = v.InferOutput<typeof TopologyDelta>;

@@ -3,7 +3,7 @@
 import { apiError } from "../api/error.ts";
 import type { Cidr } from "../base/address.ts";
 import type { Drive } from "./drive.ts";
-import type { FullDisk } from "./full-disk.ts";
+import type { FullDisk } from "./state/full-disk.ts";
 import { joinRefusalOf } from "./status/join-refusal.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
@@ -12,8 +12,8 @@ const checkEveryMs = 1_000;
 type Request = Drive<RouterStatus>["request"];
 
 /**
- * As `drive.request`, but an allocation stays out of the subnets of `avoided`. It also fails on a host that all others refuse, where it
- * would wait until its timeout.
+ * Wraps `drive.request`, so that an allocation stays out of the subnets that `avoided` returns. On a host that all
+ * other hosts refuse, the allocation fails early instead of waiting for its timeout.
  * @throws NOT_A_MEMBER, STORE_FULL
  */
 export function requestOf(

@@ -1,12 +1,12 @@
 /**
- * The router without I/O: its state machines composed into one (`docs/design/architecture.md`). The shell (`drive.ts`) and the
- * simulator drive exactly this file.
+ * The router without I/O: its state machines composed into one (`docs/design/architecture.md`). The shell (`drive.ts`),
+ * which does the I/O, and the simulator drive exactly this file.
  *
- * Machines communicate (`core-wiring.ts`) through one FIFO queue that is drained within the step; so an output that follows from a
- * `persist` comes after it in the outputs, and the barrier holds across machines. Every step ends: a chain of inner
- * messages longer than `innerMessagesMax` is a programmer's error. Expensive work that can wait a moment (the
- * datapath's tables after a change of topology) is done once for many changes. Cost: that of the machines, plus O(1) an
- * inner message.
+ * The machines communicate through one FIFO queue (`core-wiring.ts`), which is drained within the step. So an output
+ * that follows from a `persist` comes after it in the outputs, even if another machine emits it, and the shell holds it
+ * back until the data is on disk. Every step ends: a chain of more than `innerMessagesMax` inner messages is a
+ * programming error. Expensive work that can wait a moment, such as the datapath's tables after a change of topology,
+ * is done once for many changes. A step costs what the machines cost, plus O(1) per inner message.
  */
 import { assert } from "../base/assert.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -17,7 +17,7 @@ import { needsAdmin, type SharedValuesView } from "../gossip/shared-values.ts";
 import type { AddressUsers } from "../ipam-crdt/address-users.ts";
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
 import type { TopologyView } from "../mesh/mesh-types.ts";
-import { type InnerMessage, type MachineName, type Machines, machinesOf, type OutputOf } from "./core-machines.ts";
+import { type InnerMessage, type MachineName, type Machines, machinesOf, type OutputOf } from "./core/core-machines.ts";
 import {
   afterMembersChanged,
   isAboutMembers,
@@ -26,11 +26,11 @@ import {
   replyIfExcluded,
   replyIfFenced,
   replyIfOwner,
-} from "./core-members.ts";
-import { overlayOf, presentIn } from "./core-overlay.ts";
-import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core-ownership.ts";
-import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core-types.ts";
-import { messagesOfInput, messagesOfOutput } from "./core-wiring.ts";
+} from "./core/core-members.ts";
+import { overlayOf, presentIn } from "./core/core-overlay.ts";
+import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core/core-ownership.ts";
+import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core/core-types.ts";
+import { messagesOfInput, messagesOfOutput } from "./core/core-wiring.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
 /** The machines that have timers, in the order in which they are woken. */
@@ -38,14 +38,17 @@ const timedMachines = ["members", "mesh", "gossip", "ipam", "founding", "prepare
 
 const done = { ok: true, done: true } as const;
 
-/** Inner messages of one step; thousands of peers that come at once stay far below. */
+/** The limit on inner messages in one step. Even thousands of peers that appear at once stay far below it. */
 const innerMessagesMax = 1_000_000;
-/** Paces changes of the datapath's tables, which cost O(peers). The first one is immediate. */
+/** Limits how often the datapath's peer tables are rebuilt, which costs O(peers). The first update is immediate. */
 const overlayPacing = { leastMs: 250, leastPerPeerMs: 10, mostMs: 250, mostPerPeerMs: 5 };
-/** The same for the owners of addresses. A host's first frames from new space wait for it, and only for a second. */
+/**
+ * Limits how often the datapath's table of address owners is rebuilt. The delay is short, because the first frames from
+ * a host's newly owned addresses must wait for the update, and are held for only a second.
+ */
 const ownershipPacing = { leastMs: 20, mostMs: 250 };
 
-/** A router as it was when `ports.durable` was last synced; feed it `wake` first. */
+/** Creates a router in the state that was last synced to `deps.durable`. Its first input should be `wake`. */
 export function createRouterCore(deps: RouterDeps, options: RouterOptions): RouterCore {
   return new RouterCore(machinesOf(deps, options));
 }
@@ -55,15 +58,15 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   #inner: InnerMessage[] = [];
   #outputs: RouterOutput[] = [];
   #started = false;
-  /** The newest view, and whether the datapath has it. */
+  /** The newest view of the topology. `#overlayDue` is true while the datapath has an older one. */
   #view: TopologyView | undefined;
   #overlayDue = false;
   readonly #overlayPacing = new Pacing(overlayPacing);
   #present: ReadonlySet<PeerKey> = new Set();
-  /** The values that the datapath has. `#rights` is undefined after they changed. */
+  /** The address owners and rights last sent to the datapath. `#rights` is reset to undefined when it is outdated. */
   #users: AddressUsers | undefined;
   #rights: Rights | undefined;
-  /** Whether the owners may have changed. */
+  /** Whether the owners of addresses may have changed since the datapath was last updated. */
   #ownershipDue = false;
   readonly #ownershipPacing = new Pacing(ownershipPacing);
   #innerMost = 0;
@@ -111,7 +114,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     };
   }
 
-  /** For reading. Only the core may step them. */
+  /** The state machines, for reading only. Only the core may step them. */
   get machines(): { readonly [Name in (typeof timedMachines)[number]]: Omit<Machines[Name], "step"> } & Pick<
     Machines,
     "self" | "idOf"
@@ -119,7 +122,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     return this.#machines;
   }
 
-  /** Parts of the status, for frequent callers. */
+  /** Returns only the status of address management, which is cheaper than `status` for frequent callers. */
   ipamStatus(): RouterStatus["ipam"] {
     return this.#machines.ipam.status();
   }
@@ -133,7 +136,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     return this.#machines.values;
   }
 
-  /** The first step wakes every machine, whatever it is about. */
+  /** Runs at the first step, and wakes every state machine, whatever that step's input is. */
   #start(): void {
     this.#started = true;
     this.#post(afterMembersChanged(this.#machines));
@@ -200,7 +203,10 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     if (request !== undefined) this.#reply(request, reply);
   }
 
-  /** Notes which of the datapath's tables are outdated. Both depend on the hosts' confinements. */
+  /**
+   * Notes which of the datapath's tables an output makes outdated: the peers, or the rights to use addresses. Both
+   * depend on the members, because a host may be confined to some networks.
+   */
   #notice(output: OutputOf<MachineName>): void {
     if (output.kind === "topology-changed") this.#view = output.view;
     if (output.kind === "topology-changed" || output.kind === "members-changed")

@@ -1,7 +1,7 @@
 /** The driver against small fake cores: order, replies, time-outs, broken steps. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
-import type { RouterInput, RouterOutput } from "./core-types.ts";
+import type { RouterInput, RouterOutput } from "./core/core-types.ts";
 import { Drive, transportKinds } from "./drive.ts";
 
 /** A core that answers each input with the result of `react`. */

@@ -1,21 +1,21 @@
 /**
- * Drives the router without I/O (`core.ts`) on a real host: feeds it inputs from sockets, the datapath process, callers
- * and the clock, one at a time, and carries out the outputs in their order. There is one timer, for `wakeAt`, on the
- * monotonic clock.
+ * Runs the router's core (`core.ts`), which has no I/O of its own, on a real host: feeds it inputs from sockets, the
+ * datapath process, callers and the clock, one at a time, and carries out the outputs in their order. There is one
+ * timer, for `wakeAt`, on the monotonic clock.
  *
  * `persist` is written and synced before the outputs behind it are carried out. All writes of one turn of the event
  * loop share a sync, so containers that start together wait for only one. Meanwhile the state machines continue, and
  * their outputs wait in order. Outputs that still wait when the router ends are lost, as after a crash.
  *
- * An exception out of a step is a broken invariant: it goes to `crash`, which ends the process. At most
- * `requestsMax` callers wait at a time.
+ * An exception from a step means a broken invariant: it goes to `crash`, which ends the process. At most `requestsMax`
+ * callers wait at a time.
  */
 import { apiError } from "../api/error.ts";
 import { WeaveError } from "../base/error.ts";
 import type { Machine, PersistOutput } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { IpamReply, ReplyOf } from "../ipam-crdt/ipam-types.ts";
-import type { RouterInput, RouterOutput, RouterRequest } from "./core-types.ts";
+import type { RouterInput, RouterOutput, RouterRequest } from "./core/core-types.ts";
 
 /** The outputs that the driver does not carry out itself. */
 type Output = Exclude<RouterOutput, { readonly kind: "persist" | "reply" }>;
@@ -26,32 +26,37 @@ export const transportKinds = ["dial", "resolve", "write", "trust", "close"] as 
 export interface DriveDeps {
   /** Monotonic milliseconds. */
   now(): Millis;
-  /** Durable when it returns. An exception ends the router: nothing may leave that is not durable. */
+  /**
+   * Writes to the store, and returns when the data is on disk. An exception ends the router, because no output may
+   * leave the host before the data behind it is durable.
+   */
   persist(writes: PersistOutput["writes"]): void;
-  /** How long a step and its outputs blocked the process. */
+  /** Called after each step with the time for which the step and its outputs blocked the process. */
   took(ms: Millis): void;
-  /** A step threw, or a write did not become durable. Does not return to the caller's work. */
+  /** Called when a step threw or a write failed. It must end the router: the interrupted work is not resumed. */
   crash(error: unknown): void;
 }
 
 type Granted = Extract<IpamReply, { readonly ok: true }>;
 
-/** A host that attaches more containers than this at once waits in its callers. */
+/** The limit on pending requests. Further ones get API_TOO_MANY_REQUESTS, and their callers must try again. */
 const requestsMax = 1_024;
-/** An address may need a peer's donation, and a new mesh other hosts. */
+/**
+ * The default timeout of a request. An allocation may wait for a peer to donate addresses, or for a new mesh to form.
+ */
 const requestTimeoutMs: Millis = 55_000;
-/** Node's timers hold 31 bits; waking for nothing once an hour costs nothing. */
+/** The longest timer. Node's timers hold only 31 bits, and a needless wake-up once an hour is harmless. */
 const sleepMsMax = 3_600_000;
 
-/** `Status` is `RouterStatus` in the product. */
+/** Runs a core with real time and I/O. `Status` is the core's status type, which outside tests is `RouterStatus`. */
 export class Drive<Status> {
   readonly #core: Machine<RouterInput, RouterOutput, Status>;
   readonly #deps: DriveDeps;
   readonly #waiting = new Map<number, PromiseWithResolvers<Granted>>();
   readonly #listeners = new Map<Output["kind"], readonly ((output: Output) => void)[]>();
-  /** The current job, and those that arrived meanwhile. */
+  /** The job that is running, followed by the jobs that were queued while it ran. */
   #works: ((now: Millis) => void)[] = [];
-  /** The outputs from the first `persist` that is not durable yet. */
+  /** The outputs that wait for the disk: the first `persist` that is not durable yet, and all outputs after it. */
   #held: RouterOutput[] = [];
   #ended = false;
   #timer: NodeJS.Timeout | undefined;
@@ -69,18 +74,18 @@ export class Drive<Status> {
       this.#listeners.set(kind, [...(this.#listeners.get(kind) ?? []), listener as (output: Output) => void]);
   }
 
-  /** First step; then the timer runs. */
+  /** Runs the core's first step, which also starts the timer. */
   start(): void {
     this.feed({ kind: "wake" });
   }
 
-  /** Hands over an input, now or right after the step that is under way. */
+  /** Passes an input to the core: at once, or right after the step that is running. */
   feed(input: RouterInput): void {
     this.#do((now) => this.#step(now, input));
   }
 
   /**
-   * Asks the machines, and waits for their reply at most `timeoutMs`.
+   * Sends a request to the state machines, and waits at most `timeoutMs` for their reply.
    * @throws the reply's code, IPAM_TIMEOUT, API_TOO_MANY_REQUESTS, API_ROUTER_ENDING
    */
   async request<R extends RouterRequest>(
@@ -110,7 +115,8 @@ export class Drive<Status> {
   }
 
   #giveUp(request: number, error: Error): void {
-    // Reply even while the data waits for the disk, so that the caller can release its addresses.
+    // Do not cancel a request whose reply only waits for the disk. The addresses are allocated already, and the caller
+    // can release them later only if it gets the reply.
     if (this.#held.some((output) => output.kind === "reply" && output.request === request)) return;
     this.#waiting.get(request)?.reject(error);
     if (this.#waiting.delete(request)) this.feed({ kind: "cancel", request });
@@ -178,7 +184,7 @@ export class Drive<Status> {
 
   #reply(request: number, reply: IpamReply): void {
     const waiting = this.#waiting.get(request);
-    if (waiting === undefined) return; // the caller gave up, and the machine knows
+    if (waiting === undefined) return; // The caller gave up, and the state machine has already been sent `cancel`.
     this.#waiting.delete(request);
     if (reply.ok) waiting.resolve(reply);
     else waiting.reject(new WeaveError(reply.code, reply.message));

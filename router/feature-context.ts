@@ -1,15 +1,21 @@
-/** The protocols' part of the features' context. It needs no I/O, so a simulator can use it too. */
+/**
+ * Builds the part of the features' context that comes from the protocols. It does no I/O, so the simulator can use it.
+ */
 
+import type { PeerKey } from "../base/host-id.ts";
+import { nodeRoleOf } from "../features/cluster/node-roles.ts";
 import type { MeshContext } from "../features/feature.ts";
 import { isPresent } from "../mesh/topology-view.ts";
 import type { RouterConfig } from "./config/config.ts";
+import { controlEndpoints, presentIn, tunnelledPeers } from "./core/core-overlay.ts";
+import type { RouterInput } from "./core/core-types.ts";
 import type { RouterCore } from "./core.ts";
-import { controlEndpoints, presentIn, tunnelledPeers } from "./core-overlay.ts";
-import type { RouterInput } from "./core-types.ts";
 import type { Drive } from "./drive.ts";
 import { peerKeyOf } from "./status/peer-lookup.ts";
 
-/** A new mesh with a password waits until all hosts have met. */
+/**
+ * How long `awaitRing` waits for the address ring. A new mesh with a password has none until all its hosts have met.
+ */
 const ringTimeoutMs = 3_600_000;
 
 export function meshContextOf(
@@ -19,6 +25,16 @@ export function meshContextOf(
 ): MeshContext {
   const { self, idOf, members, ipam } = core.machines;
   let last = { topology: core.topology(), present: presentIn(core.topology()) };
+  /**
+   * Returns the Kubernetes cluster in which the host has the node role: it is a node there, and keeps its own router. A
+   * confinement or an ejection suspends the role.
+   */
+  const clusterByRole = (host: PeerKey) => {
+    const role = nodeRoleOf(core.values, host);
+    if (role?.state !== "approved" || !members.isMember(host)) return undefined;
+    const { cluster, networks } = members.termsOf(host);
+    return cluster === undefined && networks === undefined ? role.cluster : undefined;
+  };
   return {
     self,
     values: core.values,
@@ -41,7 +57,7 @@ export function meshContextOf(
     check: (hosts) => feed({ kind: "check", hosts }),
     host(key) {
       const peer = core.topology()?.peers.get(key);
-      // The topology forgets a host that is away, and the members do not.
+      // Also ask the member list: the topology forgets a host that is away, but the member list keeps it.
       return peer || members.isMember(key)
         ? { id: idOf(key), name: members.nameOf(key), isAway: !isPresent(peer) }
         : undefined;
@@ -59,7 +75,8 @@ export function meshContextOf(
     members: () => members.status(),
     isAdmin: (host) => members.isAdmin(host),
     mayUseNetwork: (host, network) => members.mayUseNetwork(host, network),
-    clusterOf: (host) => members.clusterOf(host),
+    clusterOf: (host) => members.clusterOf(host) ?? clusterByRole(host),
+    hasNodeRole: (host) => clusterByRole(host) !== undefined,
     confinement: () => members.termsOf(self).networks,
   };
 }

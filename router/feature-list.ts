@@ -1,4 +1,4 @@
-/** The features of a router, in order. Each method calls the member of the same name of all features. */
+/** The features of a router, in order. Each method here calls the method of the same name on every feature. */
 import type { Handlers } from "../api/routes.ts";
 import { type Warning, warningsOfKind } from "../api/warning-kinds.ts";
 import { type EventOutput, event } from "../base/machine.ts";
@@ -13,7 +13,7 @@ export class FeatureList implements AttachHooks {
     this.#report = report;
   }
 
-  /** One feature after the other. An exception ends the launch, and no later feature begins. */
+  /** Starts the features one after the other. An exception ends the launch, and no later feature begins. */
   async begin(): Promise<void> {
     for (const feature of this.all) {
       await feature.begin?.();
@@ -21,7 +21,10 @@ export class FeatureList implements AttachHooks {
     }
   }
 
-  /** Only logs an exception. Other hosts wrote the data that features read, and it is stored: it would end each launch. */
+  /**
+   * Calls `call` for each feature, and only logs an exception. Features read stored data that other hosts wrote, so an
+   * exception that ended the router would recur at every launch.
+   */
   notify(call: (feature: Feature) => void): void {
     for (const feature of this.all)
       try {
@@ -47,7 +50,9 @@ export class FeatureList implements AttachHooks {
     return this.all.flatMap((feature) => warningsOfKind(feature.warningKind ?? "other", feature.warnings?.() ?? []));
   }
 
-  /** By the feature's name. A feature that fails shows its error, so that the rest of the status still arrives. */
+  /**
+   * Returns each feature's status line by its name. A feature that throws shows its error, and the others still show.
+   */
   async statusLines(): Promise<Record<string, string>> {
     const lines: Record<string, string> = {};
     for (const feature of this.all) {

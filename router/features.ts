@@ -6,6 +6,8 @@ import type { Cidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { HostAllowlists } from "../features/allowlists/feature.ts";
+import { NodeRole } from "../features/cluster/feature.ts";
+import { intrudersFeature } from "../features/cluster/intruders.ts";
 import { allowlistOf } from "../features/containers/allowlist.ts";
 import { Containers } from "../features/containers/containers.ts";
 import { Directory } from "../features/containers/directory.ts";
@@ -17,7 +19,7 @@ import { HostAddress } from "../features/containers/host-address.ts";
 import { HostRecord } from "../features/containers/host-record.ts";
 import { Ingress } from "../features/containers/ingress.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
-import { routeOwner } from "../features/containers/owners.ts";
+import { ownerBy, routeOwner } from "../features/containers/owners.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
 import { StoredContainers } from "../features/containers/stored-containers.ts";
 import { StoredNames } from "../features/containers/stored-names.ts";
@@ -40,15 +42,16 @@ import { sourcesFeature } from "../features/sources/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
-import { journalFilesIn } from "../host/journal-files.ts";
-import { missingProtections } from "../host/protections.ts";
-import { readRefusedSenders } from "../host/spoof.ts";
+import { journalFilesIn } from "../host/files/journal-files.ts";
+import { missingProtections } from "../host/filter/protections.ts";
+import { readRefusedSenders } from "../host/spoofing/spoof.ts";
+import { wasReplaced } from "../mesh/members/member-records.ts";
 import type { RouterConfig } from "./config/config.ts";
-import { restAfterWork } from "./heap.ts";
-import { hostNameFeature } from "./host-name.ts";
+import { hostNameFeature } from "./joining/host-name.ts";
 import { publishedPorts } from "./map/published-ports.ts";
-import { ownTrafficFeature } from "./own-traffic.ts";
-import { flowRecordIn } from "./state-dir.ts";
+import { ownTrafficFeature } from "./network/own-traffic.ts";
+import { restAfterWork } from "./process/heap.ts";
+import { flowRecordIn } from "./state/state-dir.ts";
 import { containerReport } from "./status/container-report.ts";
 import { Overview } from "./status/overview.ts";
 import { bridgeProblem, readiness } from "./status/readiness.ts";
@@ -58,14 +61,14 @@ export type Features = ReturnType<typeof featuresOf>;
 
 const refusedFreshMs = 1_000;
 
-/** Returns the list, and the features that the router's own handlers read. */
+/** Creates all features. Returns them as an ordered list, and by name those that the router's own handlers use. */
 export function featuresOf(
   context: Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointTable },
   config: RouterConfig,
   paths: RunPaths,
   status: () => RouterStatus,
 ) {
-  // Features that others use. Each gets only those above it.
+  // First the features that others depend on. Each receives only features that are created above it.
   const networks = new Networks(context, config);
   const table = context.endpoints;
   const storedNames = new StoredNames(context.store);
@@ -89,7 +92,7 @@ export function featuresOf(
     retain: (row, addresses) => resolvedNames.of(row).retain(context.clock.now(), addresses),
   });
   beforeResponse.push((row) => policy.enforceResponses(row));
-  // Beside another pod network, the host is a gateway like any other.
+  // A Kubernetes node on which weave is only the secondary pod network is treated like any other host here.
   const isNode = config.expectPolicy;
   const ingress = new Ingress(
     { ...context, networks, isNode, forwardingFile: paths.forwarding },
@@ -104,7 +107,8 @@ export function featuresOf(
   const exposure = new Exposure({ ...context, networks, ingress, hostAddress });
   const routes = routesFeature(context, {
     ingress,
-    // A second address could become the source of the node's own packets, and policies would not know it.
+    // A Kubernetes node takes no second address for routes. That address could become the source of the node's own
+    // packets, and policies would not recognize it as the node's.
     hostAddress: isNode ? { take: () => exposure.nodeAddress(), isNeededByRoutes: false } : hostAddress,
     containerRoutes: containers.hostRoutes,
     isNode,
@@ -167,6 +171,19 @@ export function featuresOf(
     names: containers.names,
     publications: publish.stored,
   });
+  const nodeRole = new NodeRole({
+    ...context,
+    isDedicated: config.isNode,
+    isKeyOfMesh: (key) => key === context.members().recoveryKey || wasReplaced(context.store, key),
+    disconnect: (pod) => containers.leave(ownerBy(pod)),
+    applyGuard: () => exposure.nodeRoleChanged(),
+    async forgetCluster() {
+      await policy.forgetCluster();
+      await routes.announcements.offer([], undefined);
+      await routes.reconcile();
+    },
+  });
+  policy.assertTakesPods = () => nodeRole.assertTakesPods();
   const refused = cached(refusedFreshMs, () => context.clock.now(), readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());
@@ -176,7 +193,8 @@ export function featuresOf(
     networks,
     directory,
     new FloatingAddresses(context),
-    // In force before a container is attached. Gives the record the pods' labels before its first publication.
+    // Policies must be in force before a container is attached. This feature also adds the pods' labels to the record
+    // that this host publishes about its containers, before that record is first published.
     policy,
     ownTrafficFeature(context),
     lanFeature(context, { networks, directory }),
@@ -193,7 +211,7 @@ export function featuresOf(
     dnsAddressFeature(context, config.dns, { networks, hostAddress }),
     ingress,
     hostAddress,
-    // A node gets no new pods without its cluster's server.
+    // A Kubernetes node needs no reserve of addresses: while it is cut off from the API server, it gets no new pods.
     ...(config.isNode ? [] : [addressReserveFeature(context, networks)]),
     hostResolverFeature(context, () => {
       const domain = hostAddress.isInUse && !config.isNode ? names.servedDomain() : undefined;
@@ -202,15 +220,20 @@ export function featuresOf(
     exposure,
     publish.returnRoutes,
     record,
-    // Permits the containers that an allowlist names, so the directory must be complete.
+    // Allowlists can name containers, so they begin after the directory is complete.
     allowlists,
-    // Answers the queries that have waited, so the directory must have this host's own entries.
+    // DNS answers the queries that were queued during the restart, so the directory must have this host's entries
+    // first.
     names,
     reversePathFeature(context, networks),
     hostNameFeature(context, config),
     limitReportFeature(context),
     routes,
     sourcesFeature({ ...context, table, announced: routes.announcements, returnRoutes: publish.returnRoutes }),
+    // This feature ends the host's role as a Kubernetes node if that was revoked while no router ran. That changes
+    // other features, so it begins after them.
+    nodeRole,
+    intrudersFeature(context),
     publish,
     docker,
     new HostMulticast({ ...context, networks }),
@@ -223,7 +246,7 @@ export function featuresOf(
     },
     cniFeature(overlay),
     podmanFeature(overlay, names.servedDomain()),
-    // After all features that declare state in containers.
+    // This feature writes into containers' namespaces, so it follows all features that declare state there.
     containers.namespaces,
   ];
   return {

@@ -9,9 +9,9 @@ import { version } from "../api/version.ts";
 import { warningsOfKind } from "../api/warning-kinds.ts";
 import { type Endpoint, formatCidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
-import { formatTarget } from "../base/dial-target.ts";
 import { keyBytes } from "../base/host-id.ts";
 import { realCrypto } from "../crypto/primitives.ts";
+import { nodeRoleOf } from "../features/cluster/node-roles.ts";
 import { gatewayAddressIn, hostAddressIn, isHostExposed } from "../features/containers/owners.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import type { HostAddresses } from "../features/host-addresses/feature.ts";
@@ -19,26 +19,28 @@ import { reportedLimit } from "../features/networks/limit-report.ts";
 import type { Uplinks } from "../features/uplinks/feature.ts";
 import { flowsMax } from "../gossip/survey/description.ts";
 import type { SurveyStatus } from "../gossip/survey/survey-types.ts";
-import { overlayBridge } from "../host/bridge.ts";
-import { DropCounts } from "../host/drop-counts.ts";
-import { missingProtections } from "../host/protections.ts";
+import { overlayBridge } from "../host/devices/bridge.ts";
+import { DropCounts } from "../host/filter/drop-counts.ts";
+import { missingProtections } from "../host/filter/protections.ts";
 import { membersHandlers } from "../mesh/members/handlers.ts";
 import { protocolVersion, targetsMax } from "../mesh/wire.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { checkTarget } from "./config/config.ts";
+import { optionsShown } from "./config/options-shown.ts";
+import { runsAs } from "./config/same-options.ts";
 import type { Drive } from "./drive.ts";
 import type { FeatureList } from "./feature-list.ts";
 import type { Features } from "./features.ts";
-import type { RouterLog } from "./log.ts";
+import { storeRecoveryPhrase } from "./joining/recovery-phrase-file.ts";
+import { tokenAddressesOf } from "./joining/token-addresses.ts";
 import { foldedFlows } from "./map/folded-flows.ts";
 import { hostsHandlers } from "./map/hosts-handlers.ts";
 import { meshMap } from "./map/mesh-map.ts";
 import type { SelfFacts } from "./map/self-description.ts";
-import { assertOutsideOverlay } from "./own-traffic.ts";
-import type { packetPathOf } from "./packet-path.ts";
-import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
-import { runsAs } from "./same-options.ts";
-import type { Ends } from "./shutdown.ts";
+import { assertOutsideOverlay } from "./network/own-traffic.ts";
+import type { packetPathOf } from "./network/packet-path.ts";
+import type { RouterLog } from "./process/log.ts";
+import type { Ends } from "./process/shutdown.ts";
 import { explainView } from "./status/explain-view.ts";
 import { lostRingText } from "./status/ipam-text.ts";
 import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
@@ -46,11 +48,10 @@ import { bridgeProblem } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 import { statusView } from "./status/status-view.ts";
 import { awaitAnswer, traceView } from "./status/trace.ts";
-import { tokenAddressesOf } from "./token-addresses.ts";
 
 const dropsFreshMs = 1_000;
 const flowsFreshMs = 5_000;
-/** The map's flows are chosen among this many of the busiest. */
+/** How many of the busiest flows are read. The flows that the map shows are chosen among them. */
 const flowsReadMax = 8_192;
 const done = { done: true } as const;
 
@@ -68,7 +69,7 @@ interface HandlersParts {
   mapped(): Promise<Endpoint | undefined>;
   survey(): SurveyStatus;
   readonly path: ReturnType<typeof packetPathOf>;
-  /** The longest stall of the last ten minutes. */
+  /** Returns the longest stall of the event loop in the last ten minutes. */
   longestStallMs(): number;
 }
 
@@ -191,6 +192,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       crypto: context.crypto,
       random: context.random,
       self: context.self,
+      isRunByCluster: config.isNode,
       range: () => context.ipam().range,
       status: context.members,
       request: drive.request.bind(drive),
@@ -198,6 +200,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       peerKeyOf: (text, isEjected) => peerKeyOf(drive.status(), text, isEjected),
       network: (name) => networks.get(name),
       limitOf: (peer) => reportedLimit(context, peer),
+      nodeRoleOf: (peer) => nodeRoleOf(context.values, peer),
       share: (targets) => parts.addresses.invited(targets),
       addresses: async () =>
         tokenAddressesOf(
@@ -247,25 +250,17 @@ function ownAddressOf({ config, context }: HandlersParts): Pick<SelfFacts, "addr
   return { address: hostAddressIn(context.ipam())?.address ?? null, exposed: isHostExposed(context.store) };
 }
 
-function optionsShown(config: RouterConfig): Readonly<Record<string, string | number | boolean>> {
-  const shown: Record<string, string | number | boolean> = {};
-  const proxy = config.proxy && { server: formatTarget(config.proxy.server), bypass: config.proxy.bypass };
-  for (const [name, value] of Object.entries({ ...config, proxy })) {
-    if (["password", "join", "joinSetting"].includes(name)) shown[name] = value !== undefined;
-    else if (typeof value === "number" || typeof value === "boolean" || typeof value === "string") shown[name] = value;
-    else if (value !== undefined) shown[name] = JSON.stringify(value);
-  }
-  return shown;
-}
-
-/** The secret of handshakes follows from the key. Its hash still shows whether two hosts have the same one. */
+/**
+ * Replaces the recovery key in a report with its hash, because the secret for handshakes is derived from the key. The
+ * hash still shows whether two hosts have the same key.
+ */
 function withoutRecoveryKey(status: RouterStatus): unknown {
   const { recoveryKey, ...members } = status.members;
   const recoveryKeyHash = recoveryKey && realCrypto.sha256(keyBytes(recoveryKey)).subarray(0, 8);
   return { ...status, members: { ...members, recoveryKeyHash } };
 }
 
-/** Maps, sets and bytes as JSON shows them best. */
+/** Converts a value to plain JSON data: maps become objects, sets become arrays, and bytes become hex. */
 function plain(value: unknown): unknown {
   return JSON.parse(
     JSON.stringify(value, (_key, inner: unknown) => {

@@ -1,7 +1,7 @@
 /**
- * Launches a router in this process. The order is a safety property: nothing is promised before it holds.
+ * Launches a router in this process. The order is a safety property: each step establishes what the next relies on.
  *
- * 1. Requirements, the host's role, the lock on the state directory, identity and store: two routers never use one identity.
+ * 1. Requirements, the host's role, the state directory's lock, identity and store: two routers never use one identity.
  * 2. The host's network, rules before interfaces: no packet passes unfiltered.
  * 3. The router's own parts and the features (`features.ts`), in the order of the list below.
  * 4. The API, whose first answer means *ready*.
@@ -18,19 +18,20 @@ import { SqliteStore } from "../base/store.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import { kernelSettingsOf } from "../datapath/kernel/settings.ts";
+import { isAboutNodeRoles } from "../features/cluster/node-roles.ts";
 import { EndpointTable, rowFilesIn } from "../features/containers/endpoint-table.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import { HostAddresses } from "../features/host-addresses/feature.ts";
 import { LanDiscovery } from "../features/host-addresses/lan-discovery.ts";
 import { Uplinks } from "../features/uplinks/feature.ts";
-import { systemClock } from "../host/clock.ts";
 import { lackText } from "../host/kernel/options.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { announceUnknownChanges, watchKernel } from "../host/kernel/watch.ts";
-import { startTasks } from "../host/periodic.ts";
-import { assertRequirements } from "../host/preflight.ts";
 import { sparingly } from "../host/serialize.ts";
-import { underlayDevices, usableAddresses } from "../host/underlay-devices.ts";
+import { systemClock } from "../host/system/clock.ts";
+import { startTasks } from "../host/system/periodic.ts";
+import { assertRequirements } from "../host/system/preflight.ts";
+import { underlayDevices, usableAddresses } from "../host/underlay/underlay-devices.ts";
 import type { Egress } from "../mesh/egress.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
 import type { HostTlsOptions } from "../mesh/tls.ts";
@@ -43,53 +44,54 @@ import {
   firstBootIgnored,
   rangeOverlapFeature,
 } from "./config/first-boot-options.ts";
+import { isWithinNetworks, validateValue } from "./core/shared-values.ts";
 import { createRouterCore } from "./core.ts";
-import type { Surroundings } from "./datapath-process.ts";
 import { Drive, transportKinds } from "./drive.ts";
 import { meshContextOf } from "./feature-context.ts";
 import { FeatureList } from "./feature-list.ts";
 import { featuresOf } from "./features.ts";
-import { FullDisk } from "./full-disk.ts";
-import { gateFeature } from "./gate.ts";
 import { apiHandlers } from "./handlers.ts";
-import { keepHeapSmall } from "./heap.ts";
+import { membershipOf, storePreparedMesh } from "./joining/membership.ts";
+import { recoveryPhraseWarnings } from "./joining/recovery-phrase-file.ts";
+import { tokenFileFeature } from "./joining/token-file.ts";
 import { scrapedHosts } from "./map/scraped-hosts.ts";
-import { membershipOf, storePreparedMesh } from "./membership.ts";
-import { bringUpNetwork } from "./network.ts";
-import { dialRefusal, proxyAddressesFeature } from "./own-traffic.ts";
-import { packetPathOf } from "./packet-path.ts";
-import { PortGuard } from "./port-guard.ts";
-import { leaveAtPowerOff } from "./power-off.ts";
-import { PrivateAddresses } from "./private-addresses.ts";
-import { recoveryPhraseWarnings } from "./recovery-phrase-file.ts";
-import { assertSameRole, recordRole, roleOf } from "./role.ts";
+import type { Surroundings } from "./network/datapath-process.ts";
+import { gateFeature } from "./network/gate.ts";
+import { bringUpNetwork } from "./network/network.ts";
+import { dialRefusal, proxyAddressesFeature } from "./network/own-traffic.ts";
+import { packetPathOf } from "./network/packet-path.ts";
+import { PortGuard } from "./network/port-guard.ts";
+import { PrivateAddresses } from "./network/private-addresses.ts";
+import { overlayMtuFor, underlayOf } from "./network/underlay.ts";
+import { keepHeapSmall } from "./process/heap.ts";
+import { leaveAtPowerOff } from "./process/power-off.ts";
+import { type Ends, endsOf } from "./process/shutdown.ts";
+import { watchStalls } from "./process/stalls.ts";
 import { Servers } from "./servers.ts";
-import { isWithinNetworks, validateValue } from "./shared-values.ts";
-import { type Ends, endsOf } from "./shutdown.ts";
-import { watchStalls } from "./stalls.ts";
-import { openStateDirectory, readHardwareFacts } from "./state-dir.ts";
-import { tokenFileFeature } from "./token-file.ts";
-import { overlayMtuFor, underlayOf } from "./underlay.ts";
-import { copyValues, exchangeValues, valueFilesIn } from "./value-copies.ts";
+import { FullDisk } from "./state/full-disk.ts";
+import { assertSameRole, recordRole, roleOf } from "./state/role.ts";
+import { openStateDirectory, readHardwareFacts } from "./state/state-dir.ts";
+import { copyValues, exchangeValues, valueFilesIn } from "./state/value-copies.ts";
 
 interface LaunchParts extends Surroundings {
   /** Ends the process, after everything is closed. */
   exit(): void;
-  /** A broken invariant: logs it and ends the process. */
+  /** Logs a broken invariant and ends the process. */
   crash(error: unknown): void;
 }
 
 /**
- * Returns when the router is ready.
- * @throws the codes of `state-dir.ts`, host's, STATE_OTHER_ROLE, KUBE_CONFIG_INVALID, MESH_LISTEN_FAILED, DATAPATH_NOT_STARTED, ROUTER_ALREADY_RUNNING
+ * Launches the router. When it is ready, returns the functions that end it.
+ * @throws STATE_OTHER_ROLE, KUBE_CONFIG_INVALID, MESH_LISTEN_FAILED, DATAPATH_NOT_STARTED, ROUTER_ALREADY_RUNNING, and
+ * the codes of `state-dir.ts` and of the module `host`
  */
 export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const { config, paths, log } = parts;
   for (const option of await assertRequirements()) log.logger.info(lackText(option));
-  // First, because the next check advises to stop the other router, which would not help.
+  // Check the role before `assertUnanswered`, whose advice to stop the other router would not help here.
   assertSameRole(config, paths);
   const kube = config.kubernetes && (await import("./kubernetes.ts"));
-  // Before the role is stored: a launch outside a pod must not turn the host into a node.
+  // Check this before the role is stored: a launch outside a pod must not turn the host into a Kubernetes node.
   kube?.assertInPod();
   await assertUnanswered(paths.socket);
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
@@ -148,7 +150,10 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     crash: (error) => parts.crash(error),
   });
   driver.on("event", report);
-  driver.on("values-changed", ({ names }) => list.notify((feature) => feature.update?.(names)));
+  driver.on("values-changed", ({ names }) => {
+    list.notify((feature) => feature.update?.(names));
+    if ([...names].some(isAboutNodeRoles)) list.notify((feature) => feature.membersChanged?.());
+  });
   driver.on(
     "owners-changed",
     sparingly(() => list.notify((feature) => feature.ownersChanged?.())),
@@ -243,7 +248,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       ],
     },
     rangeOverlapFeature(config, () => core.ipamStatus().range),
-    // Reports the kernel's path to the datapath before the first peer connects.
+    // Tells the datapath whether the kernel's fast path is available, before the first peer connects.
     { name: "kernel path's devices", begin: () => path.kernelPath.start(network) },
     path.ports,
     path.floodFilter,
@@ -274,7 +279,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     uplinks,
     ...(proxy ? [proxy] : []),
     ...features.list,
-    // Allocates this host's own address, so it comes after the containers' claims.
+    // The kernel path allocates this host's own address, so it begins after the containers have claimed theirs.
     path.kernelPath,
     path.hostNetwork,
     underlayOf({
@@ -284,7 +289,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       addressesChanged: path.useAddresses,
     }),
     ...(portMapping ? [portMapping] : []),
-    // After all that declares rules.
+    // The gate blocks containers' packets while the firewall rules are missing. This feature opens it, so it begins
+    // after all features that declare firewall rules.
     gateFeature(context, () => features.policy.rewrite()),
     addresses,
     discovery,
@@ -308,7 +314,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       closeTransport: () => transport.stop(),
       closeApi: () => servers.end(),
       closeState: (isFinal) => {
-        // A task would restore the rules that `weave reset` removes next.
+        // End the periodic tasks first, or one of them would restore the rules that `weave reset` removes next.
         tasksEnd.abort();
         kernel.close();
         for (const feature of list.all) feature.close?.(isFinal);
@@ -369,7 +375,9 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   return ends;
 }
 
-/** Neighbours learn soon when this host's clock is set. */
+/**
+ * How often the state machines get the wall-clock time. It is short, so that neighbours soon learn of a clock change.
+ */
 const tellTimeEveryMs = 5_000;
 
 function transportOf(
@@ -405,7 +413,8 @@ function transportOf(
     (input) => driver.feed(input),
   );
   driver.on(transportKinds, (output) => {
-    // Each tunnel begins with `resolve`, and its hello must carry an address of this host.
+    // Delay `resolve` until this host's addresses are known. Each dial through a tunnel begins with `resolve`, and the
+    // hello message on such a connection must carry one of these addresses.
     if (output.kind === "resolve") void addressesKnown.then(() => transport.execute(output));
     else execute(output);
   });

@@ -1,7 +1,7 @@
 /**
- * The router's work for the command while no router runs: `node router/offline.ts WHAT`.
+ * Does the router's work for the `weave` command while no router runs: `node router/offline.ts WHAT`.
  *
- * - `check` reads launch orders from standard input, and checks their values.
+ * - `check` reads launch orders (the options from `weave launch`) from standard input, and checks their values.
  * - `prepare` reads a request from standard input, and writes the files of a new mesh.
  * - `stop` ends a datapath process that outlived its router.
  * - `discard-identity [FLAGS]` also removes interfaces, rules and state.
@@ -25,17 +25,17 @@ import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { stopProcess } from "../datapath/process-client.ts";
 import { forwardFrom, noInterfaces } from "../features/containers/forwarding-interfaces.ts";
 import { leaveDockerOffline } from "../features/docker/offline-driver.ts";
-import { overlayBridge } from "../host/bridge.ts";
-import { resolvedInstance, unrouteDomain } from "../host/resolved.ts";
-import { sourceStack } from "../host/source-stack.ts";
+import { overlayBridge } from "../host/devices/bridge.ts";
+import { resolvedInstance, unrouteDomain } from "../host/system/resolved.ts";
+import { sourceStack } from "../host/system/source-stack.ts";
 import { readConfig } from "./config/config.ts";
 import { readIfAny } from "./config/settings.ts";
-import { takeDownNetwork } from "./network.ts";
-import { writePreparedFiles } from "./prepared-files.ts";
-import { clearLeftOver, clearRunDirectory } from "./run-directory.ts";
-import { removeState } from "./state-dir.ts";
+import { writePreparedFiles } from "./joining/prepared-files.ts";
+import { takeDownNetwork } from "./network/network.ts";
+import { clearLeftOver, clearRunDirectory } from "./state/run-directory.ts";
+import { removeState } from "./state/state-dir.ts";
 
-/** Ignores mistakes in other lines, because `weave reset` is how a user recovers from them. */
+/** Returns the configured state directory. It ignores mistakes in other lines, so that `weave reset` still works. */
 function stateDirectory(): string {
   const lines = readIfAny(configFile).split("\n").map(splitLine);
   return lines.findLast(({ name }) => name === "state-dir")?.value ?? defaultStateDirectory;
@@ -47,14 +47,15 @@ async function main(what: string | undefined): Promise<void> {
   if (what === "prepare") return writePreparedFiles(JSON.parse(await text(process.stdin)) as PrepareRequest);
   const paths = runPaths(process.env);
   await stopProcess(paths.datapathSocket).catch((error: unknown) => {
-    // A removal must not end halfway. The command reports the process afterwards.
+    // Except for `stop`, go on: a removal must not end halfway. The command reports a surviving process afterwards.
     if (what === "stop") throw error;
   });
   await removeFloodFilter();
   if (resolvedInstance() !== undefined)
     await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));
   try {
-    // A purge of the package deletes the rules that limit this forwarding to the mesh.
+    // Turn IP forwarding off now. A purge of the package deletes the rules that limit forwarding to the mesh, and the
+    // host would then forward any packet.
     if (what === "uninstall") await forwardFrom(noInterfaces, paths.forwarding, async () => {});
   } finally {
     if (what === "uninstall" || what === "reset") await leaveDockerOffline(paths.socket);
@@ -73,7 +74,7 @@ async function main(what: string | undefined): Promise<void> {
 }
 
 if (import.meta.main) {
-  // Also if the event loop runs empty before the work is done.
+  // Presume failure, so that the exit status is 1 even if the event loop runs empty before the work is done.
   process.exitCode = 1;
   main(process.argv[2]).then(
     () => {

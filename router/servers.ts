@@ -1,6 +1,6 @@
 /**
- * The router's servers: the API, metrics and, on demand, the map. The API opens last, because its first answer means that the
- * router is ready. A port that another program has taken is a warning and does not stop the router.
+ * The router's servers: the API, metrics and, on demand, the map. The API opens last, because its first answer means
+ * that the router is ready. A port that another program has taken is a warning and does not stop the router.
  */
 
 import type { Server } from "node:http";
@@ -13,14 +13,14 @@ import { createApiServer, listenOn } from "../api/server/http.ts";
 import { readRequest } from "../api/server/request.ts";
 import { assert } from "../base/assert.ts";
 import { ignoredErrors } from "../base/ignored-errors.ts";
-import type { Task } from "../host/periodic.ts";
-import { sourceStack } from "../host/source-stack.ts";
+import type { Task } from "../host/system/periodic.ts";
+import { sourceStack } from "../host/system/source-stack.ts";
 import type { RouterConfig } from "./config/config.ts";
-import type { RouterLog } from "./log.ts";
 import { MapServer } from "./map/map-server.ts";
 import { type MetricsServer, serveMetrics } from "./metrics/metrics-server.ts";
 import type { Reading } from "./metrics/reading.ts";
-import type { PortGuard } from "./port-guard.ts";
+import type { PortGuard } from "./network/port-guard.ts";
+import type { RouterLog } from "./process/log.ts";
 
 interface ServersParts {
   readonly config: RouterConfig;
@@ -29,7 +29,7 @@ interface ServersParts {
   readonly guard: PortGuard;
 }
 
-/** For handlers that wait for other hosts. */
+/** The timeout of an API call from within this process. It is long, because some handlers wait for other hosts. */
 const callMs = 60_000;
 const retryEveryMs = 2_000;
 
@@ -42,7 +42,6 @@ export class Servers {
   #metrics: MetricsServer | undefined;
   #map: MapServer | undefined;
   #api: Server | undefined;
-  #notReady = () => {};
   readonly #opened = Promise.withResolvers<Handlers>();
 
   constructor(parts: ServersParts) {
@@ -57,26 +56,20 @@ export class Servers {
     if (this.#metrics?.warning !== undefined && this.#api?.listening) await this.#serveMetrics();
   }
 
-  /** Sets the one listener for HTTP probes that find the router not ready. */
-  onNotReady(listener: () => void): void {
-    this.#notReady = listener;
-  }
-
-  /** `further`: the measurements that the status lacks. @throws ROUTER_ALREADY_RUNNING */
+  /**
+   * Opens the servers for metrics, the map and the API. `further` supplies the data for a scrape that the status lacks.
+   * @throws ROUTER_ALREADY_RUNNING
+   */
   async open(
     given: Partial<Handlers>,
     further: (status: Reading["status"]) => Promise<Pick<Reading, "features" | "hosts">>,
   ): Promise<void> {
     const { config, paths, log, guard } = this.#parts;
-    // Callers use the API, which opens after the map.
+    // `#map` is set before this handler can be called, because the API opens after the map's server is created.
     const handlers = complete({ ...given, "POST /v1/map/link": () => (this.#map as MapServer).link() });
     const { signal } = new AbortController();
     const status = async () => handlers["GET /v1/status"](undefined, signal);
-    const ready = async () => {
-      const view = await handlers["GET /v1/ready"](undefined, signal);
-      if (!view.ready) this.#notReady();
-      return view;
-    };
+    const ready = async () => handlers["GET /v1/ready"](undefined, signal);
     const reading = async () => {
       const current = await status();
       return {
@@ -90,7 +83,7 @@ export class Servers {
       };
     };
     this.#serveMetrics = async () => {
-      this.#metrics = await serveMetrics(config.metricsAt, { ready, reading, isNode: config.kubernetes !== undefined });
+      this.#metrics = await serveMetrics(config.metricsAt, { ready, reading });
       await guard.apply(config.metricsAt !== undefined && this.#metrics.warning === undefined);
     };
     await this.#serveMetrics();
@@ -104,7 +97,7 @@ export class Servers {
     this.#opened.resolve(handlers);
   }
 
-  /** The API for callers in this process. Waits until it is open. */
+  /** Calls an API handler from within this process, without HTTP. It waits until the API is open. */
   readonly call: WeaveClient["call"] = async (name, ...[fields]) => {
     const handler = (await this.#opened.promise)[name] as (request: unknown, signal: AbortSignal) => never;
     if (!this.#api?.listening) throw apiError("API_ROUTER_ENDING", "the router is ending");
@@ -112,7 +105,7 @@ export class Servers {
     return handler(request && readRequest(request, fields ?? {}), AbortSignal.timeout(callMs));
   };
 
-  /** Done when callers have their answers. */
+  /** Closes all servers. Resolves when the API requests in progress have been answered, or were cut off after 1 s. */
   async end(): Promise<void> {
     this.#metrics?.close();
     this.#map?.close();
@@ -132,7 +125,7 @@ function cpuSeconds(): number {
 
 function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
-    // A caller that waits for long (for a ring) must not delay the end.
+    // Cut off long requests, such as one that waits for the address ring, so that they cannot delay the shutdown.
     const patience = setTimeout(() => server.closeAllConnections(), 1_000);
     server.close(() => {
       clearTimeout(patience);

@@ -1,11 +1,13 @@
 #!/bin/sh
-# supervisor.sh PID_FILE COMMAND...: keeps a router alive where no service manager does. It starts a router that failed again, after
-# a pause that doubles up to half a minute. SIGTERM and SIGINT end both. If it is killed, the router continues.
+# supervisor.sh PID_FILE COMMAND...: keeps a router alive where no service manager does. It restarts a router that has
+# failed, after a pause that doubles up to half a minute. SIGTERM and SIGINT end both the supervisor and the router.
+# If the supervisor is killed, the router continues.
 pid_file=$1
 shift
 child='' ending='' pause_ms=100
 
-# A shell handles signals at once only in `wait`, which then returns before the child has ended.
+# Runs a command in the background and waits for it. A shell handles signals at once only in `wait`, which then returns
+# before the child has ended.
 run() {
   "$@" &
   child=$!
@@ -20,15 +22,15 @@ run() {
 }
 
 trap 'ending=1; [ -z "$child" ] || kill "$child"' TERM INT
-# The file is another supervisor's if two launches raced. Signals are ignored first: after a handler, dash replaces grep's
-# status with the script's.
+# Remove the pid file only if it is ours: if two launches raced, it is another supervisor's. Signals are ignored first,
+# because after a signal handler dash replaces grep's exit status with the script's.
 trap 'trap "" TERM INT; grep -qsx $$ "$pid_file" && rm -f "$pid_file"' EXIT
 echo $$ >"$pid_file" || exit
 
 while :; do
   IFS=. read -r started _ </proc/uptime
   run "$@"
-  # Stopped as asked, or `permanentStatuses` of exit-status.ts.
+  # Do not restart after a requested stop (0), or after one of the `permanentStatuses` of exit-status.ts.
   case $status in 0 | 64 | 69 | 73 | 78) exit "$status" ;; esac
   IFS=. read -r now _ </proc/uptime
   [ $((now - started)) -lt 60 ] || pause_ms=100

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
-import { exitStatus, permanentStatuses } from "./exit-status.ts";
+import { exitStatus, permanentStatuses } from "./process/exit-status.ts";
 
 /** Runs a script as the router, until the supervisor ends. */
 function supervise(script: string) {

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { phases } from "../host/attachment.ts";
+import { phases } from "../host/containers/attachment.ts";
 import { importViolations, type Source } from "./import-rules.ts";
 import { modules } from "./modules.ts";
 

@@ -1,4 +1,7 @@
-/** The BPF objects that decide access, with their sources in host/native and their trials (decision 0154). */
+/**
+ * The BPF objects that decide access, with their sources in host/native and their trials
+ * (docs/design/access-tests.md#bpf-trials).
+ */
 import { floodFilterTrials } from "../datapath/flood-filter/testing/xdp-trials.ts";
 import { checksumGuardTrials, gateTrials } from "../host/testing/gate-trials.ts";
 

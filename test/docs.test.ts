@@ -7,7 +7,8 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { fragmentsOf, invocationsIn, linksOf, pathsIn } from "./markdown.ts";
 
-const weave = fileURLToPath(new URL("../weave", import.meta.url));
+/** Not `./weave`, which would first compile the native parts. */
+const weave = fileURLToPath(new URL("../weave-cli/main.ts", import.meta.url));
 const listed = ["ls-files", "--cached", "--others", "--exclude-standard", "*.md"];
 const files = execFileSync("git", listed, { encoding: "utf8" })
   .split("\n")
@@ -30,6 +31,31 @@ describe("paths", () => {
   test.for(files)("in %s exist", (file) => {
     const exists = (path: string) => existsSync(path) || existsSync(join(dirname(file), path));
     expect(pathsIn(textOf(file)).filter((path) => !exists(path))).toEqual([]);
+  });
+});
+
+describe("decisions", () => {
+  const folder = "docs/decisions";
+  const records = readdirSync(folder).filter((name) => name !== "README.md");
+
+  test.for(records)("%s has a status, which its row in the index repeats", (record) => {
+    const [, status] = /^# .+\n\n\*\*Status:\*\* (accepted.*)\n/.exec(textOf(join(folder, record))) ?? [];
+    const rows = textOf(join(folder, "README.md")).split("\n");
+    const row = rows.find((line) => line.startsWith(`| [${record.slice(0, 4)}](${record}) |`));
+    expect(status).toBeDefined();
+    expect(row).toContain(`| ${status} |`);
+  });
+
+  test("each decision that a file names exists", () => {
+    const numbers = new Set(records.map((record) => record.slice(0, 4)));
+    // Also matches a path, a list of numbers, and a reference that a comment's line break divides.
+    const reference = /\bdecisions?[\s*/#]+\d{4}(?:(?:,|\sand)[\s*/#]+\d{4})*/gi;
+    const naming = execFileSync("git", ["grep", "-Iil", "decision"], { encoding: "utf8" }).trim().split("\n");
+    const missing = naming.flatMap((file) => {
+      const named = textOf(file).match(reference)?.join(" ").match(/\d{4}/g) ?? [];
+      return named.filter((number) => !numbers.has(number)).map((number) => `${file}: ${number}`);
+    });
+    expect(missing).toEqual([]);
   });
 });
 
@@ -59,7 +85,7 @@ describe("commands", () => {
 function flagsByCommand(): ReadonlyMap<string, ReadonlySet<string>> {
   const folder = mkdtempSync(join(tmpdir(), "weave-man-"));
   try {
-    execFileSync(weave, ["man", folder]);
+    execFileSync(process.execPath, [weave, "man", folder]);
     const pages = readdirSync(folder).map((page) => readFileSync(join(folder, page), "utf8"));
     return new Map(pages.map((page) => [nameIn(page), new Set(["--help", ...flagsIn(page)])]));
   } finally {

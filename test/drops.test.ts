@@ -17,7 +17,7 @@ test.each([
     ],
   ],
   ['(refuse|policy): "(drop|tcp reset|port unreachable)"', ["host/nftables/rules.ts"]],
-  // A classic BPF program has no maps, so it cannot count (decision 0159).
+  // A classic BPF program has no maps, so it cannot count (docs/design/kernel.md#unprivileged-containers).
   ["\\bTC_ACT_SHOT\\b", ["host/native/classic_gate.h", "host/native/gate.bpf.h"]],
   // It has a counter of its own.
   ["\\bXDP_DROP\\b", ["host/native/flood-filter.bpf.c"]],

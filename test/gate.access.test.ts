@@ -10,14 +10,14 @@ import { rowOf } from "../features/containers/testing/memory-mesh.ts";
 import { isolationState } from "../features/networks/network-isolation.ts";
 import { publishedConnections } from "../features/publish/forwarding-rules.ts";
 import { parsePorts } from "../features/publish/ports.ts";
-import { isClosed, namePrefix, phases } from "../host/attachment.ts";
-import { acceptedMark, linkLocalAddress } from "../host/bridge.ts";
+import { isClosed, namePrefix, phases } from "../host/containers/attachment.ts";
+import { acceptedMark, linkLocalAddress } from "../host/devices/bridge.ts";
+import { bridgeOf, clientDevice, egressBridge } from "../host/devices/network-devices.ts";
 import { GateKeeper } from "../host/kernel/gate-keeper.ts";
 import { writeTable } from "../host/kernel/tables.ts";
-import { bridgeOf, clientDevice, egressBridge } from "../host/network-devices.ts";
 import { frameMaker } from "../host/testing/frame-maker.ts";
 import { type ScratchNamespace, scratchNamespace } from "../host/testing/scratch-namespace.ts";
-import { judgedAddresses } from "../router/gate.ts";
+import { judgedAddresses } from "../router/network/gate.ts";
 
 const hostMac = "02:00:00:00:00:01";
 const everyone = "ff:ff:ff:ff:ff:ff";

@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import { parseAst } from "vitest/node";
 import { textOf } from "../weave-cli/commands/command.ts";
 import { addCommandsFor, everydayCommands } from "../weave-cli/commands/tables.ts";
-import { addLab } from "../weave-cli/lab.ts";
+import { addLab } from "../weave-cli/lab-command/lab.ts";
 
 /** The real commands, which do nothing. */
 const program = new Command("weave").enablePositionalOptions().exitOverride();
@@ -29,7 +29,7 @@ const value = "VALUE";
 
 /** Words of the sentence that follow `weave` or a command with subcommands. Add yours if the test takes it for a command. */
 const prose = new Set(
-  "and closed command cuts give is itself mesh on or router runs says shows speaks then there was".split(" "),
+  "and closed command cuts give is itself mesh on or recovery router runs says shows speaks then there was".split(" "),
 );
 
 test.for([...everydayCommands].filter((name) => name !== "lab"))("weave %s loads its own table only", async (name) => {

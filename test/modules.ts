@@ -153,6 +153,10 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "NetworkPolicy on this host: applies the compiled rules and admits containers",
     imports: ["features/containers", "features/policy/objects", "features/policy/compiler"],
   },
+  "features/cluster": {
+    job: "the node role of a host, and the warning of a cluster's stolen token",
+    imports: ["features/containers"],
+  },
   "features/lan": {
     job: "LAN ports: elects the port that forwards for a LAN, and takes over",
     imports: ["features/containers", "features/networks"],
@@ -202,11 +206,12 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["features/containers", "datapath/kernel"],
   },
   kube: {
-    job: "the Kubernetes agent, in the router's process",
+    job: "the Kubernetes agent, in the router's process or beside a host's router",
     imports: ["base", "host", "api"],
     shells: {
       "agent.ts": ["node:crypto", "node:timers/promises"],
       "api-server.ts": ["node:http", "node:https", "node:tls"],
+      "beside-host.ts": [],
       "collection.ts": [],
       "dialling.ts": ["node:fs", "node:path"],
       "enrolment.ts": ["node:crypto"],
@@ -214,6 +219,8 @@ export const modules: Readonly<Record<string, Module>> = {
       "network-condition.ts": [],
       "pods.ts": [],
       "policies.ts": [],
+      "probes.ts": ["node:http"],
+      "readiness.ts": [],
       "repeat.ts": [],
       "service-account.ts": ["node:fs", "node:path"],
       "service-offer.ts": [],

@@ -1,4 +1,7 @@
-/** Rules that decide access, with real packets that differ in one field (decision 0141). Other trials run beside their rules. Needs root. */
+/**
+ * Rules that decide access, with real packets that differ in one field (docs/design/access-tests.md#rule-trials). Other
+ * trials run beside their rules. Needs root.
+ */
 import { expect, test } from "vitest";
 import { strangerSetUps } from "../datapath/flood-filter/testing/stranger-trials.ts";
 import { fastPathSetUps } from "../datapath/kernel/testing/fast-path-trials.ts";

@@ -87,13 +87,13 @@ export const skips: readonly Skip[] = [
 
   // What a machine may lack.
   {
-    file: "datapath/native/aead.test.ts",
+    file: "datapath/native/sessions/aead.test.ts",
     names: ["BoringSSL", "Wycheproof's vectors"],
     reason: "needs ./weave --install boringssl",
     when: () => lacks("build/boringssl"),
   },
   {
-    file: "datapath/native/aead.test.ts",
+    file: "datapath/native/sessions/aead.test.ts",
     names: ["BoringSSL"],
     reason: "needs an x86-64 processor",
     when: () => process.arch !== "x64",

@@ -32,6 +32,14 @@ describe("the workflows", () => {
     expect(on.schedule).toHaveLength(1);
   });
 
+  test("use the same container as the dev container, so that CI proves it", () => {
+    const { container, env } = workflow("changes").jobs.check;
+    const devContainer = JSON.parse(read(".devcontainer/devcontainer.json"));
+    expect(container.options).toBe("--privileged --init --volume /tmp");
+    expect(devContainer).toMatchObject({ image: container.image, privileged: true, init: true, containerEnv: env });
+    expect(devContainer.mounts).toContain("type=volume,target=/tmp");
+  });
+
   test("run both before a release is signed", () => {
     const { jobs } = workflow("release");
     expect(jobs.sign.needs.map((job: string) => jobs[job].uses)).toEqual(

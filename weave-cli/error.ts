@@ -1,14 +1,17 @@
-/** Errors of the command itself. Other errors come from the router, the host or the lab. */
+/**
+ * Errors of the command itself. Other errors come from the router, the host or the lab. "Facts" lists the fields that
+ * an error carries besides its message.
+ */
 import { type ErrorKinds, type Facts, WeaveError } from "../base/error.ts";
 
 export const cliErrors = {
-  /** The router ended before it was ready, without a reason. Facts: log. */
+  /** The router ended before it was ready, and gave no reason. Facts: log. */
   LAUNCH_FAILED: "failed",
   /** The router is not ready in time. Facts: log, seconds. */
   LAUNCH_TIMEOUT: "timeout",
   /** The command needs a running router. */
   ROUTER_NOT_RUNNING: "unreachable",
-  /** The process still runs after the request to end. Facts: pid. */
+  /** A process of weave still runs after it was told to end. Facts: pid. */
   ROUTER_DOES_NOT_END: "timeout",
   /** The log file is missing, or the user may not read it. Facts: file. */
   LOG_UNREADABLE: "unavailable",
@@ -16,29 +19,32 @@ export const cliErrors = {
   RESET_REFUSED: "refused",
   /** A host refused the connection for a reason that only the user can remove. Facts: targets. */
   CONNECT_REFUSED: "refused",
-  /** Docker kept networks of weave. */
+  /** `weave reset` could not remove all of weave's networks from Docker. */
   RESET_INCOMPLETE: "failed",
   /** The command cannot install a file or restart the router, or the router is not ready. */
   SETUP_NOT_POSSIBLE: "unavailable",
-  /** No policy of that name. Facts: policy. */
+  /** No policy has the given name. Facts: policy. */
   POLICY_UNKNOWN: "unknown",
-  /** Policies of several namespaces have that name. Facts: policy. */
+  /** Policies in several namespaces have the given name. Facts: policy. */
   POLICY_AMBIGUOUS: "refused",
   /** The DNS server of this host does not run or has no address. */
   NAMES_NOT_SERVED: "unavailable",
   /** The map's page cannot be built. */
   MAP_NOT_BUILT: "unavailable",
-  /** An end of `weave trace` is not a host, a container, a name or an address. */
+  /** The source or destination of `weave trace` is not a host, a container, a name or an address. */
   TRACE_END_UNKNOWN: "unknown",
   /** A mesh file cannot be read, is not valid, or contradicts the mesh. Nothing has changed. Facts: file, line. */
   MESH_FILE_INVALID: "usage",
   /** The mesh has a password or is open, so it has no admin that could accept keys. */
   MESH_FILE_REFUSED: "refused",
-  /** A setting differs again after `weave apply` has made it. */
+  /** `weave apply` changed a setting, but afterwards the setting differs from the mesh file again. */
   MESH_FILE_CONTESTED: "refused",
-  /** A grant or a policy of a mesh file names a host whose key no admin has accepted. All but its grants is applied. Facts: hosts. */
+  /**
+   * A grant or a policy in a mesh file names a host whose key no admin has accepted. Everything except that host's
+   * grants has been applied. Facts: hosts.
+   */
   HOST_NOT_ACCEPTED: "refused",
-  /** Hosts did not tell `weave export` their settings. Facts: hosts. */
+  /** Some hosts did not send their settings to `weave export`. Facts: hosts. */
   EXPORT_INCOMPLETE: "timeout",
   /** Only root can run the command. */
   NOT_ROOT: "forbidden",

@@ -32,7 +32,7 @@ export function exitStatusOf(code: string): number {
   return exitStatuses[kinds[code] ?? kindByEnding(code)].status;
 }
 
-/** For the codes of other modules, and those from a router of another version. */
+/** Guesses an error's kind from its code, for the codes of other modules and of routers with another version. */
 function kindByEnding(code: string): ErrorKind {
   if (/_(UNKNOWN|NOT_FOUND)$/.test(code)) return "unknown";
   if (/_(INVALID|OUT_OF_RANGE)$/.test(code)) return "usage";

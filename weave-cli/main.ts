@@ -1,6 +1,6 @@
 /**
- * The `weave` command, a client of the router's API. `commands/` has the tables of commands. The code of a command is loaded when
- * it is called, so that the command starts fast.
+ * The `weave` command, a client of the router's API. `commands/` has the tables of commands. The code of a command is
+ * loaded when it is called, so that the command starts fast.
  */
 import { Command, CommanderError, Help, Option } from "commander";
 import { guessedCommands, weaveNetCommands } from "./commands/names.ts";
@@ -8,7 +8,7 @@ import { addCommandsFor, everydayCommands } from "./commands/tables.ts";
 import { exitStatuses, exitStatusText } from "./exit-code.ts";
 import { note, reportError } from "./output.ts";
 
-/** The same lines as in README.md. */
+/** The quick start at the top of `weave --help`. README.md has the same lines. */
 const firstSteps = `Connect two containers, encrypted and by name:
   host1# weave launch
   host1# weave invite
@@ -21,7 +21,7 @@ const program = new Command("weave")
   .usage("COMMAND")
   .summary("Connect containers on many hosts")
   .description("An encrypted network for containers on many hosts, without a central server.")
-  .configureHelp({ showGlobalOptions: false, subcommandTerm: (one) => one.name() })
+  .configureHelp({ showGlobalOptions: false, subcommandTerm: (command) => command.name() })
   .helpCommand(false)
   .enablePositionalOptions()
   .exitOverride()
@@ -31,14 +31,18 @@ const program = new Command("weave")
     "\nweave COMMAND --help has details and examples. weave --help-all lists more commands, and the exit statuses.",
   );
 
-/** The code of the lab is loaded only for these. */
+/** The commands that need the subcommands of `weave lab`. The lab's code is loaded only for these commands. */
 const needLab = ["lab", "man", "complete-words"];
 
-/** The others are not hidden in Commander's sense, so the manual, completion and "Did you mean" still have them. */
+/**
+ * Limits the help to the everyday commands. The other commands are not marked as hidden in commander, so the manual,
+ * completion and "Did you mean" still know them.
+ */
 function listOnlyEverydayCommands(): void {
   program.configureHelp({
     ...program.configureHelp(),
-    visibleCommands: (parent) => new Help().visibleCommands(parent).filter((one) => everydayCommands.has(one.name())),
+    visibleCommands: (parent) =>
+      new Help().visibleCommands(parent).filter((command) => everydayCommands.has(command.name())),
   });
 }
 
@@ -52,7 +56,7 @@ async function run(): Promise<number> {
   await addCommandsFor(first, program);
   program.commandsGroup("Try weave:");
   if (needLab.includes(first)) {
-    const { addLab } = await import("./lab.ts");
+    const { addLab } = await import("./lab-command/lab.ts");
     addLab(program);
   } else program.command("lab").summary("Run a mesh of virtual hosts on this machine");
   program.addOption(new Option("-V, --version", "the same as weave version").hideHelp());
@@ -73,18 +77,20 @@ async function run(): Promise<number> {
   }
 }
 
-// `weave status | head`: the reader may close the pipe early.
+// Ignore EPIPE, because the reader may close the pipe early, as in `weave status | head`.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on("error", (error: NodeJS.ErrnoException) => {
     if (error.code !== "EPIPE") throw error;
   });
 }
-// In case the event loop runs empty before the command is done.
+// If the event loop runs empty before the command is done, Node would exit silently with status 0. Report that as a
+// bug.
 const unfinished = () => {
   note("weave: the command ended before its work was done. Please report this as a bug");
   process.exit(exitStatuses.fault.status);
 };
 process.once("beforeExit", unfinished);
 void run().then((status) => {
-  process.off("beforeExit", unfinished).exitCode = status;
+  process.off("beforeExit", unfinished);
+  process.exitCode = status;
 });

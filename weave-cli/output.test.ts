@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { formatLogLine } from "../api/log-line.ts";
 import { WeaveError } from "../base/error.ts";
-import { fittingWords } from "./completion.ts";
+import { fittingWords } from "./installation/completion.ts";
 import { note, print, printLines, printNext, reportError } from "./output.ts";
 
 const esc = "\u001b";
@@ -85,10 +85,13 @@ test("further lines of an error cannot pass for lines of ours", () => {
 
 test("no other file of the command writes to the terminal", () => {
   const folder = new URL(".", import.meta.url);
-  const writers = readdirSync(folder)
+  const writers = readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
-    .filter((name) => /process\.std(out|err)\.write\(|console\./.test(readFileSync(new URL(name, folder), "utf8")));
-  expect(writers).toEqual(["output.ts"]);
+    .filter((name) =>
+      /process\.std(out|err)\.write\(|console\.\w+\(/.test(readFileSync(new URL(name, folder), "utf8")),
+    );
+  // The two files of `trace` hold the source of programs that run inside a container, and whose output the command reads.
+  expect(writers.toSorted()).toEqual(["output.ts", "trace/attempt.ts", "trace/outside-name.ts"]);
 });
 
 test("a shell completes no word that it would act on", () => {

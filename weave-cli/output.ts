@@ -1,11 +1,11 @@
 /**
- * Prints text or, with --json, a JSON document. Errors go to standard error in the same form. All output of the command goes through this
- * file, which escapes control characters.
+ * Prints text or, with --json, a JSON document. Errors go to standard error in the same form. All output of the command
+ * goes through this file, which escapes control characters.
  */
 import { problemOf } from "../api/error.ts";
 import { WeaveError } from "../base/error.ts";
 import { escapeControls, escapeLines } from "../base/printable.ts";
-import { sourceStack } from "../host/source-stack.ts";
+import { sourceStack } from "../host/system/source-stack.ts";
 import { exitStatuses, exitStatusOf } from "./exit-code.ts";
 
 export interface OutputOptions {
@@ -20,7 +20,9 @@ export function print<T>(options: OutputOptions, value: T, render: (value: T) =>
   if (text !== "") printLines(text);
 }
 
-/** Like `print`, for repeated values: one line of JSON for each, or text that replaces the previous text on a terminal. */
+/**
+ * Like `print`, for repeated values: one line of JSON for each, or text that replaces the previous text on a terminal.
+ */
 export function printNext<T>(options: OutputOptions, value: T, render: (value: T) => string): void {
   if (options.json) printLines(JSON.stringify(value));
   else {
@@ -46,7 +48,7 @@ export async function withProgress<T>(text: string, work: Promise<T>): Promise<T
   }
 }
 
-/** Progress and warnings: lines on standard error. */
+/** Prints progress or a warning to standard error. */
 export function note(text: string): void {
   process.stderr.write(`${escapeLines(text)}\n`);
 }
@@ -62,7 +64,9 @@ export function reportError(error: unknown, json: boolean): number {
   return known ? exitStatusOf(error.code) : exitStatuses.fault.status;
 }
 
-/** Indents further lines, which may come from other programs, so that they do not look like messages of weave. */
+/**
+ * Formats an error. Indents its further lines, which may come from other programs and must not look like weave's own.
+ */
 export function errorText({ message, code }: WeaveError): string {
   return `weave: ${message.replaceAll("\n", "\n  ")} (${code})`;
 }

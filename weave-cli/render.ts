@@ -1,7 +1,8 @@
 /** Columns, durations and sizes as text. Pure. */
 
 /**
- * Lines of columns, each as wide as its widest cell. The last cell of a row is not padded, and widens no column.
+ * Formats rows as a table, in which each column is as wide as its widest cell. The last cell of a row is not padded,
+ * and does not widen its column.
  * @example table([["a", "bcd"], ["aaa", "b"]]) // "a    bcd\naaa  b"
  */
 export function table(rows: readonly (readonly string[])[], indent: string = ""): string {
@@ -23,7 +24,7 @@ export function table(rows: readonly (readonly string[])[], indent: string = "")
 }
 
 /**
- * Labels right-aligned so that the colons line up, as Weave shows its status; entries without a value are left out.
+ * Formats `label: value` lines with the colons aligned, as Weave Net's status does. Omits entries without a value.
  * @example labelled([["Name", "h1"], ["Peers", "2"]], 7) // "   Name: h1\n  Peers: 2"
  */
 export function labelled(entries: readonly (readonly [string, string | undefined])[], width: number): string {
@@ -60,7 +61,7 @@ export function rate(bytesPerSecond: number): string {
   return kbits < 1e6 ? `${(kbits / 1e3).toFixed(1)} Mbit/s` : `${(kbits / 1e6).toFixed(1)} Gbit/s`;
 }
 
-/** Milliseconds with the digits that matter; `-` for none. */
+/** Formats a round-trip time in milliseconds, with two decimals below 10 ms. Returns `-` for null. */
 export function roundTrip(micros: number | null): string {
   if (micros === null) return "-";
   return micros < 10_000 ? `${(micros / 1_000).toFixed(2)}ms` : `${Math.round(micros / 1_000)}ms`;
@@ -71,7 +72,9 @@ export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-/** Takes a share from 0 to 1, or null if it is not measured. Any loss shows as at least 0.1%. */
+/**
+ * Formats a loss rate from 0 to 1 as a percentage, or as `-` if it is not measured. Any loss shows as at least 0.1%.
+ */
 export function lossText(share: number | null): string {
   if (share === null) return "-";
   return share === 0 ? "0%" : `${Math.max(0.1, 100 * share).toFixed(share < 0.1 ? 1 : 0)}%`;

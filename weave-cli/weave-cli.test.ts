@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { installation } from "../host/program.ts";
-import { targetsOf } from "./connect.ts";
-import { closing } from "./lab-demo.ts";
-import { assertOneWayIn, flagsOf } from "./launch.ts";
-import { unitTexts } from "./systemd.ts";
+import { closing } from "./lab-command/lab-demo.ts";
+import { assertOneWayIn, flagsOf } from "./launch/launch.ts";
+import { targetsOf } from "./membership/connect.ts";
+import { unitTexts } from "./service/systemd.ts";
 
 test("a host is forgotten by the target as given, by id and by name, and one that is not dialled is an error", () => {
   const connection = (remote: string, name: string, outbound = true) => ({

@@ -42,7 +42,7 @@ jobs:
 
   k3s:
     needs: build
-    # Has Docker, skopeo, helm and kubectl.
+    # Has systemd, Docker, skopeo and jq.
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     steps:

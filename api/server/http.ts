@@ -1,6 +1,7 @@
 /**
- * The API's server: HTTP on a unix socket, JSON, RFC 9457 problems. `api/routes.ts` describes the routes. A user who can open the
- * socket can enter any network namespace, so only root and the group `weave` can, if there is one.
+ * The API's server: HTTP on a unix socket, JSON, RFC 9457 problems. `api/routes.ts` describes the routes. A user who
+ * can open the socket can enter any network namespace, so only root and, if that group exists, the group `weave` may
+ * open it.
  *
  * Limits: `connectionsMax` connections; `headerBytesMax` for URL and headers; headers and body within `requestMs`.
  */
@@ -14,14 +15,19 @@ import { apiError, httpStatusOf, problemOf } from "../error.ts";
 import { type Handlers, type HttpReply, type Route, type RouteName, routes, type Subscribe } from "../routes.ts";
 import { matchPath, readFields } from "./request.ts";
 
-// Not `import`, which would eagerly load all the module's dependencies: 13 MB and 50 ms (decision 0007).
+// An `import` of node:http would eagerly load all its dependencies, which costs 13 MB and 50 ms (decision 0007).
 const { createServer } = process.getBuiltinModule("node:http");
 
 const connectionsMax = 256;
 const requestMs = 10_000;
-/** Room for URLs with the longest parameters, at up to 12 bytes for a character. Node refuses more than this without a problem body. */
+/**
+ * The maximum size of URL and headers. It fits the longest parameters, at up to 12 percent-encoded bytes for each
+ * character. Node itself refuses a larger request, without an RFC 9457 problem in the body.
+ */
 const headerBytesMax = 1024 * 1024;
+/** A client of the event stream is disconnected when more than this many bytes wait for it. */
 const unreadBytesMax = 1024 * 1024;
+/** The interval between keep-alive comments in the event stream. */
 const beatMs = 15_000;
 
 /** Serves the routes that have a handler. Errors without a code go to `onFault`, and the answer is API_INTERNAL. */
@@ -40,7 +46,7 @@ export function createApiServer(handlers: Partial<Handlers>, onFault: (error: un
   return server;
 }
 
-/** The listener for a server's requests. */
+/** Returns the request listener of an HTTP server that serves `handlers`. Errors without a code go to `onFault`. */
 export function answererOf(
   handlers: Partial<Handlers>,
   onFault: (error: unknown) => void,
@@ -56,8 +62,8 @@ export function answererOf(
 }
 
 /**
- * Listens on the socket's path. Replaces a socket that a dead router left. Only root may connect, and the members of the group
- * `weave` if `groupFile` has it.
+ * Listens on the socket's path. Replaces a socket that a dead router left. Only root may connect, and the members of
+ * the group `weave` if `groupFile` has it.
  * @throws ROUTER_ALREADY_RUNNING
  */
 export async function listenOn(server: Server, socket: string, groupFile = "/etc/group"): Promise<void> {
@@ -122,7 +128,8 @@ function sendEvents(response: ServerResponse, subscribe: Subscribe<{ readonly na
   };
   // JSON does not escape U+2028, at which some readers end a line.
   const stop = subscribe((event) => write(`event: ${event.name}\ndata: ${escapeControls(JSON.stringify(event))}\n\n`));
-  // Finds connections that broke silently. The first comment shows the client that it gets events from now on.
+  // Periodic SSE comments detect connections that broke silently. The first comment tells the client that its
+  // subscription is active.
   const beat = setInterval(() => write(":\n\n"), beatMs);
   write(":\n\n");
   response.once("close", () => {
@@ -145,13 +152,14 @@ function send(response: ServerResponse, type: string, { status, text, headers }:
     ...headers,
     "content-length": Buffer.byteLength(text),
     "cache-control": "no-store",
-    // A request can cross the closing of an idle connection, and Docker then repeats it without its body (moby issue 39331).
+    // Disable keep-alive: a request can race with the closing of an idle connection, and Docker then repeats the
+    // request without its body (moby issue 39331).
     connection: "close",
   });
   response.end(text);
 }
 
-/** Undefined when the host has no such group. */
+/** Returns the id of a Unix group, or undefined if the group file does not list it or cannot be read. */
 function groupId(name: string, groupFile: string): number | undefined {
   try {
     const line = readFileSync(groupFile, "utf8")

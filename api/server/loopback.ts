@@ -7,15 +7,15 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { isIp } from "../../base/ip.ts";
 
 /**
- * Whether a request's `Host` is an address or `localhost`. A web page whose name was made to lead here (DNS rebinding) asks by
- * that name, and its browser would let it read the answer.
+ * Whether a request's `Host` header is an IP address or `localhost`. This defeats DNS rebinding: a web page whose name
+ * was made to resolve to loopback sends that name as `Host`, and its browser would let it read the response.
  */
 export function isAskedByAddress(host: string | undefined): boolean {
   const name = (host ?? "").replace(/:\d+$/, "");
   return name === "" || name === "localhost" || isIp(name.replace(/^\[|\]$/g, ""));
 }
 
-/** @throws the system's error when it cannot listen */
+/** Makes the server listen on a TCP endpoint. @throws the system's error if it cannot listen */
 export async function listenAt(server: Server, { host, port }: Endpoint): Promise<void> {
   await once(server.listen({ host, port, exclusive: true }), "listening");
   // A failed accept (no memory, too many files) must not end the router. The client retries.

@@ -1,16 +1,18 @@
 /** Reads a request as its route describes it: parameters of the path, and the query or the JSON body. */
 import type { IncomingMessage } from "node:http";
-import * as v from "valibot";
-import { type Fields, isFields, mustBe } from "../../base/fields.ts";
+import type * as v from "valibot";
+import { match } from "../../base/json/read.ts";
+import { type Fields, isFields } from "../../base/json/values.ts";
 import { apiError, invalidField } from "../error.ts";
 import type { Route } from "../routes.ts";
 
 const bodyBytesMax = 64 * 1024;
 const segmentLengthMax = 4_096;
 
-/** The values of a pattern's `{names}`; undefined: the path does not match. */
+/** Returns the values of the pattern's `{name}` segments in the path, or undefined if the path does not match. */
 export function matchPath(pattern: string, path: string): Fields | undefined {
-  const [wanted, given] = [pattern.split("/"), path.split("/")];
+  const wanted = pattern.split("/");
+  const given = path.split("/");
   if (wanted.length !== given.length) return undefined;
   const parameters: Record<string, string> = {};
   for (const [at, part] of wanted.entries()) {
@@ -34,7 +36,7 @@ function decode(text: string): string | undefined {
   }
 }
 
-/** The request as `route.request` has it. @throws API_REQUEST_INVALID */
+/** Reads the request's fields, and validates them against the schema `route.request`. @throws API_REQUEST_INVALID */
 export async function readFields(route: Route, request: IncomingMessage, parameters: Fields): Promise<unknown> {
   const body = parseBody(await readBody(request, route.bodyBytesMax ?? bodyBytesMax));
   if (route.request === undefined) return undefined;
@@ -85,7 +87,7 @@ async function readBody(request: IncomingMessage, bytesMax: number): Promise<str
   return Buffer.concat(chunks).toString("utf8");
 }
 
-/** @throws API_REQUEST_INVALID when it is not a JSON object */
+/** Parses a request's body. An empty body has no fields. @throws API_REQUEST_INVALID if it is not a JSON object */
 function parseBody(text: string): Fields {
   if (text === "") return {};
   let value: unknown;
@@ -98,28 +100,10 @@ function parseBody(text: string): Fields {
   throw invalidField("the body", "the body must be a JSON object");
 }
 
-/** A request's fields as the schema has them, and no others. @throws API_REQUEST_INVALID with the first field that is wrong */
+/** Validates a request's fields, and drops unknown ones. @throws API_REQUEST_INVALID with the first invalid field */
 export function readRequest(schema: v.GenericSchema, fields: unknown): unknown {
-  const result = v.safeParse(schema, fields, { abortEarly: true, abortPipeEarly: true, message: wanted });
-  if (result.success) return result.output;
-  const [issue] = result.issues;
-  const field = v.getDotPath(issue) ?? "the body";
-  const problem = issue.input === undefined ? "is missing" : mustBe(issue.message, issue.input);
-  throw invalidField(field, `${field} ${problem}`);
-}
-
-/** For schemas without a message of their own. */
-function wanted({ type, expected }: v.BaseIssue<unknown>): string {
-  const names: Readonly<Record<string, string>> = {
-    string: "a string",
-    boolean: "true or false",
-    integer: "a whole number",
-    number: "a number",
-    array: "a list",
-    object: "a JSON object",
-    loose_object: "a JSON object",
-    record: "a JSON object",
-    picklist: `one of ${expected?.replace(/[()"]/g, "").replaceAll(" | ", ", ")}`,
-  };
-  return names[type] ?? String(expected);
+  const result = match(schema, fields);
+  if ("output" in result) return result.output;
+  const field = result.path.map(({ key }) => key).join(".") || "the body";
+  throw invalidField(field, `${field} ${result.problem}`);
 }

@@ -298,6 +298,7 @@ export namespace members {
         addresses: string[];
         address: number;
         prefixLength: number;
+        cluster: string;
         static encode(message: members.Token.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Token & members.Token.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -310,6 +311,7 @@ export namespace members {
             addresses?: (string[]|null);
             address?: (number|null);
             prefixLength?: (number|null);
+            cluster?: (string|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Token.$Properties;

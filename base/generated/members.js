@@ -1342,6 +1342,7 @@ export const members = $root.members = (() => {
         Token.prototype.addresses = $util.emptyArray;
         Token.prototype.address = 0;
         Token.prototype.prefixLength = 0;
+        Token.prototype.cluster = "";
 
         Token.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1361,6 +1362,8 @@ export const members = $root.members = (() => {
                 writer.uint32(37).fixed32(message.address);
             if (message.prefixLength != null && $Object.hasOwnProperty.call(message, "prefixLength") && message.prefixLength !== 0)
                 writer.uint32(40).uint32(message.prefixLength);
+            if (message.cluster != null && $Object.hasOwnProperty.call(message, "cluster") && message.cluster !== "")
+                writer.uint32(50).string(message.cluster);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1436,6 +1439,15 @@ export const members = $root.members = (() => {
                             message.prefixLength = value;
                         else
                             delete message.prefixLength;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.cluster = value;
+                        else
+                            delete message.cluster;
                         continue;
                     }
                 }

@@ -1,4 +1,4 @@
-/** Removes a container's interface without the router. The kernel removes the container's end with the port. */
+/** Removes a container's interface without the router. Deleting the host's end of the veth pair deletes both ends. */
 #pragma once
 
 #include <dirent.h>
@@ -11,7 +11,11 @@
 #include "json.h"
 #include "router.h"
 
-/** The name of the interface's row in the endpoint table (host/endpoint-files.ts), which is that of its port. Empty: there is none. */
+/**
+ * Returns the name of the host's end (the port) of the container's interface `name`, or "" if there is none.
+ * It searches the router's table of attached interfaces, the endpoint table. Each row of that table is a file that is
+ * named after its port (host/containers/endpoint-files.ts).
+ */
 inline std::string portOf(const std::string &container, const std::string &name) {
   const std::string table = runDirectory() + "/endpoints/";
   dirent **entries = nullptr;
@@ -31,7 +35,7 @@ inline std::string portOf(const std::string &container, const std::string &name)
   return port;
 }
 
-/** 0 also when there is none, or the kernel's errno. */
+/** Deletes the container's interface `name`. Returns 0 if it was deleted or does not exist, else the kernel's errno. */
 inline int removeInterface(const std::string &container, const std::string &name) {
   const std::string port = portOf(container, name);
   if (port.empty()) return 0;

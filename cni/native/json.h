@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <string>
 
+/** Returns `text` as a JSON string literal. */
 inline std::string quoted(const std::string &text) {
   std::string json = "\"";
   char escaped[8];
@@ -18,7 +19,7 @@ inline std::string quoted(const std::string &text) {
   return json + "\"";
 }
 
-/** The raw text of a top-level key's value, quotes included; empty if the key is missing. */
+/** Returns the raw JSON text of a top-level key's value, quotes included, or "" if the key is missing. */
 inline std::string valueOf(const std::string &object, const std::string &key) {
   constexpr const char *kBlanks = " \t\r\n";
   constexpr size_t kNone = std::string::npos;

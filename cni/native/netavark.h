@@ -15,7 +15,7 @@
 
 namespace netavark {
 
-/** Less than the 90 seconds after which systemd gives up on a container's unit. */
+/** How long to wait for a starting router. Less than the 90 seconds after which systemd fails a container's unit. */
 constexpr int kRouterStartSeconds = 60;
 
 inline int fail(const std::string &message) {
@@ -23,18 +23,21 @@ inline int fail(const std::string &message) {
   return 1;
 }
 
-/** Rootless podman runs us as root of a user namespace, with the real user in this variable. */
+/** Rootless podman runs the plugin as root of a user namespace, and passes the real user's id in the environment. */
 inline bool isRootless() {
   const std::string user = environment("_CONTAINERS_ROOTLESS_UID");
   return geteuid() != 0 || (!user.empty() && user != "0");
 }
 
-/** The unit is active from its first moment, some seconds before the router answers. */
+/** Whether weave.service is active. The unit is active as soon as it starts, some seconds before the router answers. */
 inline bool isRouterStarting() {
   return environment("WEAVE_RUN_DIR").empty() && system("systemctl is-active --quiet weave.service 2>/dev/null") == 0;
 }
 
-/** Waits only for a router that starts: podman holds a lock on all its networks meanwhile. False with errno. */
+/**
+ * Sends `request` to the router. Retries only while the router is starting, because podman holds a lock on all its
+ * networks meanwhile. Returns false and sets errno on failure.
+ */
 inline bool askWhenStarted(const std::string &request, Answer &answer) {
   for (int waited = 0; !ask("/v1/netavark", request, answer); waited++) {
     const int why = errno;
@@ -45,7 +48,10 @@ inline bool askWhenStarted(const std::string &request, Answer &answer) {
   return true;
 }
 
-/** Lets a container end without a router. The next router releases its address (features/containers/vanished.ts). */
+/**
+ * Removes the interface while no router runs, so that the container can stop. The next router releases the container's
+ * address (features/containers/vanished.ts). Returns the exit status.
+ */
 inline int removeAlone(const std::string &input) {
   const auto text = [](const std::string &value) { return value.size() < 2 ? "" : value.substr(1, value.size() - 2); };
   const std::string name = text(valueOf(valueOf(input, "network_options"), "interface_name"));
@@ -53,6 +59,7 @@ inline int removeAlone(const std::string &input) {
   return error == 0 ? 0 : fail("cannot remove the interface " + name + ": " + strerror(error));
 }
 
+/** Runs one command of netavark's plugin API, and returns the exit status. */
 inline int run(const std::string &command, const std::string &netns) {
   const bool isTeardown = command == "teardown";
   if (!isTeardown && command != "create" && command != "setup" && command != "info")

@@ -1,11 +1,12 @@
 /**
- * The executable of the CNI plugins `weave-net` and `weave-ipam`, and of podman's plugin `weave` (netavark.h); its name selects
- * one. It decides nothing: it hands the request to the router's socket, as HTTP, and prints the answer. So a new router brings a
- * new plugin with it. Linked statically, because it runs in whatever mount namespace the runtime has.
+ * The executable of the CNI plugins `weave-net` and `weave-ipam`, and of podman's plugin `weave` (netavark.h). The name
+ * under which it is called selects the plugin. The executable decides nothing: it sends the request to the router's
+ * socket, as HTTP, and prints the reply. So upgrading the router also upgrades the plugins' behaviour. The executable
+ * is linked statically, because it runs in whatever mount namespace the runtime has.
  *
  * It does two things that need the runtime's environment: it keeps the container's namespace open, which the router enters
- * through /proc, and it runs the network's IPAM plugins (`weave-run` in the answer) and returns their output with the next
- * request. If no router answers, it also removes interfaces by itself.
+ * through /proc, and it runs the network's IPAM plugins (the reply's header `weave-run`) and returns their output with
+ * the next request. If no router answers, it also removes interfaces by itself.
  *
  * Exit status 0: done; 1: refused or failed, with the specification's error object on standard output.
  */
@@ -29,13 +30,16 @@
 
 namespace {
 
-/** The specification's numbers of errors that need no router. */
+/** The CNI specification's numbers for the errors that the executable reports by itself, without the router. */
 enum : int { kInvalidEnvironment = 4, kIoFailure = 5, kTryLater = 11, kNotAvailable = 50 };
 
-/** The versions of `cni/version.ts`; a test compares them. */
+/** The supported CNI versions. A test checks that they equal those in `cni/version.ts`. */
 constexpr const char *kVersions = R"(["0.3.0","0.3.1","0.4.0","1.0.0","1.1.0"])";
 
-/** An answer may ask to run a program, and its output is an answer again: GC takes one for each container that was forgotten. */
+/**
+ * The maximum number of requests to the router in one CNI call. A reply may ask to run an IPAM plugin, whose output
+ * goes into the next request. GC needs one such round for each container that the runtime has forgotten.
+ */
 constexpr int kRoundsMax = 1000;
 
 /** The raw `cniVersion` of the configuration, quotes included. Defaults to the oldest supported version. */
@@ -51,7 +55,7 @@ int fail(const std::string &config, int code, const std::string &message, const 
   return 1;
 }
 
-/** The first executable of that name in the folders of CNI_PATH; empty when there is none. */
+/** Returns the path of the first executable called `name` in the directories of CNI_PATH, or "" if there is none. */
 std::string findProgram(const std::string &name) {
   const std::string folders = environment("CNI_PATH") + ":";
   for (size_t from = 0, to; (to = folders.find(':', from)) != std::string::npos; from = to + 1) {
@@ -63,7 +67,10 @@ std::string findProgram(const std::string &name) {
 
 using Variables = std::initializer_list<std::pair<const char *, std::string>>;
 
-/** Runs a delegated plugin in our environment, with `changed` applied. Returns its exit status. */
+/**
+ * Runs a delegated plugin with this process's environment and the non-empty variables of `changed`.
+ * Returns its exit status: 127 if the plugin was not found, 126 if it could not be started or was killed.
+ */
 int runPlugin(const std::string &name, Variables changed, const std::string &input, std::string &output) {
   const std::string path = findProgram(name);
   int in[2], out[2];
@@ -93,14 +100,15 @@ int runPlugin(const std::string &name, Variables changed, const std::string &inp
 }
 
 /**
- * DEL without a router, so that containers can always stop. Removes the interface. The router frees the mesh's addresses when it
- * finds the interface missing (features/containers/vanished.ts); another IPAM plugin gets a DEL.
+ * Handles DEL without a router, so that containers can always stop. Removes the interface. The router frees the mesh's
+ * addresses when it finds the interface missing (features/containers/vanished.ts). A delegated IPAM plugin gets a DEL.
  */
 int removeAlone(const std::string &config) {
   const int error = removeInterface(environment("CNI_CONTAINERID"), environment("CNI_IFNAME"));
   if (error != 0) return fail(config, kTryLater, "no router answers, and the interface stays", strerror(error));
   const std::string type = valueOf(valueOf(config, "ipam"), "type");
-  // The interface plugin would run itself without end; nothing was ever added with it.
+  // There is nothing to release without a delegated IPAM plugin. That includes a configuration that names weave-net as
+  // its own IPAM plugin: it would run itself endlessly, so ADD has refused it.
   if (type.size() <= 2 || type == "\"weave-ipam\"" || type.find("weave-net") != std::string::npos) return 0;
   const std::string program = type.substr(1, type.size() - 2);
   std::string output;
@@ -113,7 +121,7 @@ int removeAlone(const std::string &config) {
   return 1;
 }
 
-/** The request's fields that are the same in every round. */
+/** Returns the start of the JSON request, without the closing brace: the fields that are the same in every round. */
 std::string requestOf(const std::string &program, const std::string &config) {
   std::string request = "{\"plugin\":" + quoted(program);
   const char *const names[][2] = {{"command", "CNI_COMMAND"},  {"containerId", "CNI_CONTAINERID"}, {"netns", "CNI_NETNS"},
@@ -139,7 +147,7 @@ int main(int count, char **arguments) {
     return fail(config, kIoFailure, "the network configuration cannot be read from standard input", strerror(errno));
   }
   if (command == "VERSION") {
-    // Without a router, too: a runtime asks before it lists a network.
+    // VERSION must work without a router, because a runtime asks for it before it lists a network.
     print("{\"cniVersion\":" + versionIn(config) + ",\"supportedVersions\":" + std::string(kVersions) + "}\n");
     return 0;
   }
@@ -150,7 +158,7 @@ int main(int count, char **arguments) {
     if (!ask("/v1/cni", request + brought + "}", answer)) {
       if (command == "DEL" && program == "weave-net") return removeAlone(config);
       return fail(config, command == "STATUS" ? kNotAvailable : kTryLater, "no router answers on " + socketPath(),
-                  std::string(strerror(errno)) + "; weave launch starts one, weave status says how it is");
+                  std::string(strerror(errno)) + "; start the router with weave launch, or check it with weave status");
     }
     if (answer.status == 200 || answer.status == 422) {
       print(answer.body);
@@ -169,5 +177,6 @@ int main(int count, char **arguments) {
     brought = ",\"carried\":" + quoted(answer.header("weave-carried")) + ",\"delegated\":{\"command\":" + quoted(ran) +
               ",\"status\":" + std::to_string(status) + ",\"output\":" + quoted(output) + "}";
   }
-  return fail(config, kTryLater, "the router asked for too much", "are plugin and router of the same release?");
+  return fail(config, kTryLater, "the router asked the plugin to run too many other plugins",
+              "are plugin and router of the same release?");
 }

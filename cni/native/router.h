@@ -16,7 +16,10 @@
 
 constexpr size_t kConfigBytesMax = 8 << 20;
 constexpr size_t kAnswerBytesMax = 8 << 20;
-/** An address may have to come from another host; the router itself gives up earlier. */
+/**
+ * How long to wait for the router's reply. The router may have to get an address from another host. Its own timeout for
+ * that is shorter than this one.
+ */
 constexpr int kAnswerSeconds = 90;
 
 inline std::string environment(const char *name) {
@@ -61,7 +64,7 @@ struct Answer {
   std::string headers;
   std::string body;
 
-  /** The value of a header; empty when there is none. Names as the router writes them, in lower case. */
+  /** Returns the value of a header, or "" if it is missing. `name` must be in lower case, as the router writes it. */
   std::string header(const std::string &name) const {
     size_t at = headers.find("\r\n" + name + ": ");
     if (at == std::string::npos) return "";
@@ -77,7 +80,10 @@ inline std::string runDirectory() {
 
 inline std::string socketPath() { return runDirectory() + "/weave.sock"; }
 
-/** Returns false with errno unless a complete answer arrived. */
+/**
+ * Posts the JSON `body` to `route` on the router's socket. Returns false and sets errno unless a complete reply
+ * arrived.
+ */
 inline bool ask(const std::string &route, const std::string &body, Answer &answer) {
   const std::string path = socketPath();
   sockaddr_un address{};
@@ -100,12 +106,15 @@ inline bool ask(const std::string &route, const std::string &body, Answer &answe
   answer.status = atoi(text.c_str() + 9);
   answer.headers = text.substr(0, end + 2);
   answer.body = text.substr(end + 4);
-  // A router that ended while it answered.
+  // A truncated body means that the router exited while it was replying.
   if (answer.body.size() != strtoul(answer.header("content-length").c_str(), nullptr, 10)) return errno = ECONNRESET, false;
   return true;
 }
 
-/** The fields by which the router finds a network namespace; empty when there is none. It stays open as long as we live. */
+/**
+ * Opens the network namespace at `path`, and returns the JSON fields by which the router finds it, or "" if it cannot
+ * be opened. The descriptor stays open until the process exits, because the router enters the namespace through /proc.
+ */
 inline std::string namespaceFields(const std::string &path) {
   struct stat file {};
   const int netns = open(path.c_str(), O_RDONLY | O_CLOEXEC);

@@ -1,13 +1,15 @@
 /**
- * The nftables rules of the flood filter (decision 0055). A packet to one of weave's ports is from a *stranger* unless it names
- * one of this host's sessions (the sleeve), or comes from a peer's address (control connections and VXLAN).
+ * The nftables rules of the flood filter (docs/design/datapath.md#the-flood-filter). A packet to one of weave's ports
+ * is from a *stranger* unless it carries the index of one of this host's sessions (in the sleeve, weave's UDP tunnel),
+ * or comes from a peer's address (for control connections and VXLAN).
  *
- * - The stage `input_limit` sees only packets that are delivered to this host. When strangers send too much, it adds the destination to
- *   `flooded`.
- * - The stage `flood_limit` runs before connection tracking and routing. It gives strangers a budget for a flooded address, and drops the rest.
- *   It exists only during a flood, because with br_netfilter each packet of a container would pass it three times.
+ * - The stage `input_limit` sees only packets that are delivered to this host. When strangers send too much, it adds
+ *   the destination address to the set `flooded`.
+ * - The stage `flood_limit` runs before connection tracking and routing. It rate-limits strangers' packets to a flooded
+ *   address. It exists only during a flood, to save CPU time: with br_netfilter each packet of a container would pass
+ *   it three times.
  *
- * So nothing is dropped without a flood, and nothing that the host only forwards to another address.
+ * So nothing is dropped without a flood, and packets that the host only forwards to another address are never dropped.
  */
 
 import { familyOf, type IpFamily, ipFamilies } from "../../base/ip.ts";
@@ -29,35 +31,44 @@ import {
 import { addressType } from "../../host/nftables/types.ts";
 
 export const floodTable = sectionOf("inet", "flood");
-/** `excess`: packets beyond `budgets.flood`. */
+/** The names of the filter's nftables counters. `excess` counts strangers' packets above the rate `budgets.flood`. */
 export const floodCounters = { dropped: dropCounter("flood"), excess: "excess" } as const;
 
 export interface FloodPorts {
-  /** TCP of control connections, UDP of the sleeve. */
+  /** The port number of the control connections (TCP) and of the sleeve (UDP). */
   readonly control: number;
-  /** Undefined where the port may belong to another program. */
+  /** The UDP port of VXLAN. Undefined if weave does not use it, so that it may belong to another program. */
   readonly vxlan: number | undefined;
 }
 
 /** The senders that are not strangers. */
 export interface Known {
-  /** Local indexes, also those of probes. They are random, so a stranger that forges a peer's address must also see the peer's packets. */
+  /**
+   * The local indexes of this host's sessions and probes. They are random, so forging a peer's address is not enough:
+   * an attacker must also see the peer's packets.
+   */
   readonly sessions: ReadonlySet<number>;
-  /** Underlay addresses. */
+  /** The peers' underlay addresses. */
   readonly peers: ReadonlySet<string>;
 }
 
-/** Packets a second. */
+/** The rate limits for strangers' packets, in packets a second. */
 export const budgets = {
   /** More than this from all strangers together is a flood. */
   flood: { packets: 1_000, burst: 2_000 },
-  /** For all strangers. It lets the first datagrams of a new session pass until the filter knows it. */
+  /** The UDP limit for all strangers together. It leaves room for a new session that the filter does not know. */
   udp: { packets: 500, burst: 1_000 },
-  /** For each last byte of the source address, and for SYNs apart from other segments: a joining host shares it with few others. */
+  /**
+   * The TCP limit. Senders are grouped by the last byte of their address, and each group has one limit for SYNs and one
+   * for other segments. So a joining host shares its limit with few other senders.
+   */
   tcp: { packets: 50, burst: 50 },
 } as const satisfies Record<string, Limit>;
 
-/** The rules stop dropping this long after the last write: without a router the list of peers becomes outdated. */
+/**
+ * The lease of the rules: they stop dropping this long after the router last wrote them, because their list of peers
+ * becomes outdated while no router runs.
+ */
 export const leaseMs = 90_000;
 const floodedMs = 10_000;
 
@@ -85,11 +96,14 @@ const dropped = [drop("flood")];
 const isUdp = match("meta l4proto", "==", "udp");
 const isTcp = match("meta l4proto", "==", "tcp");
 const isSyn = match("tcp flags", "==", "syn");
-/** The first test of a rule, because it is the cheapest. */
+/** Matches the destination port. Rules test it first, because it is the cheapest test. */
 const isPort = (port: number) => match("th dport", "==", port);
 const numbersOf = ({ control, vxlan }: FloodPorts) => (vxlan === undefined ? [control] : [vxlan, control]);
 
-/** Sends strangers' packets to `chain`. The rules for containers' traffic come first. */
+/**
+ * Returns the rules that send strangers' packets to `chain`. The rules for VXLAN and for the UDP tunnel come first,
+ * because these carry the containers' traffic.
+ */
 function strangersTo(chain: string, { control, vxlan }: FloodPorts): readonly Rule[] {
   const acceptPeers = (port: number) =>
     families.map(({ ip, peers }) => [isPort(port), match(`${ip} saddr`, "==", set(peers.name)), accept]);
@@ -98,7 +112,8 @@ function strangersTo(chain: string, { control, vxlan }: FloodPorts): readonly Ru
     [isPort(control), isUdp, match("@th,96,32", "==", set(sessions.name)), accept],
     [isPort(control), isUdp, goto(chain)],
     ...acceptPeers(control),
-    // A front on this host forwards members and strangers alike. The router limits each of its clients.
+    // Accept loopback: a reverse proxy on this host forwards members and strangers alike, so the filter cannot tell
+    // them apart. The router itself limits each client of the proxy.
     [isPort(control), match("iifname", "==", "lo"), accept],
     [isPort(control), isTcp, goto(chain)],
   ];
@@ -116,7 +131,7 @@ function detectRules(): readonly Rule[] {
 
 function budgetRules(): readonly Rule[] {
   const bySource = (kind: "syns" | "segments") =>
-    families.map((one) => [update(one[kind].name, `${one.ip} saddr & last byte`, over(budgets.tcp)), ...dropped]);
+    families.map((sets) => [update(sets[kind].name, `${sets.ip} saddr & last byte`, over(budgets.tcp)), ...dropped]);
   return [
     [isUdp, over(budgets.udp), ...dropped],
     [isUdp, accept],
@@ -126,7 +141,7 @@ function budgetRules(): readonly Rule[] {
   ];
 }
 
-/** The whole filter; with `isDropping` also the stage `flood_limit`. */
+/** Returns the filter's nftables rules. They only detect floods, unless `isDropping` adds the stage `flood_limit`. */
 export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean): TableSpec {
   const toFlooded = (port: number) =>
     families.map(({ ip, flooded }) => [isPort(port), match(`${ip} daddr`, "==", set(flooded.name)), goto("sort")]);
@@ -145,7 +160,7 @@ export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean)
     sets: [
       setOf(leasedPorts, numbersOf(ports)),
       setOf(sessions, known.sessions),
-      ...families.flatMap((one) => [setOf(one.peers, peersOf(one.family)), one.flooded, one.syns, one.segments]),
+      ...families.flatMap((sets) => [setOf(sets.peers, peersOf(sets.family)), sets.flooded, sets.syns, sets.segments]),
     ],
     chains: isDropping ? [...detecting, ...dropping] : detecting,
   };

@@ -1,22 +1,23 @@
 /**
- * The flood filter in the drivers of the underlay's interfaces (`host/native/flood-filter.bpf.c`), in front of its nftables
- * rules. A driver cannot know which packets the host forwards, so here the budgets always hold for packets to the
- * host's own addresses. The program ends with the process, and the rules remain.
+ * The flood filter's XDP program (`host/native/flood-filter.bpf.c`). It runs in the drivers of the underlay's
+ * interfaces, before the nftables rules. A driver cannot know which packets the host forwards, so here the rate limits
+ * always apply to packets for the host's own addresses. When the router exits, the program is detached, and only the
+ * nftables rules remain.
  */
 
 import { closeSync } from "node:fs";
 import { WeaveError } from "../../base/error.ts";
 import { familyOf } from "../../base/ip.ts";
-import { attachXdp, deleteElement, loadBpf, readElement, setElement } from "../../host/bpf.ts";
+import { attachXdp, deleteElement, loadBpf, readElement, setElement } from "../../host/filter/bpf.ts";
 import type { Limit } from "../../host/nftables/rules.ts";
 import { bytesOf } from "../../host/nftables/types.ts";
-import type { UnderlayDevice } from "../../host/underlay-devices.ts";
+import type { UnderlayDevice } from "../../host/underlay/underlay-devices.ts";
 import { budgets, type FloodPorts, type Known } from "./flood-filter-rules.ts";
 
 const onlyIndex = Buffer.alloc(4);
 const present = Buffer.alloc(1);
 
-/** By errno. */
+/** The explanation for users of each errno with which attaching the XDP program can fail. */
 const refusals: Readonly<Record<string, string>> = {
   EBUSY: "another XDP program is attached",
   EEXIST: "another XDP program is attached",
@@ -28,14 +29,14 @@ export class XdpFilter {
   readonly #sessions = mirror(this.#loaded.sessions, (index: number) => bytesOf("session_index", index));
   readonly #peers = mirror(this.#loaded.peers, addressKey);
   readonly #own = mirror(this.#loaded.own, addressKey);
-  /** By interface index. */
+  /** The BPF links that attach the program to interfaces, by interface index. */
   readonly #links = new Map<number, { readonly name: string; readonly descriptor: number }>();
 
   runsOn({ index }: UnderlayDevice): boolean {
     return this.#links.has(index);
   }
 
-  /** `own`: this host's addresses. @throws HOST_BPF_REFUSED */
+  /** Updates the program's maps. `own` has this host's addresses. @throws HOST_BPF_REFUSED */
   write(ports: FloodPorts, known: Known, own: ReadonlySet<string>): void {
     this.#sessions(known.sessions);
     this.#peers(known.peers);
@@ -50,8 +51,8 @@ export class XdpFilter {
   }
 
   /**
-   * Attaches the program where it is missing, and returns why interfaces refused. It stays on an interface that no longer leads to a
-   * peer, because many drivers reset the link for each change.
+   * Attaches the program to the interfaces that lack it, and returns a reason for each interface that refused. The
+   * program stays on an interface that no longer leads to a peer, because many drivers reset the link at each change.
    */
   attach(devices: readonly UnderlayDevice[]): readonly string[] {
     return devices.flatMap(({ name, index }) => {
@@ -68,7 +69,7 @@ export class XdpFilter {
     });
   }
 
-  /** Packets, since the program was loaded. */
+  /** Returns the number of packets that the XDP program has dropped since it was loaded. */
   dropped(): number {
     return Number(readElement(this.#loaded.dropped, onlyIndex, 8).readBigUInt64LE());
   }
@@ -100,7 +101,7 @@ function addressKey(address: string): Uint8Array {
   return Buffer.concat([Buffer.alloc(10), Buffer.from([0xff, 0xff]), bytesOf("ipv4_addr", address)]);
 }
 
-/** The program's `struct budget`. */
+/** Converts a rate limit to the program's `struct budget`: the nanoseconds per packet, and those of a whole burst. */
 function nanosecondsOf({ packets, burst }: Limit): readonly bigint[] {
   const interval = 1_000_000_000n / BigInt(packets);
   return [interval, interval * BigInt(burst)];

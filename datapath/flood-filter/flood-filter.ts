@@ -1,20 +1,20 @@
 /**
- * Keeps the flood filter (`datapath/flood-filter/flood-filter-rules.ts`, `datapath/flood-filter/flood-filter-xdp.ts`) informed of this host's sessions and peers. A filter
- * that cannot be written is removed, because an outdated one would treat peers as strangers.
+ * Keeps the flood filter (flood-filter-rules.ts, flood-filter-xdp.ts) informed of this host's sessions and peers.
+ * If the filter cannot be updated it is removed, because an outdated filter would treat peers as strangers.
  */
 
 import type { FloodFilterView } from "../../api/status.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
+import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
 import { isIp } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
-import type { Task } from "../../host/periodic.ts";
 import { coalesced } from "../../host/serialize.ts";
-import { ownAddresses, type UnderlayDevice } from "../../host/underlay-devices.ts";
+import type { Task } from "../../host/system/periodic.ts";
+import { ownAddresses, type UnderlayDevice } from "../../host/underlay/underlay-devices.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
 import type { FastPathSettings } from "../kernel/fast-path.ts";
 import { guardTable, setsOf } from "../kernel/fast-path-rules.ts";
@@ -31,14 +31,14 @@ import {
 } from "./flood-filter-rules.ts";
 import { XdpFilter } from "./flood-filter-xdp.ts";
 
-/** The kernel does not announce that a counter has grown. */
+/** How often the counter that reveals a flood is polled. The kernel sends no event when a counter grows. */
 const checkEveryMs = 5_000;
-/** How long dropping continues after the last sign of a flood, so that one that returns is dropped at once. */
+/** How long dropping continues after the last sign of a flood, so that a flood that resumes is dropped at once. */
 const keepDroppingMs = 10 * 60_000;
 const owner = "flood filter";
 const formerNeighboursMax = 1_024;
 
-/** Never throws: rules that remain stop dropping when their lease ends. */
+/** Removes the filter's rules. It never throws: rules that remain stop dropping by themselves after `leaseMs`. */
 export async function removeFloodFilter(): Promise<void> {
   await kernelOf()
     .set(owner, { tables: [{ ...floodTable, chains: [] }] })
@@ -61,26 +61,35 @@ export class FloodFilter {
   readonly #mode: FloodFilterView["mode"];
   readonly #vxlanPort: number;
   readonly #report: (event: EventOutput) => void;
-  /** When each session of the datapath process ends at the latest, by local index. The process removes some by itself. */
+  /**
+   * For each session's local index, the time by which the session has certainly ended. Entries need this expiry,
+   * because the datapath process removes some sessions without a command from the router.
+   */
   readonly #sessions = new Map<number, Millis>();
   #probeIndexes: readonly number[] = [];
-  /** The datapath process has reported the sessions of the earlier router. */
+  /** Whether the datapath process has reported the sessions that it has from an earlier router. */
   #isComplete = false;
   /** The addresses of control connections, by peer. */
   readonly #neighbours = new Map<PeerKey, string>();
-  /** Addresses of ended connections, oldest first. A peer behind a NAT must dial again itself, also during a flood of SYNs. */
+  /**
+   * The addresses of ended control connections, oldest first. They do not count as strangers, because a peer behind a
+   * NAT must be able to reconnect by itself even during a SYN flood.
+   */
   readonly #formerNeighbours = new Map<string, true>();
   #fastPath: FastPathKernel | undefined;
-  /** Senders that the fast path's guard accepted at the last complete write. After a restart they are the earlier router's. */
+  /**
+   * The addresses from which the fast path's nftables rules accepted VXLAN when these rules were last read. They
+   * include addresses that an earlier router added.
+   */
   #guarded: readonly string[] = [];
   #ports: FloodPorts;
   #devices: readonly UnderlayDevice[] = [];
   #own: ReadonlySet<string> | undefined;
-  /** Grows three times in the length of a lease, and each time renews it. */
+  /** The revision of the rules. It increases three times per `leaseMs`, and each increase renews the rules' lease. */
   #revision = -1;
   /** The table's counter `excess` at the last check. */
   #excess = 0;
-  /** Undefined: there is no flood. */
+  /** The time until which strangers' packets are rate-limited. Undefined if there is no flood. */
   #dropsUntil: Millis | undefined;
   #xdp: XdpFilter | undefined;
   #problems: { rules?: string; xdp?: string } = {};
@@ -98,12 +107,14 @@ export class FloodFilter {
     this.#ports = { control: controlPort, vxlan: undefined };
   }
 
-  /** Before the datapath process is connected: the earlier router's table does not learn the new sessions. */
+  /**
+   * Removes the earlier router's filter, which would not learn new sessions. Call it before connecting the datapath.
+   */
   async begin(): Promise<void> {
     await removeFloodFilter();
   }
 
-  /** A message from the datapath process, or to it. */
+  /** Observes a message to or from the datapath process, to learn the indexes of sessions and probes. */
   message(message: FromProcess | ToProcess): void {
     if (message.kind === "probe-indexes") {
       this.#probeIndexes = message.indexes;
@@ -117,7 +128,7 @@ export class FloodFilter {
     void this.#write();
   }
 
-  /** `address`: the remote address of the control connection. */
+  /** Records a new control connection, so that its remote `address` does not count as a stranger. */
   neighbourUp(peer: PeerKey, address: string): void {
     this.#neighbours.set(peer, address.replace(/%.*/, ""));
     void this.#write();
@@ -146,7 +157,7 @@ export class FloodFilter {
     const [counters, ...flooded] = await Promise.all([
       listCounters(floodTable),
       ...floodedSets.map((set) => listElements(floodTable, set)),
-    ]).catch(() => [undefined] as const);
+    ]).catch(fallBackTo([undefined] as const, "flood-counters-are-unreadable"));
     return {
       mode: this.#mode,
       xdpInterfaces: this.#devices.filter((device) => this.#xdp?.runsOn(device)).map(({ name }) => name),
@@ -156,7 +167,7 @@ export class FloodFilter {
     };
   }
 
-  /** The rules stay for the datapath process, and drop a flood until their lease ends. */
+  /** Stops updates and the XDP program. The nftables rules keep protecting the datapath process for up to `leaseMs`. */
   close(): void {
     this.#isClosed = true;
     this.#closeXdp();
@@ -175,11 +186,12 @@ export class FloodFilter {
     this.#excess = excess;
   }
 
-  /** Never throws. */
+  /** Writes the filter to the kernel. It never throws: a failure is recorded in `#problems`. */
   async #writeNow(): Promise<void> {
     if (this.#mode === "off" || !this.#isComplete || this.#isClosed) return;
     const revision = Math.floor((3 * performance.now()) / leaseMs);
-    // The last reading may have come before the guard was written, or just after another program had removed it.
+    // The guard is the fast path's set of rules that accept VXLAN only from agreed peers. Read it again if it seemed
+    // absent: it may not have been written yet, or was briefly removed.
     const missesGuard = this.#ports.vxlan === undefined && (this.#fastPath?.peers.length ?? 0) > 0;
     if (revision !== this.#revision || missesGuard) await this.#readGuard();
     this.#revision = revision;
@@ -196,9 +208,11 @@ export class FloodFilter {
     }
   }
 
-  /** The VXLAN port is ours only while the guard exists. */
+  /** Reads the senders that the fast path's guard rules accept. The VXLAN port is ours only while these rules exist. */
   async #readGuard(): Promise<void> {
-    const lists = Object.values(setsOf).map(({ senders }) => listElements(guardTable, senders).catch(() => undefined));
+    const lists = Object.values(setsOf).map(({ senders }) =>
+      listElements(guardTable, senders).catch(fallBackTo(undefined, "vxlan-guard-is-unreadable")),
+    );
     const senders = await Promise.all(lists);
     this.#guarded = senders.flatMap((elements) => (elements ?? []).map(({ key }) => String(key[0])));
     this.#ports = { ...this.#ports, vxlan: senders.includes(undefined) ? undefined : this.#vxlanPort };
@@ -215,7 +229,7 @@ export class FloodFilter {
   #writeXdp(known: Known): void {
     try {
       const isNew = this.#own === undefined;
-      // It failed, and the host has not changed since.
+      // Loading the XDP program failed before. Do not retry until the host's addresses or interfaces change.
       if (this.#xdp === undefined && !isNew) return;
       this.#own ??= new Set(ownAddresses());
       this.#xdp ??= new XdpFilter();

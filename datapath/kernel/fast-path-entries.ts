@@ -1,26 +1,30 @@
 /**
- * Which peers and containers the fast path knows: the guard's sets, the steering's maps `macs`, and the VXLAN devices'
- * forwarding entries, which must agree. Changes come as differences and go in an order in which nothing is steered to
- * where no entry leads: steering off, entries, steering on. A remote container's MAC is also kept in the bridge behind
- * the TAP (`extern_learn`, which does not age): over the fast path no frame passes the TAP that would renew it.
- * Addresses are of either family, in the spelling of RFC 5952, as the kernel prints them. MACs are given with their
- * network (network-mac.ts).
+ * The fast path's entries in the kernel. There are three kinds, which must agree with each other:
+ * - the peers' addresses in the sets of the guard, the nftables rules that allow VXLAN only with these peers;
+ * - the containers' MACs in the nftables maps `macs`, which steer frames to a VXLAN device;
+ * - the VXLAN devices' forwarding entries.
+ * Only differences are applied, in an order that never steers a frame to a missing forwarding entry: first MACs leave
+ * the maps, then the other entries change, then MACs are added to the maps.
+ *
+ * A remote container's MAC is also pinned to the bridge's TAP port (`extern_learn`, which does not age), because on the
+ * fast path no frame arrives through the TAP device to refresh it. Addresses are of either family, in the spelling of
+ * RFC 5952, as the kernel prints them. MACs are given with their network (network-mac.ts).
  */
 
 import { familyOf, ipFamilies } from "../../base/ip.ts";
-import {
-  deleteMacEntries,
-  listForwardingEntries,
-  type MacEntry,
-  replaceMacEntries,
-} from "../../host/netlink/neighbour.ts";
 import {
   defaultNetwork,
   networkOfBridge,
   networkOfVxlanDevice,
   tapOf,
   vxlanDevicesOf,
-} from "../../host/network-devices.ts";
+} from "../../host/devices/network-devices.ts";
+import {
+  deleteMacEntries,
+  listForwardingEntries,
+  type MacEntry,
+  replaceMacEntries,
+} from "../../host/netlink/neighbour.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { type Counts, hasChain, type ListedElement, listElements } from "../../host/nftables/listing.ts";
 import type { Element, NamedSet } from "../../host/nftables/rules.ts";
@@ -29,18 +33,21 @@ import { guardTable, live, macsOf, setsOf, steeringTable } from "./fast-path-rul
 import { macIn, splitMac } from "./network-mac.ts";
 
 export interface FastPathEntries {
-  /** Underlay addresses that VXLAN leaves to and is taken from. */
+  /** The underlay addresses to which VXLAN may be sent, and from which it is accepted. */
   readonly addresses: ReadonlySet<string>;
-  /** A remote container's MAC, and the mark of the peer that it is behind (its short id). */
+  /** For each remote container's MAC, the packet mark of the peer that it is behind, which is the peer's short id. */
   readonly steered: ReadonlyMap<string, number>;
-  /** MACs of remote containers and of peers' bridges (for probes), and the underlay address that they are behind. */
+  /** The underlay address for each MAC of a remote container, and for each peer's bridge MAC, which probes use. */
   readonly forwarded: ReadonlyMap<string, string>;
 }
 
 export const noFastPathEntries: FastPathEntries = { addresses: new Set(), steered: new Map(), forwarded: new Map() };
 
 export interface FastPathCounters {
-  /** VXLAN datagrams, by the peer's underlay address, since it is in the set; probes are among them. A super-frame counts once. */
+  /**
+   * Counts of VXLAN datagrams, including probes, by the peer's underlay address, since the address entered the guard's
+   * set. A GSO super-frame counts once.
+   */
   readonly sent: ReadonlyMap<string, Counts>;
   readonly received: ReadonlyMap<string, Counts>;
 }
@@ -65,7 +72,7 @@ export async function listFastPathEntries(netns?: string): Promise<FastPathEntri
 }
 
 /**
- * Changes `present` into `wanted`. A failure leaves less steered, never more.
+ * Changes the kernel's entries from `present` to `wanted`. After a failure fewer MACs are steered to VXLAN, never more.
  * @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
  */
 export async function changeFastPathEntries(
@@ -93,12 +100,14 @@ export async function changeFastPathEntries(
   await changeElements(steeringTable, "addElements", arriving, netns);
 }
 
-/** Frames that were steered to the fast path lately, by mark. A recreated element starts at 0. */
+/**
+ * Counts the frames steered to the fast path, by the peer's mark. A count restarts at 0 if its element is recreated.
+ */
 export async function countSteered(netns?: string): Promise<ReadonlyMap<number, Counts>> {
   return countsOf<number>((await listElements(steeringTable, live, netns)) ?? []);
 }
 
-/** Undefined while the table is not there. */
+/** Reads the VXLAN traffic counters of each peer. Returns undefined while the guard's rules are not installed. */
 export async function countFastPath(netns?: string): Promise<FastPathCounters | undefined> {
   if (!(await hasChain(guardTable, "input_tunnels", netns))) return undefined;
   return {
@@ -111,7 +120,7 @@ function countsOf<Key>(elements: readonly ListedElement[]): ReadonlyMap<Key, Cou
   return new Map(elements.map(({ key: [key], counts = { packets: 0, bytes: 0 } }) => [key as Key, counts]));
 }
 
-/** The elements of both families; empty if the table does not exist. */
+/** Lists the elements of a guard set for both IP families. The list is empty if the table does not exist. */
 async function guardElements(
   name: keyof (typeof setsOf)["IPv4"],
   netns: string | undefined,
@@ -120,7 +129,7 @@ async function guardElements(
   return lists.flatMap((elements) => elements ?? []);
 }
 
-/** A MAC in the map of its network, and of the family of the address that it is behind. */
+/** Returns the nftables map element that steers a MAC. The MAC's network and its peer's IP family select the map. */
 function steeringElement({ forwarded }: FastPathEntries, text: string, mark?: number): SetElement {
   const { network, mac } = splitMac(text);
   return [

@@ -1,16 +1,23 @@
 /**
- * The nftables rules of the fast path (decision 0006). The *guard* accepts VXLAN only between hosts that agreed on it. The *steering*,
- * at the TAP device's egress, redirects frames to the VXLAN device.
+ * The nftables rules of the fast path (decision 0006). The *guard* accepts VXLAN only between hosts that agreed on it.
+ * The *steering*, at the TAP device's egress, redirects frames to the VXLAN device.
  *
- * Each expression costs every frame that passes it. So the steering's rules that change the set `live` come after those
- * for data. The guard counts in the elements of its sets.
+ * Each expression costs time for every frame that passes it. So the steering rules for data come before the rules for
+ * the rare control frames that change the set `live`. For the same reason the guard has no separate counter rules, but
+ * counts packets in the elements of its sets.
  */
 
 import type { Endpoint } from "../../base/address.ts";
 import { familyOf, type IpFamily, ipFamilies, privatePrefixes } from "../../base/ip.ts";
-import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
+import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host/devices/bridge.ts";
+import {
+  anyBridge,
+  defaultNetwork,
+  egressBridge,
+  separateBridgePrefix,
+  tapOf,
+} from "../../host/devices/network-devices.ts";
 import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
-import { anyBridge, defaultNetwork, egressBridge, separateBridgePrefix, tapOf } from "../../host/network-devices.ts";
 import {
   accept,
   addToMark,
@@ -32,7 +39,7 @@ import { addressType } from "../../host/nftables/types.ts";
 
 export const guardTable = sectionOf("inet", "fast_path");
 export const steeringTable: Table = { family: "netdev", name: "weave_fast_path" };
-/** In a bridged mesh. A routed mesh has its own guard (routed-rules.ts). */
+/** The rules that block containers' access to hosts' control ports. A routed mesh uses routed-rules.ts instead. */
 export const hostPortsTable = sectionOf("inet", "host_ports");
 
 const guarded = (name: string, family: IpFamily): NamedSet => ({
@@ -42,7 +49,7 @@ const guarded = (name: string, family: IpFamily): NamedSet => ({
   hasCounters: true,
 });
 
-/** By the family of the underlay. */
+/** The guard's sets of addresses that may send and receive VXLAN, for each IP family of the underlay. */
 export const setsOf = {
   IPv4: { senders: guarded("senders", "IPv4"), receivers: guarded("receivers", "IPv4") },
   IPv6: { senders: guarded("senders6", "IPv6"), receivers: guarded("receivers6", "IPv6") },
@@ -50,13 +57,13 @@ export const setsOf = {
 
 const suffixOf = (network: number) => (network === defaultNetwork ? "" : `_${network}`);
 
-/** The marks of the peers that a network's remote MACs are behind. */
+/** Returns the nftables map from a network's remote MACs to the marks (short ids) of the peers that they are behind. */
 export function macsOf(network: number, family: IpFamily): NamedSet {
   const name = `${family === "IPv4" ? "macs" : "macs6"}${suffixOf(network)}`;
   return { name, key: "ether_addr", data: "mark", size: 65_536 };
 }
 
-/** Marks of the peers whose fast path works. */
+/** The nftables set with the marks (short ids) of the peers whose fast path works. */
 export const live: NamedSet = {
   name: "live",
   key: "mark",
@@ -65,19 +72,22 @@ export const live: NamedSet = {
   timeoutMs: 60_000,
 };
 
-/** EtherType of the frames by which the datapath process changes `live`. */
+/** The EtherType of the control frames with which the datapath process changes the nftables set `live`. */
 const flipEtherType = 0x88b6;
 
 /**
- * Distinguishes the datagrams of the VXLAN devices from those of a user's socket: only root can give a packet such a
- * priority. A mark would do as well, but the device then looks up the route for each packet.
+ * The packet priority that distinguishes the VXLAN devices' datagrams from those of a user's socket: only root can set
+ * such a priority. A mark would work too, but the VXLAN device would then look up the route for each packet.
  */
 const steeredPriority = 0x6783_0000;
 
-/** The port comes first, because it is cheaper to test than the protocol. */
+/** Matches UDP to a port. The port is tested first, because that is cheaper than testing the protocol. */
 const isUdpTo = (port: number) => [match("th dport", "==", port), match("meta l4proto", "==", "udp")];
 
-/** After source NAT: a forwarded packet has an address of the host. Those of our own tunnels seem to arrive by their devices. */
+/**
+ * Matches, after source NAT, a forwarded packet whose source is now an address of this host. Packets of weave's own
+ * tunnels are excluded: they look forwarded, because they seem to arrive on the tunnel devices.
+ */
 export const isMasqueraded: Rule = [
   match("meta iif", "!=", 0),
   match("iifname", "!=", "weave-*"),
@@ -86,17 +96,20 @@ export const isMasqueraded: Rule = [
 
 export const otherControlPortsMax = 16_384;
 
-/** Control ports of other hosts that have another number than this host's, by address. */
+/** The nftables sets with the address and control port of each host whose port number differs from this host's. */
 const otherControlPorts = {
   ip: { name: "control_ports", key: ["ipv4_addr", "inet_service"], size: otherControlPortsMax },
   ip6: { name: "control_ports6", key: ["ipv6_addr", "inet_service"], size: otherControlPortsMax },
 } as const satisfies Record<string, NamedSet>;
 
 /**
- * Containers cannot reach the control and VXLAN ports of hosts: not this host's, and not those of other hosts, where their packets
- * may arrive with this host's address. Ports are dropped by number, and those with another number by address and port
- * (`others`; absent: as they are). Other networks of this host may be translated as well (Docker's), so no VXLAN datagram that is forwarded
- * leaves with an address of the host. Between containers these ports are open.
+ * Returns the rules that block containers' access to the control and VXLAN ports of all hosts. Other hosts' ports are
+ * blocked too, because after masquerading a container's packet would arrive there with this host's address.
+ * This host's port numbers are blocked for any destination, except between the containers of one network.
+ * `others` lists the hosts with another port number; if it is absent, their sets stay unchanged.
+ *
+ * Packets from other networks of this host, such as Docker's, may be masqueraded too. So a forwarded VXLAN datagram is
+ * also dropped if it would leave with an address of the host.
  */
 export function hostPortsRules(controlPort: number, vxlanPort: number, others?: readonly Endpoint[]): TableSpec {
   const isTcpOrUdp = match("meta l4proto", "==", ["tcp", "udp"]);
@@ -127,7 +140,7 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
   return { ...hostPortsTable, sets, chains, commonPackets: underlayDatagrams(controlPort, vxlanPort) };
 }
 
-/** The datagrams of VXLAN and of the sleeve, on an underlay of IPv4. */
+/** Describes the most common packets in each stage of the rules: IPv4 datagrams of VXLAN and of weave's UDP tunnel. */
 function underlayDatagrams(controlPort: number, vxlanPort: number): NonNullable<TableSpec["commonPackets"]> {
   const isIpv4 = match("meta nfproto", "==", "ipv4");
   const outsideBridges = (field: "iifname" | "oifname") => [
@@ -142,17 +155,21 @@ function underlayDatagrams(controlPort: number, vxlanPort: number): NonNullable<
   };
 }
 
-/** When a private card goes down, the default route takes its traffic at once, and would carry the plaintext to the internet. */
+/**
+ * Matches a packet from a public address to a private one. When the interface of a private network goes down, the
+ * default route takes over its traffic at once, and would carry the unencrypted VXLAN to the internet.
+ */
 function leavesPrivateNetwork(ip: "ip" | "ip6", family: IpFamily): Rule {
   const networks = privatePrefixes.filter((prefix) => familyOf(prefix) === family);
   return [match(`${ip} saddr`, "!=", networks), match(`${ip} daddr`, "==", networks)];
 }
 
 /**
- * `forgetPeers`: removes all peers from the guard's sets.
+ * Returns the guard: the rules that accept VXLAN only between hosts that agreed on it. `forgetPeers` empties its sets.
  *
- * A container in another network of this host, such as Docker's, can forge a peer's address. So a datagram must arrive on the interface
- * that leads back to its sender. This needs a kernel that has VXLAN devices here (`hasDevices`).
+ * A container in another network of this host, such as Docker's, can forge a peer's address. So a datagram must arrive
+ * on the interface of the return route to its sender. This reverse-path check is made only if `hasDevices` says that
+ * the kernel has VXLAN devices here.
  */
 export function guardRules(port: number, forgetPeers: boolean, hasDevices: boolean): TableSpec {
   const { IPv4: ipv4, IPv6: ipv6 } = setsOf;
@@ -160,7 +177,7 @@ export function guardRules(port: number, forgetPeers: boolean, hasDevices: boole
   const isOfUser = [match("meta priority", "!=", steeredPriority), match("meta skuid", "!=", 0)];
   const ofVxlan = (...rules: readonly Rule[]) => rules.map((rule) => [...isUdpTo(port), ...rule]);
   const rules = {
-    // The sets come last, because they count.
+    // The set lookups come last in each rule, because a lookup that matches increments the element's counter.
     input_tunnels: ofVxlan(
       [...hasReturnRoute, match("ip saddr", "==", set(ipv4.senders.name)), accept],
       [...hasReturnRoute, match("ip6 saddr", "==", set(ipv6.senders.name)), accept],
@@ -178,19 +195,22 @@ export function guardRules(port: number, forgetPeers: boolean, hasDevices: boole
   const sets = [ipv4.senders, ipv4.receivers, ipv6.senders, ipv6.receivers];
   return {
     ...guardTable,
-    sets: forgetPeers ? sets.map((one) => setOf(one, [])) : sets,
+    sets: forgetPeers ? sets.map((addresses) => setOf(addresses, [])) : sets,
     chains: stageChains(rules),
   };
 }
 
-/** A network's interface indexes; 0: there is no VXLAN device for this family. */
+/** A network's number, and the interface indexes of its TAP and VXLAN devices. 0 means no device for that family. */
 export type SteeredNetwork = Readonly<Record<"network" | "tap" | IpFamily, number>>;
 
 /**
- * The datapath process changes the set `live` with special frames ("flips"). Source 02:…:01 adds or renews a peer's mark, 02:…:02 removes
- * it; the mark follows in host byte order. The destination is a group address, which no host's MAC is. Only frames from a socket that
- * root opened on this host count (`skuid`), so containers cannot send them. The rules drop the frame; its sender sees ENOBUFS, which
- * proves that the rules exist. It uses the default network's TAP device; all networks share the set.
+ * Returns the steering: the rules at each TAP device's egress that redirect frames to the VXLAN devices.
+ *
+ * The datapath process changes the set `live` with control frames ("flips"). The source MAC 02:…:01 adds or renews a
+ * peer's mark, and 02:…:02 removes it; the mark follows in host byte order. The destination is a group address, which
+ * is no host's MAC. Only frames from a socket that root opened on this host count (`skuid`), so containers cannot send
+ * them. The rules drop the frame, and its sender sees ENOBUFS, which proves that the rules exist. Flips use the default
+ * network's TAP device, and all networks share the set.
  */
 export function steeringRules(networks: readonly SteeredNetwork[]): TableSpec {
   const flipFrom = (source: string): Rule => [
@@ -206,7 +226,10 @@ export function steeringRules(networks: readonly SteeredNetwork[]): TableSpec {
   ];
   return {
     ...steeringTable,
-    sets: [live, ...networks.flatMap((one) => familiesOf(one).map((family) => macsOf(one.network, family)))],
+    sets: [
+      live,
+      ...networks.flatMap((devices) => familiesOf(devices).map((family) => macsOf(devices.network, family))),
+    ],
     chains: networks.length === 0 ? [] : [{ name: "flips", rules: flips }, ...networks.map(steeringChain)],
     revision: networks.map(({ tap }) => tap).join(),
   };
@@ -217,10 +240,12 @@ const familiesOf = (devices: SteeredNetwork) => ipFamilies.filter((family) => de
 function steeringChain(devices: SteeredNetwork): ChainSpec {
   const { network } = devices;
   const rules = [
-    // The gate comes after this chain, and drops a frame from the bridge that lacks the mark.
+    // Only frames that the firewall has accepted (`acceptedMark`) are steered. If any other frame came from the bridge,
+    // an eBPF program drops it later (host/filter/gate.ts).
     [match("meta mark &", "!=", acceptedMark), network === defaultNetwork ? goto("flips") : accept],
-    // Only the sleeve teaches a host where a MAC is, so these and ARP take it. A host that missed a container's first broadcast would
-    // flood its frames for ever.
+    // Hosts learn MACs only from frames in the sleeve (the UDP tunnel), so neighbour advertisements and ARP are not
+    // steered to VXLAN. Otherwise a host that missed a container's first broadcast would never learn its MAC, and would
+    // flood the frames for that container for ever.
     [match("icmpv6 type", "==", "nd-neighbor-advert"), accept],
     ...familiesOf(devices).map((family) => [
       match("meta protocol", "!=", "arp"),

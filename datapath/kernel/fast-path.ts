@@ -1,24 +1,34 @@
 /**
- * The kernel's own way to other hosts: a VXLAN device (RFC 7348) for each family of the underlay, `weave-vxlan` and
+ * The fast path of a bridged mesh: a VXLAN device (RFC 7348) for each IP family of the underlay, `weave-vxlan` and
  * `weave-vxlan6`, and the nftables tables around them (fast-path-rules.ts).
  *
- * - The *guard* (the section `fast_path`): VXLAN datagrams leave to, and are taken from, hosts with which it was agreed; all
- *   others are dropped and counted. It stands before anything could send.
- * - What keeps containers from hosts' own ports (the section `host_ports`) stands in every mode.
- * - The *steering* (`netdev weave_fast_path`, at the egress of the TAP device): the bridge sends everything for remote
- *   containers to the TAP; a frame whose destination is in a map `macs`, and whose peer's mark is in the set `live`,
- *   goes to a VXLAN device instead. The maps are the router's. `live` is changed by frames that the datapath process sends
- *   into the TAP: it has no right to change rules, and needs none. An element that is not renewed ends after a minute.
+ * - The *guard* (the section `fast_path`) lets VXLAN datagrams pass only to and from hosts that agreed on the fast
+ *   path. All others are dropped and counted. It is installed before any device could send.
+ * - The section `host_ports` blocks containers' access to the hosts' control and VXLAN ports, in every mode.
+ * - The *steering* (`netdev weave_fast_path`) runs at the egress of the TAP device, to which the bridge sends all
+ *   frames for remote containers. If a frame's destination is in a map `macs` and its peer's mark is in the set `live`,
+ *   the frame goes to a VXLAN device instead. The router writes the maps. The datapath process changes `live` by
+ *   sending control frames into the TAP device, so it needs no right to change rules. An element expires after a minute
+ *   unless it is renewed.
  *
- * So the bridge knows one egress interface, nothing is ever flooded into VXLAN, and what no rule claims takes the sleeve. A VXLAN
- * device is a port of the bridge for what arrives: isolated, without learning, and flooded with nothing.
+ * So the bridge sends all remote traffic to the TAP device, and nothing is ever flooded into VXLAN. A frame that no
+ * rule matches takes the sleeve, weave's UDP tunnel. A VXLAN device is a bridge port only for receiving: it is
+ * isolated, does not learn, and gets no floods.
  *
- * Each separate network has VXLAN devices with a network identifier of its own, and its own chain and maps in the steering.
+ * Each separate network has VXLAN devices with their own VNI, and its own chain and maps in the steering.
  */
 import type { Endpoint } from "../../base/address.ts";
 import { type IpFamily, ipFamilies } from "../../base/ip.ts";
+import {
+  bridgeOf,
+  defaultNetwork,
+  networkOfVxlanDevice,
+  tapOf,
+  vxlanDevicesOf,
+} from "../../host/devices/network-devices.ts";
+import { hasIpv6, switchOffIpv6 } from "../../host/devices/sysctl.ts";
 import { hostError } from "../../host/error.ts";
-import { gateDevice } from "../../host/gate.ts";
+import { gateDevice } from "../../host/filter/gate.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { optionText } from "../../host/kernel/options.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
@@ -33,10 +43,8 @@ import {
   setLink,
 } from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
-import { bridgeOf, defaultNetwork, networkOfVxlanDevice, tapOf, vxlanDevicesOf } from "../../host/network-devices.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 import { run } from "../../host/run.ts";
-import { hasIpv6, switchOffIpv6 } from "../../host/sysctl.ts";
 import type { FastPathDevicesEntry } from "../process-messages.ts";
 import {
   guardRules,
@@ -49,10 +57,15 @@ import {
 } from "./fast-path-rules.ts";
 import { allowsKernelPath, type KernelSettings } from "./settings.ts";
 
-/** The VXLAN network identifier of all meshes; hosts of different meshes are kept apart by the guard. */
+/**
+ * The VXLAN network identifier (VNI) of the default network. All meshes can use the same one, because the guard's rules
+ * accept VXLAN only from this mesh's peers.
+ */
 export const overlayVni = 6783;
 
-/** A host that lacks a network has no device with its identifier, and its kernel drops the datagram. */
+/**
+ * Returns a network's VNI. A host without the network has no device with this VNI, so its kernel drops the datagram.
+ */
 const vniOf = (network: number) => (network === defaultNetwork ? overlayVni : 0x10000 + network);
 
 export type FastPathSettings = Pick<KernelSettings, "mode" | "port" | "controlPort" | "mtu">;
@@ -67,35 +80,38 @@ export interface FastPathUnusable {
   readonly unusable: string;
 }
 
-/** Undefined: the mode has no devices. */
+/** The result of setting up the fast path. Undefined if the fast path's mode uses no VXLAN devices. */
 export type FastPathFound = FastPathDevices | FastPathUnusable | undefined;
 
 /**
- * The first step of a launch: installs the guard, and blocks traffic that another mode or port allowed. Traffic of a launch in the
- * same mode continues. If the guard cannot be installed there is no device, and the result gives the reason.
+ * The first step of a launch: installs the guard, and blocks traffic that an earlier launch allowed in another mode or
+ * on another port. If mode and port are unchanged, traffic continues. If the guard cannot be installed, the VXLAN
+ * devices are removed and the result gives the reason.
  * @throws HOST_NFTABLES_REFUSED for the rules that keep containers from the hosts' ports, which every host needs
  */
 export async function guardFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
   const unusable = await ensureGuard(settings, netns);
-  // Also without a fast path here: other hosts may have one.
+  // Block the hosts' ports even if this host has no fast path, because other hosts may have one.
   await closeHostPorts(settings, undefined, netns);
   return unusable;
 }
 
 async function ensureGuard(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
   const unusable = await usable(() => guard(settings, netns), netns);
-  // Another program would lose its datagrams by the guard, or the kernel has refused it.
+  // Remove the guard: either the kernel has refused it, or it would drop the datagrams of another program on this port.
   if (unusable !== undefined) await remove(guardTable, netns);
   return unusable;
 }
 
-/** The second step, once bridge and TAP device exist: creates the devices and their steering. */
+/**
+ * The second step of a launch, once bridge and TAP device exist: creates the VXLAN devices and their steering rules.
+ */
 export function ensureFastPathDevices(settings: FastPathSettings, netns?: string): Promise<FastPathFound> {
   if (!allowsKernelPath(settings)) return Promise.resolve(undefined);
   return usable(() => ensureNetworkDevices(defaultNetwork, settings, netns), netns);
 }
 
-/** Both steps. Also repairs an existing fast path. */
+/** Installs the guard, then the VXLAN devices and their steering rules. It also repairs an existing fast path. */
 export async function ensureFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathFound> {
   return (await ensureGuard(settings, netns)) ?? (await ensureFastPathDevices(settings, netns));
 }
@@ -128,13 +144,20 @@ async function guard(settings: FastPathSettings, netns: string | undefined): Pro
   await declare(guardRules(port, false, mode !== "guarded"), netns);
 }
 
-/** Each of the three parts may fail alone, so each has an owner of its own. */
+/**
+ * Returns the owner name under which a table is declared to the reconciler, which keeps the kernel's state as declared.
+ * The guard, the steering and the rules for hosts' ports can fail separately, so each has its own owner.
+ */
 const ownerOf = (table: Table) =>
   table.section === hostPortsTable.section ? "hosts' ports" : `fast path (${table.family})`;
 const declare = (table: TableSpec, netns?: string) => kernelOf(netns).set(ownerOf(table), { tables: [table] });
 const remove = (table: Table, netns?: string) => declare({ ...table, chains: [] }, netns);
 
-/** `others`: the control ports of other hosts that have another number than ours. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Installs the rules that keep containers from the hosts' control and VXLAN ports.
+ * `others` lists the control endpoints of the hosts whose port number differs from ours.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export function closeHostPorts(
   { controlPort, port }: FastPathSettings,
   others: readonly Endpoint[] | undefined,
@@ -146,7 +169,7 @@ export function closeHostPorts(
   });
 }
 
-/** Device and rules are gone afterwards. */
+/** Removes the fast path's VXLAN devices and all its rules. */
 export async function removeFastPath(netns?: string): Promise<void> {
   await removeDevices(netns);
   await remove(guardTable, netns);
@@ -165,7 +188,10 @@ export async function hasDevices(devices: FastPathDevices, netns?: string): Prom
   return wanted.every(([, index], at) => index === 0 || indexes[at] === index);
 }
 
-/** Those of the separate networks whose VXLAN devices another program has changed. `devices`: the default network's. */
+/**
+ * Returns the separate networks whose VXLAN devices are missing, down or detached from their bridge. `devices` are the
+ * devices of the default network.
+ */
 export async function damagedNetworks(
   networks: readonly number[],
   devices: FastPathDevices,
@@ -188,7 +214,7 @@ export async function removeNetworkDevices(network: number, netns?: string): Pro
 }
 
 /**
- * The VXLAN devices and the steering of a network whose bridge and TAP device exist. The guard must stand.
+ * Creates the VXLAN devices and steering rules of a network. Its bridge, its TAP device and the guard must exist.
  * @throws HOST_INTERFACE_TAKEN, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
  */
 export async function ensureNetworkDevices(
@@ -197,7 +223,7 @@ export async function ensureNetworkDevices(
   netns?: string,
 ): Promise<FastPathDevices> {
   await ensureDevice(network, "IPv4", settings, netns);
-  // Without IPv6 the path still works over IPv4.
+  // A failure of the IPv6 device is tolerated, because the fast path still works over IPv4.
   if (hasIpv6)
     await ensureDevice(network, "IPv6", settings, netns).catch(() =>
       deleteLinkOfKind(vxlanDevicesOf(network).IPv6, "vxlan", netns),
@@ -206,13 +232,16 @@ export async function ensureNetworkDevices(
     IPv4: vxlan = 0,
     IPv6: vxlan6 = 0,
     tap = 0,
-  } = (await steer(undefined, netns)).find((one) => one.network === network) ?? {};
+  } = (await steer(undefined, netns)).find((devices) => devices.network === network) ?? {};
   if (vxlan !== 0 && tap !== 0) return { vxlan, vxlan6, tap };
   const missing = vxlan === 0 ? vxlanDevicesOf(network).IPv4 : tapOf(network);
   throw hostError("HOST_REQUIREMENT_MISSING", `interface ${missing} is missing; restart the router`, { missing });
 }
 
-/** Declares the steering for each network that has its devices, also from an earlier router, but for `except`. Returns all. */
+/**
+ * Declares the steering rules for each network that has its devices, including those from an earlier router, but not
+ * for the network `except`. Returns all networks that have a VXLAN device.
+ */
 async function steer(except: number | undefined, netns?: string): Promise<readonly SteeredNetwork[]> {
   const links = [...(await listLinks("vxlan", netns)), ...(await listLinks("tun", netns))];
   const indexOf = (name: string) => links.find((link) => link.name === name)?.index ?? 0;
@@ -233,7 +262,7 @@ async function ensureDevice(
   const { mode, port, mtu } = settings;
   const name = vxlanDevicesOf(network)[family];
   const found = await getLinkOfKind(name, "vxlan", "a VXLAN device", netns);
-  // A device is of the family of the address that it was made with.
+  // A VXLAN device gets its IP family from the local address with which it is created.
   const options = { ...vxlanOptions(vniOf(network), port), ...(family === "IPv6" && { IFLA_VXLAN_LOCAL6: "::" }) };
   if (found === undefined) await addLink(name, { kind: "vxlan", options }, netns);
   await setLink(name, { mtu, alias: aliasOf(mode) }, netns);
@@ -251,7 +280,7 @@ const receivingPort = {
   IFLA_BRPORT_BCAST_FLOOD: 0,
 };
 
-/** Outer packets are not fragmented, so a full-size probe fails where the underlay's MTU is too small. */
+/** Returns a VXLAN device's options. DF is set, so that a full-size probe fails if the underlay's MTU is too small. */
 export function vxlanOptions(vni: number, port: number): LinkOptions {
   return {
     IFLA_VXLAN_ID: vni,
@@ -263,7 +292,9 @@ export function vxlanOptions(vni: number, port: number): LinkOptions {
   };
 }
 
-/** The steering goes first: then nothing leads to a device any more. */
+/**
+ * Removes all networks' VXLAN devices. The steering rules are removed first, so that none points to a missing device.
+ */
 async function removeDevices(netns?: string): Promise<void> {
   await remove(steeringTable, netns);
   for (const { name } of await listLinks("vxlan", netns))

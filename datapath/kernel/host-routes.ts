@@ -1,7 +1,8 @@
 /**
- * Makes the host's routes those of a plan (route-plan.ts), and the guard's sets agree with them: ways
- * that end go first, then who may be sent to and taken from changes, then direct ways come. One change at a time, asked
- * for again and again; what fails is tried again a second later.
+ * Makes the host's routes match a plan (route-plan.ts), and updates the nftables sets of the guard (routed-rules.ts),
+ * which lets packets pass directly only to and from agreed peers. First outdated routes are removed, then the sets of
+ * permitted peers change, and then new direct routes are added. One change runs at a time. The caller requests a change
+ * repeatedly, and a failed change is retried a second later.
  */
 
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
@@ -9,12 +10,12 @@ import type { HostId } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
-import { overlayBridge } from "../../host/bridge.ts";
+import { overlayBridge } from "../../host/devices/bridge.ts";
+import { tunnelDevices } from "../../host/devices/network-devices.ts";
+import { overlayTap } from "../../host/devices/tap.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { MacEntry } from "../../host/netlink/neighbour.ts";
 import { listRoutes, type Route } from "../../host/netlink/route.ts";
-import { tunnelDevices } from "../../host/network-devices.ts";
-import { overlayTap } from "../../host/tap.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import type { Carrier } from "../fast-path-types.ts";
 import { type NextHop, planOf, type Way } from "./route-plan.ts";
@@ -23,37 +24,37 @@ import { tunnelProtocols } from "./routed-tunnels.ts";
 import type { KernelPathParts } from "./settings.ts";
 
 const retryMs = 1_000;
-/** After a launch the other hosts return one by one. Until this time none of them counts as gone. */
+/** For this time after a launch no host counts as gone, because the other hosts reconnect one by one. */
 const returnMs = 120_000;
-/** This many renewals may fail. */
+/** How many times the guard's set elements are renewed per timeout, so that they survive a failed renewal. */
 const renewalsInTime = 3;
 const tunnelNames: readonly string[] = Object.values(tunnelDevices);
 
-/** A way to a peer that the settings of both hosts allow. */
+/** A direct path to a peer (plain route, IPIP or VXLAN) that the settings of both hosts allow. */
 export interface PeerWay {
-  /** For `RouteProbes`. */
+  /** The name under which `RouteProbes` tracks this path. */
   readonly id: string;
   readonly host: HostId;
   readonly carrier: Carrier;
   readonly hop: NextHop;
-  /** The peer's address in the range for probes of this way; undefined: it offers none that it owns. */
+  /** The peer's address in the mesh's range to which probes go. Undefined if the peer offers none that it owns. */
   readonly target: Ipv4 | undefined;
 }
 
-/** The inputs of the routes. */
+/** The inputs from which the host's routes are computed. */
 export interface Ingredients {
   readonly ownership: Ownership;
   readonly ways: readonly PeerWay[];
-  /** Each peer's best way that works. */
+  /** For each peer, the most preferred path whose probes are answered. */
   readonly best: readonly PeerWay[];
-  /** Names of hosts that are not members any more. */
+  /** The ids of hosts that are no longer members. */
   readonly ejected: ReadonlySet<string>;
 }
 
 export class HostRoutes {
   readonly #parts: KernelPathParts;
   readonly #returnedAt = performance.now() + returnMs;
-  /** By block. */
+  /** The routes that were last declared to the reconciler, by destination block. */
   #declared: ReadonlyMap<string, HostRoute> = new Map();
   #consent = "";
   #renewAt = Number.POSITIVE_INFINITY;
@@ -66,13 +67,13 @@ export class HostRoutes {
     this.#parts = parts;
   }
 
-  /** The guard was written again, and has lost the agreements. */
+  /** Forces the guard's sets to be written again. Call it after the guard was recreated, which empties them. */
   doubt(): void {
     this.#consent = "";
     this.#renewAt = 0;
   }
 
-  /** Call it often: it costs O(peers) while nothing changed. */
+  /** Starts a change of the routes if their inputs have changed. Call it often: otherwise it costs only O(peers). */
   reconcile(now: number, ingredients: Ingredients): void {
     const { ownership, best, ejected } = ingredients;
     const mayBeGone = now >= this.#returnedAt;
@@ -114,18 +115,18 @@ export class HostRoutes {
     await refuseFormerBlocks([...ownership.owned].flatMap(([key, ranges]) => (all.has(key) ? [] : ranges)));
     const plan = planOf(now < this.#returnedAt ? { ...ownership, present: all } : ownership, hopsOf(best), probes);
     const wanted = new Map([...plan].map(([block, way]) => [block, routeOf(block, way, this.#parts.settings.mtu)]));
-    // A block keeps its route until its new direct one is allowed.
+    // A block that gets a direct route keeps its old route until the guard permits the new one.
     const meanwhile = [...wanted].flatMap(([block, route]) =>
       plan.get(block)?.kind === "direct" ? (this.#declared.get(block) ?? []) : route,
     );
-    // The kernel may refuse an outdated route. That must not keep the consent and the new routes from changing.
+    // The kernel may refuse an outdated route. That must not block the update of the guard and of the new routes.
     await declareRoutes(meanwhile).catch(() => ignoreError("outdated-route-is-replaced"));
     await this.#allow(now, ingredients);
     this.#declared = wanted;
     await declareRoutes([...wanted.values()]);
   }
 
-  /** Allows every way that is agreed, whether it works or not. */
+  /** Updates the guard's sets to permit every agreed path, whether its probes are answered or not. */
   async #allow(now: number, { ownership, ways }: Ingredients): Promise<void> {
     const { consentMs } = this.#parts.settings;
     const blocksBehind = (isMeant: (way: PeerWay) => boolean) => {
@@ -156,7 +157,7 @@ interface HostRoute extends Route {
   readonly mac?: string | undefined;
 }
 
-/** These become the only routes of the table. @throws HOST_NETLINK_REFUSED */
+/** Makes `routes` the only routes in the mesh's routing table. @throws HOST_NETLINK_REFUSED */
 export function declareRoutes(routes: readonly HostRoute[], netns?: string): Promise<void> {
   const macEntries = routes.flatMap(({ gateway: address, device, mac }): MacEntry[] => {
     if (mac === undefined || device === undefined) return [];
@@ -170,7 +171,11 @@ export function declareRoutes(routes: readonly HostRoute[], netns?: string): Pro
   });
 }
 
-/** A next hop for the owner's TAP device has the block's first address, which no other next hop has. */
+/**
+ * Returns the kernel route for a CIDR block. A route into the sleeve (the UDP tunnel) needs a gateway address that a
+ * static neighbour entry maps to the MAC of the owner's TAP device. The block's first address serves as that gateway,
+ * because no other route uses it.
+ */
 export function routeOf(block: string, way: Way, mtu: number): HostRoute {
   const route = { table: routeTable, destination: block };
   switch (way.kind) {
@@ -182,7 +187,8 @@ export function routeOf(block: string, way: Way, mtu: number): HostRoute {
       return { ...route, gateway: ipOf(block), device: overlayTap, isOnLink: true, mac: way.owner };
     case "direct": {
       const isTunnel = tunnelNames.includes(way.device);
-      // A tunnel reports a small MTU of the underlay to this host, which would then send its probes in fragments.
+      // Lock the MTU of a route for probes. Otherwise the kernel would learn a smaller underlay MTU from the tunnel and
+      // fragment the probes, which then no longer test whether full-size packets pass.
       const lockedMtu = way.isProbe && isTunnel ? mtu : undefined;
       return { ...route, gateway: way.address, device: way.device, isOnLink: isTunnel, mac: way.mac, lockedMtu };
     }

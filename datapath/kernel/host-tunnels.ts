@@ -1,11 +1,12 @@
 /**
- * Keeps the tunnels that a host of a routed mesh can have, and their guard (datapath/kernel/routed-tunnels.ts). If the kernel
- * lacks a device, or its port is taken, it is not tried again until the next launch. The devices of an earlier router stay.
+ * Maintains the tunnel devices of a host in a routed mesh, and their guard: the nftables rules that let tunnel packets
+ * pass only with agreed peers (routed-tunnels.ts). If the kernel lacks a device type or its port is taken, that tunnel
+ * is not tried again until the next launch. An earlier router's devices are kept.
  */
 
+import { tunnelDevices } from "../../host/devices/network-devices.ts";
 import { deleteLinkOfKind } from "../../host/netlink/link.ts";
 import { errnoOf } from "../../host/netlink/rtnetlink.ts";
-import { tunnelDevices } from "../../host/network-devices.ts";
 import { guardTunnels } from "./routed.ts";
 import { ensureTunnel, findIpipDevices, type Tunnel, tunnelChains, tunnels } from "./routed-tunnels.ts";
 import { allowsKernelPath, type KernelSettings } from "./settings.ts";
@@ -13,7 +14,7 @@ import { allowsKernelPath, type KernelSettings } from "./settings.ts";
 export class HostTunnels {
   readonly #settings: KernelSettings;
   readonly #refused = new Map<Tunnel, string>();
-  /** Why this host lacks a tunnel. */
+  /** For each tunnel that this host lacks, the reason. */
   #lacking: ReadonlyMap<Tunnel, string> = new Map(tunnels.map((tunnel) => [tunnel, "it is being prepared"]));
 
   constructor(settings: KernelSettings) {
@@ -25,14 +26,14 @@ export class HostTunnels {
     return tunnels.filter((tunnel) => !this.#lacking.has(tunnel));
   }
 
-  /** Undefined: this host has the tunnel. */
+  /** Returns why this host lacks the tunnel, or undefined if it has the tunnel. */
   whyLacking(tunnel: Tunnel): string | undefined {
     return this.#lacking.get(tunnel);
   }
 
   /**
-   * Creates, repairs or removes devices and guard. One call at a time.
-   * `sources`: this host's underlay addresses from which it reaches peers. IPIP can use only one of them.
+   * Creates, repairs or removes the tunnel devices and their guard. Calls must not overlap.
+   * `sources` are this host's underlay addresses from which it reaches peers. IPIP can use only one of them.
    */
   async mend(sources: readonly string[]): Promise<void> {
     const lacking = new Map(this.#refused);
@@ -59,7 +60,10 @@ export class HostTunnels {
     this.#lacking = lacking;
   }
 
-  /** A device is removed before its guard, and created after it. */
+  /**
+   * Deletes the devices of the `lacking` tunnels, then installs the guard's rules for the other tunnels only. In this
+   * order, no device ever exists without its rules.
+   */
   async #keepAllBut(lacking: ReadonlyMap<Tunnel, string>): Promise<void> {
     const kept = tunnels.filter((tunnel) => !lacking.has(tunnel));
     for (const tunnel of lacking.keys()) await deleteLinkOfKind(tunnelDevices[tunnel], tunnel);

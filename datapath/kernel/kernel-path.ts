@@ -1,12 +1,13 @@
 /**
- * The kernel's own path to other hosts, whichever the mesh has: VXLAN beside its one segment (fast-path.ts), or routes
- * (routed.ts). A host that joins learns which with the ring; it has no containers then, and changes over once.
+ * The fast path in the kernel, in the form that the mesh's mode needs: VXLAN in a bridged mesh (fast-path.ts), or
+ * routes in a routed mesh (routed.ts). A joining host learns the mode when it receives the ring, the shared record of
+ * which host owns which addresses. The host has no containers at that point, and switches its mode at most once.
  */
 
 import { event } from "../../base/machine.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
-import type { Task } from "../../host/periodic.ts";
-import { userOfUdpPort } from "../../host/port-holder.ts";
+import type { Task } from "../../host/system/periodic.ts";
+import { userOfUdpPort } from "../../host/underlay/port-holder.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
 import type { FastPathFound } from "./fast-path.ts";
 import type { FastPathCounters } from "./fast-path-entries.ts";
@@ -49,13 +50,16 @@ export class KernelPath {
     kernelOf().watch((changed) => (this.#routed ? undefined : this.vxlan.restore(changed)));
   }
 
-  /** After the addresses of attached containers are claimed, so that this host gets another one. */
+  /** Lets the host allocate its own addresses. Call it after attached containers have reclaimed theirs. */
   begin(): void {
     this.#isOpen = true;
     this.#routed?.open();
   }
 
-  /** The mesh may turn out to be routed. A failure is retried: until then containers reach no other host. */
+  /**
+   * Switches to routed mode if the address ring, which records the mesh's mode, says that the mesh is routed. A failed
+   * switch is retried; until it succeeds, containers reach no other host.
+   */
   ringKnown(): void {
     if (this.#routed || this.#isEnded || !this.#parts.ownership()) return;
     this.#changing = this.#changeOver().catch((error: Error) => {
@@ -64,7 +68,7 @@ export class KernelPath {
     });
   }
 
-  /** A change to routes that is under way is through, or failed and is tried again. */
+  /** Resolves when the switch to routed mode has finished or failed. A failure is retried. */
   changedOver(): Promise<void> {
     return this.#changing;
   }

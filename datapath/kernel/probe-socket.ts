@@ -1,6 +1,6 @@
 /**
- * Probes of the direct ways between hosts of a mesh that routes: a UDP socket of the router, at the host's own address in
- * the range. They go from host address to host address, as large as containers' packets, and are answered by a copy.
+ * The router's UDP socket for probing the direct paths in a routed mesh. It is bound to the host's own address in the
+ * mesh's range. Probes travel between these host addresses, are as large as containers' packets, and are echoed.
  *
  *   "WR", version 1, kind (1 probe, 2 answer), nonce (8 bytes), padding
  */
@@ -14,7 +14,7 @@ import type { KernelSettings } from "./settings.ts";
 const magic = Buffer.from("WR\x01", "latin1");
 const kinds = { probe: 1, answer: 2 } as const;
 const headerBytes = 12;
-/** IPv4 and UDP. */
+/** The size of the IPv4 and UDP headers. */
 const packetHeaderBytes = 28;
 
 export interface ProbeSocket {
@@ -23,12 +23,12 @@ export interface ProbeSocket {
 }
 
 interface ProbeSocketEvents {
-  /** Whether a probe of this address is answered. */
+  /** Whether this host answers probes that come from `address`. */
   answers(address: string): boolean;
   answered(probe: Probe): void;
 }
 
-/** `address`: this host's, which the carrier's device has. Rejects when the port is taken. */
+/** Opens the socket at `address`, this host's address on the TAP or tunnel device. Rejects if the port is taken. */
 export async function openProbeSocket(
   address: string,
   { port, mtu }: KernelSettings,

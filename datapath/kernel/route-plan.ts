@@ -1,43 +1,52 @@
 /**
- * The routes of a host in a mesh that routes: a pure function of the ring (which host owns which addresses), and of the
- * peers whose direct path works. Each block that another host owns has one route: to that host's address on the common
- * segment or by a tunnel, or into the sleeve. A block of a host that is gone has none, so that containers get an error
- * at once and the sleeve does not search for the host. All other addresses of the range are routed to this host's own
- * bridge, so that its containers stay reachable regardless of the ring. Packets cannot loop: the owner of a block sends
- * its packets only to its own bridge.
+ * Computes the routes of a host in a routed mesh. They are a pure function of the ring (which host owns which
+ * addresses), and of the peers whose direct path works.
+ *
+ * Each CIDR block that another host owns has one route. It leads to that host's address on the common segment, through
+ * a kernel tunnel, or into the sleeve (weave's UDP tunnel). A block of a host that is gone is marked unreachable, so
+ * that containers get an error at once and the sleeve does not search for the host. All other addresses of the range
+ * are routed to this host's own bridge, so that its containers stay reachable regardless of the ring. Packets cannot
+ * loop: the owner of a block sends the packets for that block only to its own bridge.
  */
 import { type Cidr, formatCidr, type Ipv4 } from "../../base/address.ts";
 import type { HostId, PeerKey } from "../../base/host-id.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { alignedBlocks } from "../../ipam-crdt/range.ts";
 
-/** A host that gives away single addresses gains about twenty blocks for each. More than this would burden other hosts. */
+/**
+ * The maximum number of routes to one host, so that a host with fragmented address space cannot burden the other hosts.
+ * Each single address that a host gives away splits its space into about twenty more CIDR blocks.
+ */
 export const blocksPerOwnerMax = 1_024;
-/** As many as the guard has room for, with some for probes. */
+/** The maximum number of routed blocks in total. It fits the guard's nftables sets, with some room left for probes. */
 const blocksMax = 60_000;
 const ownersShown = 3;
 
-/** A host on a segment that is ours as well, or at the other end of a tunnel. */
+/** The next hop of a direct route: a host on one of our network segments, or at the other end of a tunnel. */
 export interface NextHop {
   readonly address: string;
   readonly device: string;
-  /** Behind VXLAN: the MAC of the host's device. */
+  /** The MAC of the other host's VXLAN device. It is set only for a next hop behind VXLAN. */
   readonly mac?: string;
 }
 
+/** Where the route for a block of addresses leads. */
 export type Way =
   | { readonly kind: "bridge" }
-  /** Its owner is gone. */
+  /** The host that owns the block is gone. */
   | { readonly kind: "unreachable" }
-  /** To the TAP device of the owner, whose MAC is its name. */
+  /** The route leads through the sleeve to the owner's TAP device, whose MAC is the owner's host id. */
   | { readonly kind: "sleeve"; readonly owner: HostId }
-  /** `isProbe`: only for probes, which test whether the owner's blocks may go the same way. */
+  /** A plain route or a tunnel. With `isProbe` it carries only probes, which test the path for the owner's blocks. */
   | ({ readonly kind: "direct"; readonly isProbe: boolean } & NextHop);
 
-/** By block, as `10.32.64.0/18`. The longest prefix wins. */
+/** The route for each block. Keys have the form `10.32.64.0/18`, and the longest prefix wins. */
 export type Plan = ReadonlyMap<string, Way>;
 
-/** For each other owner: the blocks that get routes, the largest first, and how many get none. */
+/**
+ * Yields, for each other host that owns addresses, the CIDR blocks that get routes, and the number of blocks that the
+ * limits leave without a route. The largest blocks are preferred.
+ */
 function* routedBlocks({ self, owned }: Pick<Ownership, "self" | "owned">): Generator<RoutedBlocks> {
   let room = blocksMax;
   for (const [owner, ranges] of owned) {
@@ -55,15 +64,20 @@ interface RoutedBlocks {
   readonly leftOut: number;
 }
 
-/** A warning that containers in blocks without a route are not reached. O(blocks). */
+/** Returns a warning if some blocks get no route, so that their containers are unreachable. O(blocks). */
 export function unroutedText(ownership: Ownership): string | undefined {
   const missing = [...routedBlocks(ownership)].filter(({ leftOut }) => leftOut > 0);
   if (missing.length === 0) return undefined;
   const names = missing.map(({ owner, leftOut }) => `${leftOut} blocks of ${ownership.idOf(owner)}`);
-  return `${names.slice(0, ownersShown).join(", ")}${names.length > ownersShown ? ` and of ${names.length - ownersShown} more hosts` : ""} have no route, since the space is in too many pieces: containers there are not reached from here; weave ipam ${ownership.idOf((missing[0] as RoutedBlocks).owner)}`;
+  const more = names.length > ownersShown ? ` and of ${names.length - ownersShown} more hosts` : "";
+  const firstOwner = ownership.idOf((missing[0] as RoutedBlocks).owner);
+  return `${names.slice(0, ownersShown).join(", ")}${more} have no route, since the address space is too fragmented: containers there are not reached from here; see weave ipam ${firstOwner}`;
 }
 
-/** `direct`: by peer, where its blocks go without the sleeve. `probes`: by a peer's own address in the range. */
+/**
+ * Computes the host's routes. `direct` has the next hop for each peer whose blocks bypass the sleeve.
+ * `probes` has the next hop for each peer address to which probes are sent.
+ */
 export function planOf(
   ownership: Ownership,
   direct: ReadonlyMap<HostId, NextHop>,
@@ -87,7 +101,7 @@ function largest(blocks: readonly Cidr[], count: number): readonly Cidr[] {
   return blocks.toSorted((a, b) => a.prefixLength - b.prefixLength).slice(0, count);
 }
 
-/** Whether an address is a peer's. O(its ranges). */
+/** Whether the host with `key` owns the address, according to the ring. O(the host's ranges). */
 export function owns({ owned }: Pick<Ownership, "owned">, key: PeerKey, address: Ipv4): boolean {
   return owned.get(key)?.some(({ start, end }) => address >= start && address < end) ?? false;
 }

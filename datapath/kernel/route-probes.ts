@@ -1,18 +1,19 @@
 /**
- * Whether the direct way to a peer works, in both directions: full-size packets between the two hosts' own addresses in the
- * range, which pass only where packets of containers do. Without clock and socket: the shell sends the probes that are `due` and
- * reports the answers.
+ * Tests whether a direct path (a `Way`) to a peer works in both directions. Probes are full-size packets between the
+ * two hosts' own addresses in the range, so they pass only where containers' packets do. This file has no clock and no
+ * socket: the caller sends the probes that are `due`, and reports the answers.
  *
- * A way is taken after `answersMin` answers in a row, and left when three probes stayed unanswered, a second after the first of
- * them. A way that is slow, or lost a probe lately, gets more time.
+ * A path is used after `answersMin` answers in a row. It is abandoned when three probes are unanswered and a second has
+ * passed since the first of them. A path that is slow, or has lost a probe lately, gets more time.
  *
- * Flaps are damped as in RFC 2439: each death adds one to a penalty that halves in a minute, and each unit above one
- * doubles the required answers. native/fast_path.cc has the same formula for VXLAN, which must fail over while no router runs:
- * change both together.
+ * Flaps are damped as in RFC 2439: each failure of the path adds 1 to a penalty that halves in a minute. Each unit of
+ * penalty above 1 doubles the number of answers that the path needs before it is used again.
+ * native/liveness/fast_path.cc has the same formula for VXLAN, which must fail over while no router runs: change both
+ * together.
  *
- * A host sends some 250 probes a second, to however many peers: beyond a hundred each is asked less often. Those that leave a
- * probe unanswered, and those that begin to answer, are asked quickly whatever their number, and before all others.
- * A minute after the last use or new way, probes nearly stop.
+ * A host sends about 250 probes a second in total: with more than a hundred peers, each is probed less often. Paths
+ * with an unanswered probe, and paths that have begun to answer, are urgent: they are probed quickly and before all
+ * others. Probes nearly stop a minute after the last traffic or new path.
  */
 import { RoundTrip } from "../../base/round-trip.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -21,21 +22,27 @@ const quickMs: Millis = 400;
 const inUseForMs: Millis = 60_000;
 const idleMs: Millis = 30 * 60_000;
 const perPeerMs: Millis = 4;
-/** The limit for one batch, of which there are a few a second. More would overrun the socket. */
+/** The maximum number of probes in one batch, so that the few batches of each second do not overrun the socket. */
 const probesAtOnce = 100;
-/** Among them, so that ways that fail again and again do not hide those that fail now. */
+/**
+ * The maximum number of urgent probes in a batch. The remainder is left for the other paths, so that paths that fail
+ * repeatedly cannot delay the detection of a new failure.
+ */
 const urgentAtOnce = 75;
 const overdueMs: Millis = 300;
 const silenceMs: Millis = 1_000;
 const unansweredMin = 3;
-/** At 15 % loss each way, so many probes in a row are lost about once in a day. */
+/**
+ * The number of unanswered probes after which a lossy path counts as dead.
+ * At 15 % loss in each direction, this many probes in a row are lost about once a day.
+ */
 const unansweredMinWithLoss = 10;
 const lossyForMs: Millis = 30_000;
 const repeatMs: Millis = 150;
 const answersMin = 3;
 const doublingsMax = 6;
 const penaltyHalfLife: Millis = 60_000;
-/** Enough for a round trip of 12 s. */
+/** The maximum number of unanswered probes remembered for each path. It is enough for a round trip of 12 s. */
 const awaitedMax = 32;
 
 export interface Probe {
@@ -48,14 +55,14 @@ interface Way {
   address: string;
   isAlive: boolean;
   askedAt: Millis;
-  /** The first probe that nothing answered yet, and how many there are. */
+  /** When the first of the currently unanswered probes was sent. `unanswered` is their number. */
   unansweredSince: Millis | undefined;
   unanswered: number;
-  /** Answers in a row while it is not used. */
+  /** The number of consecutive answers while the path is not in use. */
   answers: number;
   penalty: number;
   penaltyAt: Millis;
-  /** When an answer last showed that an earlier probe was lost while the way was in use. */
+  /** When an answer last revealed that an earlier probe was lost while the path was in use. */
   lostAt: Millis;
   readonly roundTrip: RoundTrip;
   /** When each unanswered probe was sent, by nonce, oldest first. */
@@ -72,7 +79,7 @@ export class RouteProbes {
     this.#nonce = nonce;
   }
 
-  /** Sets the ways to probe, by any name, with the address at the end of each. Other ways are forgotten. */
+  /** Sets the paths to probe, as a map from a path's name to the address that is probed. Other paths are forgotten. */
   reconcile(now: Millis, ways: ReadonlyMap<string, string>): void {
     for (const [name, way] of this.#ways) if (ways.get(name) !== way.address) this.#ways.delete(name);
     for (const [name, address] of ways) {
@@ -94,14 +101,16 @@ export class RouteProbes {
     }
   }
 
-  /** Containers sent packets, or a command asks for the state of the ways. */
+  /**
+   * Keeps probes frequent for a minute. Call it when containers send packets or a command asks for the paths' state.
+   */
   noteUse(now: Millis): void {
     this.#usedAt = now;
   }
 
-  /** Leaves ways that are silent, and names the probes that are to be sent now. To be called a few times a second. */
+  /** Marks silent paths as dead, and returns the probes to send now. Call it a few times a second. */
   due(now: Millis): readonly Probe[] {
-    // After a late check answers may still be waiting in the socket, so allow for the delay.
+    // If this call is late, answers may still be waiting in the socket, so the delay does not count as silence.
     const late = Math.max(0, now - (this.#reconciledAt ?? now) - quickMs);
     this.#reconciledAt = now;
     const interval = now - this.#usedAt < inUseForMs ? Math.max(quickMs, perPeerMs * this.#ways.size) : idleMs;
@@ -114,7 +123,9 @@ export class RouteProbes {
         ? silenceOf(way, now) >= Math.max(overdueMs, way.roundTrip.timeoutMs)
         : way.answers > 0;
       const urgentMs = way.isAlive && isLossy(way, now) ? repeatMs : quickMs;
-      if (now - way.askedAt >= (isUrgent ? urgentMs : interval)) (isUrgent ? urgent : others).push(way);
+      if (now - way.askedAt < (isUrgent ? urgentMs : interval)) continue;
+      if (isUrgent) urgent.push(way);
+      else others.push(way);
     }
     others.sort((a, b) => a.askedAt - b.askedAt);
     return [...urgent.slice(0, urgentAtOnce), ...others].slice(0, probesAtOnce).map((way) => this.#ask(now, way));
@@ -154,7 +165,7 @@ export class RouteProbes {
     return this.#ways.get(name)?.isAlive ?? false;
   }
 
-  /** How many more answers in a row are awaited; undefined while none comes. */
+  /** Returns how many more answers in a row the path needs before it is used. Undefined while it does not answer. */
   awaits(now: Millis, name: string): number | undefined {
     const way = this.#ways.get(name);
     return way === undefined || way.answers === 0 ? undefined : answersNeeded(way, now) - way.answers;

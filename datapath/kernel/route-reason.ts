@@ -1,20 +1,20 @@
-/** The state of the kernel's path to a peer of a routed mesh, with the reason in one sentence. Pure. */
+/** Derives the state of the kernel's path to a peer of a routed mesh, and explains it in one sentence. Pure. */
 import type { Carrier, RouteState } from "../fast-path-types.ts";
 import type { KernelSettings } from "./settings.ts";
 
-/** The state of one carrier to a peer. */
+/** The state of one carrier (plain route, IPIP or VXLAN) to a peer. */
 export type Attempt = { readonly carrier: Carrier } & (
   | { readonly state: "unavailable"; readonly why: string }
   /** `unaddressed`: the peer offers no address to probe. `recovering`: more answers in a row are needed. */
   | { readonly state: "alive" | "recovering" | "silent" | "unaddressed"; readonly device: string }
 );
 
-/** `address`: the peer's on the underlay. */
+/** The facts that the reason quotes: the host's settings, and the peer's underlay `address`. */
 type ReasonFacts = KernelSettings & { readonly address: string };
 
 const names = { route: "plain route", ipip: "IPIP", vxlan: "VXLAN" } as const;
 
-/** `attempts`: the best carrier first. The reason names the carrier in use, and why each better one is not. */
+/** Sums up `attempts`, ordered best first. The reason names the carrier in use, and why each better one is not used. */
 export function routeStateOf(attempts: readonly Attempt[], facts: ReasonFacts): RouteState {
   const used = attempts.find(({ state }) => state === "alive");
   const failed = used === undefined ? attempts : attempts.slice(0, attempts.indexOf(used));

@@ -1,10 +1,10 @@
 /**
- * The shell of a mesh that routes: gives this host its address in the range, which the others learn in the signed
- * handshake of sessions, probes the direct ways to those that agree, and supplies the inputs of the host's routes
- * (host-routes.ts). It checks every `reconcileEveryMs`, so a dead way is left some 1.5 s after it died.
+ * Runs the fast path of a routed mesh. It gives this host its own address in the range, which peers learn in the signed
+ * session handshake, probes the direct paths to the peers that agree, and supplies the inputs of the host's routes
+ * (host-routes.ts). It checks every `reconcileEveryMs`, so a dead path is abandoned about 1.5 s after it failed.
  *
- * A peer has up to three ways: a plain route, IPIP and VXLAN. The best one that works carries its packets. Each way has
- * an address of its own in the range at both ends, so that a route selects the way of a probe.
+ * A peer has up to three paths (`PeerWay`): a plain route, IPIP and VXLAN. The best one that works carries its packets.
+ * Each path has its own address in the range at both ends, so that a host route selects the path that a probe takes.
  *
  * While no router runs, the routes stay as they are. Other hosts stop using the direct path to this host, because their
  * probes are not answered, and send through the sleeve.
@@ -13,12 +13,13 @@
 import { randomBytes } from "node:crypto";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import type { HostId } from "../../base/host-id.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
+import { tunnelDevices } from "../../host/devices/network-devices.ts";
+import { overlayTap } from "../../host/devices/tap.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { tunnelDevices } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
-import { overlayTap } from "../../host/tap.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { notRoutedYet } from "../fast-path-reason.ts";
 import type { Carrier, FastPathKernel, RouteState } from "../fast-path-types.ts";
@@ -54,7 +55,7 @@ export class RoutedShell {
   readonly #serialize = oneAtATime();
   /** Carriers for which `#openSocket` was called. */
   readonly #opened = new Set<Carrier>();
-  /** `own`: this host's address in the range for the carrier. */
+  /** The probe socket of each carrier. `own` is this host's address in the range, to which the socket is bound. */
   readonly #sockets = new Map<Carrier, ProbeSocket & { readonly own: Ipv4 }>();
   /** Peers' addresses in the range whose probes are answered, and the carrier of each. */
   #targets: ReadonlyMap<string, Carrier> = new Map();
@@ -79,7 +80,7 @@ export class RoutedShell {
     kernelOf().watch((changed) => this.#mend(changed));
   }
 
-  /** Reports the addresses at which this host answers probes, for its handshakes, when they changed. */
+  /** Reports the addresses at which this host answers probes, if they have changed. Handshakes offer them to peers. */
   #offer(): void {
     const addressOf = (carrier: Carrier) => this.#sockets.get(carrier)?.own;
     const tunnelAddresses = Object.fromEntries(this.#tunnels.present.map((tunnel) => [tunnel, addressOf(tunnel)]));
@@ -91,7 +92,7 @@ export class RoutedShell {
     this.#parts.feed({ kind: "fast-path-kernel", devices, unusable: undefined, isRouted: true, ...addresses });
   }
 
-  /** Asks for this host's addresses in the range. */
+  /** Allocates this host's addresses in the range, and opens the probe sockets on them. */
   open(): void {
     void this.#openSocket("route");
     this.#mendTunnelsSoon();
@@ -130,7 +131,7 @@ export class RoutedShell {
     this.#routes.doubt();
   }
 
-  /** After a failure `#mend` tries again. */
+  /** Queues an update of the tunnels. A failure is logged, and the next call of `#mend` retries. */
   #mendTunnelsSoon(): void {
     this.#serialize(() => this.#mendTunnels(false)).catch((error: Error) =>
       this.#parts.event(event("warn", "tunnels-not-changed", { reason: error.message })),
@@ -138,7 +139,7 @@ export class RoutedShell {
   }
 
   async #mendTunnels(isDoubted: boolean): Promise<void> {
-    // Tunnels need addresses, so they wait for `open`.
+    // Each tunnel device needs an address in the mesh's range, and addresses can be allocated only after `open`.
     if (this.#isEnded || !this.#opened.has("route")) return;
     const segments = [...this.#segments.values()];
     const withoutRoute = segments.filter(({ why }) => why !== undefined);
@@ -160,7 +161,7 @@ export class RoutedShell {
     await this.#serialize(() => this.#routes.withdraw());
   }
 
-  /** The status shows the ways, so idle ones are probed again. */
+  /** Resumes frequent probes of idle paths. Call it when a user asks for the status, which shows the paths. */
   noteStatus(): void {
     this.#probes.noteUse(performance.now());
   }
@@ -190,7 +191,10 @@ export class RoutedShell {
     this.#segments = await segmentsOf(this.#agreed.map(({ address }) => address));
   }
 
-  /** Settings of the underlay's interfaces. Probes pass even where forwarding is off. */
+  /**
+   * Whether the sysctls of the underlay's interfaces have changed. Probes cannot detect that forwarding was turned off,
+   * because they are addressed to the host itself and are never forwarded.
+   */
   async #haveSettingsChanged(): Promise<boolean> {
     const devices = new Set([...this.#segments.values()].flatMap(({ device }) => device ?? []));
     const problems = JSON.stringify(await Promise.all([...devices].map(problemOf)));
@@ -199,9 +203,9 @@ export class RoutedShell {
     return haveChanged;
   }
 
-  /** A counter that cannot be read counts as traffic. */
+  /** Keeps probes frequent if containers have sent packets. A counter that cannot be read counts as traffic. */
   async #noteTraffic(): Promise<void> {
-    const packets = await countRoutedPackets().catch(() => undefined);
+    const packets = await countRoutedPackets().catch(fallBackTo(undefined, "unreadable-counter-counts-as-traffic"));
     if (packets === undefined || packets !== this.#packetsSent) this.#probes.noteUse(performance.now());
     this.#packetsSent = packets;
   }
@@ -218,7 +222,7 @@ export class RoutedShell {
     this.#routes.reconcile(now, { ownership, ways: [...byPeer.values()].flat(), best, ejected: this.#ejected });
   }
 
-  /** The best way first. */
+  /** Returns the possible direct paths to a peer, best first: a plain route, then IPIP, then VXLAN. */
   #waysTo({ key, id, address, hostAddress, tunnelAddresses }: Agreed, ownership: Ownership): readonly PeerWay[] {
     const { device, why } = this.#segments.get(address) ?? {};
     if (device === undefined) return [];
@@ -227,7 +231,7 @@ export class RoutedShell {
       const target = offered !== undefined && owns(ownership, key, offered) ? offered : undefined;
       return { id: `${id} ${carrier}`, host: id, carrier, hop, target };
     };
-    // A peer keeps its containers from sending a tunnel's packets only if it has that tunnel itself.
+    // Use only tunnels that the peer has too. Only then does the peer stop its containers from forging tunnel packets.
     const common = this.#tunnels.present.filter((tunnel) => tunnelAddresses?.[tunnel] !== undefined);
     return [
       ...(why === undefined ? [way("route", { address, device }, hostAddress)] : []),
@@ -238,7 +242,7 @@ export class RoutedShell {
     ];
   }
 
-  /** Probes each peer's way in use and the better ones. So tunnels cost no probes where plain routes work. */
+  /** Probes each peer's path in use and all better paths, but no worse ones: no tunnel while a plain route works. */
   #probe(now: number, byPeer: readonly (readonly PeerWay[])[]): void {
     const probed = new Map<string, string>();
     const targets = new Map<string, Carrier>();
@@ -257,7 +261,7 @@ export class RoutedShell {
     for (const probe of this.#probes.due(now)) this.#sockets.get(targets.get(probe.address) as Carrier)?.probe(probe);
   }
 
-  /** The state of each peer's path, for status and `weave trace`, when it changed. */
+  /** Reports the state of each peer's path if it has changed, for the status and `weave trace`. */
   #tell(routes: ReadonlyMap<HostId, RouteState>): void {
     const text = JSON.stringify([...routes]);
     if (text === this.#told) return;
@@ -275,7 +279,7 @@ export class RoutedShell {
     if (segment === undefined) return notRoutedYet;
     if (segment.device === undefined) return { state: "unavailable", why: segment.why as string };
     const attempts = (["route", ...tunnels] as const).map((carrier): Attempt => {
-      const way = ways.find((one) => one.carrier === carrier);
+      const way = ways.find((candidate) => candidate.carrier === carrier);
       if (way !== undefined) return { carrier, state: this.#probedState(now, way), device: way.hop.device };
       const why = carrier === "route" ? segment.why : this.#tunnels.whyLacking(carrier);
       return { carrier, state: "unavailable", why: why ?? "the peer does not offer it" };

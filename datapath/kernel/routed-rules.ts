@@ -1,16 +1,21 @@
 /**
- * The guard of a mesh that routes. Containers' packets leave the host through the sleeve, or directly to an owner that
- * agreed on a direct path. Packets are accepted from the sleeve, from a tunnel (routed-tunnels.ts guards its outer
- * packets), or from the segments and blocks of owners that agreed on a plain route. Everything else is dropped and
- * counted, regardless of the routes, so a missing or wrong route never sends a container's packet unencrypted. Packets
- * from outside for another host are not forwarded, so no packet loops while hosts disagree on an owner. As in a mesh of
- * one segment, the host itself answers only its containers' DNS queries, and probes of other hosts' own addresses.
+ * The guard of a routed mesh: the nftables rules that decide by which paths containers' packets may leave and arrive.
+ *
+ * Packets leave the host through the sleeve (weave's UDP tunnel), or directly to the host that owns their destination
+ * if it agreed on a direct path. Packets are accepted from the sleeve and from a kernel tunnel (routed-tunnels.ts
+ * guards its outer packets). They are also accepted from the address blocks of hosts that agreed on a plain route, if
+ * they arrive on an interface on which such a route was agreed. Everything else is dropped and counted, regardless of
+ * the routes, so a missing or wrong route never sends a container's packet unencrypted.
+ *
+ * Packets that arrive from outside for another host are not forwarded, so no packet loops while hosts disagree on the
+ * owner of an address. As in a bridged mesh, the host itself answers only its containers' DNS queries, and probes from
+ * other hosts' own addresses.
  */
 
-import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
+import { overlayTap } from "../../host/devices/tap.ts";
 import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, counterNamed, drop, match, type NamedSet, set } from "../../host/nftables/rules.ts";
-import { overlayTap } from "../../host/tap.ts";
 
 export const routedTable = sectionOf("inet", "routed");
 
@@ -23,7 +28,7 @@ const tunnelEnds = (name: string): NamedSet => ({
   size: 16_384,
 });
 
-/** Hosts with which direct routes are agreed. */
+/** The nftables sets that describe the hosts with which direct routes are agreed. */
 export const agreed = {
   nextHops: { name: "next_hops", key: ["ifname", "ipv4_addr"], flags: ["timeout"], size: 16_384 },
   blocks: blocksOf("blocks"),
@@ -34,19 +39,23 @@ export const agreed = {
   formerTunnelPeers: tunnelEnds("former_tunnel_peers"),
 } as const satisfies Record<string, NamedSet>;
 
-/** The interfaces on which plain routes were agreed. They stay while the consent is the same, for `formerBlocks` too. */
+/**
+ * The nftables set of the interfaces on which plain routes were agreed. Its elements stay until the fast path's
+ * settings change. They must outlast a restart, because the rule that still accepts packets from the earlier router's
+ * peers (`formerBlocks`) checks the interface too.
+ */
 export const segments: NamedSet = { name: "segments", key: "ifname" };
 
 /** Addresses outside the mesh with which this host's containers may exchange packets: `weave route add --two-way`. */
 export const outside: NamedSet = { name: "outside", key: "ipv4_addr", flags: ["interval"] };
 
-/** `port`: UDP, of probes. */
+/** Returns the chains of the routed mesh's guard. `port` is the UDP port of the probes. */
 function guardChains(port: number): readonly ChainSpec[] {
   const { nextHops, blocks, formerBlocks, hosts, tunnelBlocks } = agreed;
   const ours = [overlayBridge, overlayTap];
   const fromContainers = match("iifname", "==", overlayBridge);
   const toContainers = match("oifname", "==", overlayBridge);
-  // The sleeve and the tunnels.
+  // The pattern matches the sleeve's TAP device and the tunnel devices.
   const fromOtherHosts = match("iifname", "==", "weave-*");
   const fromSegment = match("iifname", "==", set(segments.name));
   const toTunnel = match("oifname", "==", "weave-rt-*");
@@ -71,7 +80,7 @@ function guardChains(port: number): readonly ChainSpec[] {
       [toTunnel, ...refused],
     ],
     input_access: [
-      // spoof-rules.ts has dropped all but DNS.
+      // spoof-rules.ts has already dropped all packets to the link-local gateway address except DNS.
       [fromContainers, match("ip daddr", "==", linkLocalAddress), accept],
       [match("iifname", "==", ours), drop("not_exposed")],
       [isFrom(hosts), match("udp dport", "==", port), accept],
@@ -81,7 +90,7 @@ function guardChains(port: number): readonly ChainSpec[] {
     ],
     output_access: [
       [toContainers, match("icmp type", "==", "redirect"), drop("local_only")],
-      // A local user can bind the port of probes while the router restarts.
+      // Only root may send probes. While the router restarts, any local user could bind the probes' port and send some.
       [
         match("th sport", "==", port),
         match("udp dport", "==", port),
@@ -92,12 +101,15 @@ function guardChains(port: number): readonly ChainSpec[] {
   });
 }
 
-/** `tunnelChains`: routed-tunnels.ts has them. The router fills the sets by transactions of its own; `forget` empties the agreements. */
+/**
+ * Returns the guard of a routed mesh, including `tunnelChains` from routed-tunnels.ts. The router fills its sets in
+ * separate transactions. `forget` empties the sets of agreed hosts.
+ */
 export function routedGuard(port: number, tunnelChains: readonly ChainSpec[], forget: boolean): TableSpec {
   const agreements = [...Object.values(agreed), segments];
   return {
     ...routedTable,
-    sets: [...(forget ? agreements.map((one) => setOf(one, [])) : agreements), outside],
+    sets: [...(forget ? agreements.map((agreement) => setOf(agreement, [])) : agreements), outside],
     counters: ["sent"],
     chains: [...guardChains(port), ...tunnelChains],
   };

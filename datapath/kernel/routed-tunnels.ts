@@ -1,32 +1,36 @@
 /**
- * The tunnels of a mesh that routes, for peers that no plain route reaches: one IPIP device (RFC 2003) and one VXLAN
+ * The tunnels of a routed mesh, for peers that no plain route reaches: one IPIP device (RFC 2003) and one VXLAN
  * device (RFC 7348). Each serves all peers; a route's next hop is the underlay address of the peer.
  *
- * The guard of the packets inside is in routed-rules.ts. The guard of the outer packets is here, because it covers only
- * the tunnels that this host has. Set it before a device comes up. All functions may be repeated.
+ * nftables rules (the guard) let tunnel traffic pass only with agreed peers. The rules for the inner packets are in
+ * routed-rules.ts. The rules for the outer packets are here, because they cover only the tunnels that this host has.
+ * Install them before a device comes up. All functions are idempotent.
  */
 
 import { isDeepStrictEqual } from "node:util";
 import { type Cidr, formatCidr } from "../../base/address.ts";
+import { tunnelDevices } from "../../host/devices/network-devices.ts";
+import { switchOffIpv6, writeSysctls } from "../../host/devices/sysctl.ts";
 import { type ChainSpec, stageChains } from "../../host/kernel/state.ts";
 import { addLink, deleteLink, getLink, getLinkOfKind, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
-import { tunnelDevices } from "../../host/network-devices.ts";
 import { accept, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
-import { switchOffIpv6, writeSysctls } from "../../host/sysctl.ts";
 import { overlayVni, vxlanOptions } from "./fast-path.ts";
 import { isMasqueraded } from "./fast-path-rules.ts";
 import { agreed } from "./routed-rules.ts";
 import type { KernelSettings } from "./settings.ts";
 
-/** The better one first: IPIP adds 20 bytes to a packet, and VXLAN 50. */
+/** The tunnel types in order of preference: IPIP adds 20 bytes to a packet, and VXLAN 50. */
 export const tunnels = ["ipip", "vxlan"] as const;
 export type Tunnel = (typeof tunnels)[number];
 
 /** IP protocol numbers of the outer packets. */
 export const tunnelProtocols = { ipip: 4, vxlan: 17 } as const;
 
-/** Outer packets of the tunnels in `present` pass only between this host and peers that agreed on that tunnel. `port`: of VXLAN. */
+/**
+ * Returns the chains that let outer packets of the `present` tunnels pass only between this host and the peers that
+ * agreed on that tunnel. `port` is the UDP port of VXLAN.
+ */
 export function tunnelChains(present: readonly Tunnel[], range: Cidr, port: number): readonly ChainSpec[] {
   if (present.length === 0) return [];
   const selected = {
@@ -41,7 +45,8 @@ export function tunnelChains(present: readonly Tunnel[], range: Cidr, port: numb
     {
       name: "tunnel_senders",
       rules: [
-        // Containers can send to a host's addresses in the range, and some may use any source address.
+        // Refuse tunnel packets whose outer destination is in the mesh's range. Containers can reach the host at those
+        // addresses, and some containers may use any source address, so they could pose as a peer.
         [match("ip daddr", "==", formatCidr(range)), ...refused],
         [isPeer("ip saddr", agreed.tunnelPeers), accept],
         [isPeer("ip saddr", agreed.formerTunnelPeers), accept],
@@ -49,8 +54,8 @@ export function tunnelChains(present: readonly Tunnel[], range: Cidr, port: numb
       ],
     },
     ...stageChains({
-      // A container in another network of this host can forge a peer's address. Before Linux 5.19 only the hook `prerouting` can
-      // check the reverse path.
+      // Check the reverse path, because a container in another network of this host can forge a peer's address. Before
+      // Linux 5.19 only the hook `prerouting` can make this check.
       source_check: ofTunnels(
         match("fib saddr . iif oif", "==", 0),
         match("fib daddr type", "==", "local"),
@@ -58,18 +63,19 @@ export function tunnelChains(present: readonly Tunnel[], range: Cidr, port: numb
       ),
       input_tunnels: ofTunnels(goto("tunnel_senders")),
       output_tunnels: [
-        // Any user can send UDP. Forwarded packets have no socket, and the router's probes are root's.
+        // Drop tunnel packets from sockets of users other than root, since any user could forge VXLAN over UDP.
+        // Legitimate packets pass: forwarded packets have no socket, and the router's probes belong to root.
         ...ofTunnels(match("meta skuid", "!=", 0), drop("unconsented")),
         ...ofTunnels(isPeer("ip daddr", agreed.tunnelPeers), accept),
         ...ofTunnels(drop("unconsented")),
       ],
-      // Docker gives its containers' packets the host's address.
+      // Drop masqueraded tunnel packets: Docker gives its containers' packets the host's address, which peers trust.
       after_snat: ofTunnels(...isMasqueraded, drop("unconsented")),
     }),
   ];
 }
 
-/** The guard of the tunnels that the host has now. */
+/** Returns the guard's chains for the tunnel devices that exist on the host now. */
 export async function presentTunnelChains(range: Cidr, netns?: string): Promise<readonly ChainSpec[]> {
   const links = await Promise.all(tunnels.map((tunnel) => getLink(tunnelDevices[tunnel], netns)));
   const present = tunnels.filter((tunnel, at) => links[at]?.kind === tunnel);
@@ -77,9 +83,9 @@ export async function presentTunnelChains(range: Cidr, netns?: string): Promise<
 }
 
 export interface IpipDevices {
-  /** The underlay address of our device; undefined: there is no device. */
+  /** The local underlay address of weave's IPIP device. Undefined if the device does not exist. */
   readonly local: string | undefined;
-  /** A device of another program that is up. Our guard would drop its packets. */
+  /** The name of another program's IPIP device that is up, if there is one. Our guard would drop its packets. */
   readonly foreign: string | undefined;
 }
 
@@ -93,8 +99,8 @@ export async function findIpipDevices(): Promise<IpipDevices> {
 }
 
 /**
- * Creates the device, or replaces one with other settings. `local`: this host's underlay address. IPIP needs it,
- * because the kernel reserves the tunnel without addresses for its own device `tunl0`.
+ * Creates a tunnel device, or replaces one with other settings. `local` is this host's underlay address. An IPIP device
+ * needs a local address, because the kernel allows only one IPIP device without addresses, and that is its own `tunl0`.
  * @throws HOST_INTERFACE_TAKEN; HOST_NETLINK_REFUSED if the kernel lacks the device or the UDP port is taken
  */
 export async function ensureTunnel(tunnel: Tunnel, settings: KernelSettings, local: string | undefined): Promise<void> {
@@ -117,7 +123,10 @@ export async function ensureTunnel(tunnel: Tunnel, settings: KernelSettings, loc
   if (!isRight || !found.isUp) await setLink(name, { isUp: true });
 }
 
-/** Independent of `net.ipv4.ip_forward`. The reverse-path filter is loose (RFC 3704): a peer may use another path briefly. */
+/**
+ * Returns the sysctls that enable forwarding on a device, independently of `net.ipv4.ip_forward`.
+ * The reverse-path filter is loose (RFC 3704), because a peer may briefly use another path.
+ */
 export function forwardingOn(device: string): Readonly<Record<string, string>> {
   return { [`net/ipv4/conf/${device}/forwarding`]: "1", [`net/ipv4/conf/${device}/rp_filter`]: "2" };
 }

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
 import type { HostId } from "../../base/host-id.ts";
-import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
+import { addBridgePort, ensureBridge } from "../../host/devices/bridge.ts";
+import { ensureTap } from "../../host/devices/tap.ts";
 import { removeAllRouting } from "../../host/kernel/routing.ts";
-import { ensureTap } from "../../host/tap.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { declareRoutes, routeOf } from "./host-routes.ts";
 import { ensureRouted, guardRouted, type RoutedConsent, setRoutedConsent } from "./routed.ts";

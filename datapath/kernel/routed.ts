@@ -1,17 +1,20 @@
 /**
- * The host's network in a mesh that routes. The bridge is its containers' gateway, the same address on every host; the TAP device
- * is not a port of the bridge but an interface with routes of its own, whose frames the datapath process carries as usual, to the
- * TAP device of the next hop's host. The guard (routed-rules.ts) is installed before anything is forwarded.
+ * The host's network in a routed mesh. The bridge is the containers' gateway, with the same address on every host. The
+ * TAP device is not a port of the bridge, but an interface with its own routes. The datapath process carries its frames
+ * as usual, to the TAP device of the next hop's host. The guard, the nftables rules that restrict where containers'
+ * packets may travel (routed-rules.ts), is installed before any forwarding.
  *
- * The routes have a table of their own (`ip route show table 6783`), and two rules lead there, for the mesh's range alone. The
- * first asks the host's main table, but ignores its default route. So the host's own networks keep their routes.
+ * The routes have their own table (`ip route show table 6783`). Two routing rules apply to the mesh's range: the first
+ * looks in the main table but ignores its default route, so the host's own networks keep their routes, and the second
+ * looks in our table.
  *
- * The host's own settings are not changed: forwarding and reverse-path filter are set on our two interfaces, and obstacles on the
- * underlay's interfaces are reported (segment.ts). All functions may be repeated.
+ * The host's own settings are not changed: forwarding and the reverse-path filter are set on our two interfaces, and
+ * obstacles on the underlay's interfaces are reported (segment.ts). All functions are idempotent.
  */
 import { formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
-import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { gateDevice } from "../../host/gate.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
+import { overlayTap } from "../../host/devices/tap.ts";
+import { gateDevice } from "../../host/filter/gate.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { mainTableRule } from "../../host/kernel/routing-rules.ts";
 import type { ChainSpec } from "../../host/kernel/state.ts";
@@ -21,30 +24,34 @@ import { commit } from "../../host/nftables/kernel.ts";
 import { listCounters, listElements, listIntervals } from "../../host/nftables/listing.ts";
 import type { Element, Interval } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
-import { overlayTap } from "../../host/tap.ts";
 import { agreed, outside, routedGuard, routedTable, segments } from "./routed-rules.ts";
 import { forwardingOn, presentTunnelChains } from "./routed-tunnels.ts";
 import type { KernelSettings } from "./settings.ts";
 
-/** The control port's number, so that users recognize the table. */
+/** The number of the mesh's routing table. It equals the default control port, so that users recognize it. */
 export const routeTable = 6783;
 const priorities = { main: 6781, mesh: 6782 } as const;
 const owner = "routed mesh";
 const protection = "the guard of the routed mesh";
 const aliasPrefix = "weave-routed-";
-/** As long as datapath processes keep the tables of an earlier router. */
+/**
+ * How long after a restart packets are still accepted from the peers that agreed with the earlier router.
+ * Datapath processes keep an earlier router's tables for the same time.
+ */
 const formerMs = 120_000;
 
 export type RoutedSettings = Pick<KernelSettings, "mac" | "range" | "port" | "consent" | "consentMs">;
 
-/** Whether the TAP device is as `ensureRouted` leaves it. */
+/** Whether a TAP device with this alias was configured by `ensureRouted`. */
 export function isRoutedTap(alias: string | undefined): boolean {
   return alias?.startsWith(aliasPrefix) ?? false;
 }
 
 /**
- * Call this first. After an earlier launch with the same consent, packets are accepted for `formerMs` more from the
- * peers with which it agreed. These peers send directly until their probes fail, and then agree again one by one.
+ * Installs the guard of a routed mesh. Call it before `ensureRouted`. `consent` is a fingerprint of the fast path's
+ * settings. If it is unchanged since the earlier launch, packets from the peers that agreed on a direct path with the
+ * earlier router are accepted for another `formerMs`. These peers send directly until their probes fail, and then
+ * agree again one by one.
  * @throws HOST_NFTABLES_REFUSED
  */
 export async function guardRouted({ port, consent, range }: RoutedSettings, netns?: string): Promise<void> {
@@ -57,7 +64,8 @@ export async function guardRouted({ port, consent, range }: RoutedSettings, netn
     ((await listElements(routedTable, agreed[set], netns)) ?? []).map(({ key }) => key);
   const ending = (key: Element["key"]): Element => ({ key, timeoutMs: formerMs });
   const former = changes();
-  // After several launches in a row, keep the entries that the first one found.
+  // Copy the agreed entries to the sets of former peers only if those are empty. So after several restarts in a row,
+  // the entries from before the first restart are kept.
   if ((await blocksIn("formerBlocks", netns)).length === 0)
     former.addElements(agreed.formerBlocks, (await blocksIn("blocks", netns)).map(ending));
   if ((await tunnelPeersIn("formerTunnelPeers")).length === 0)
@@ -65,25 +73,34 @@ export async function guardRouted({ port, consent, range }: RoutedSettings, netn
   await commit(former, netns);
 }
 
-/** Declares the guard with these chains for tunnels. `port`: of probes. @throws HOST_NFTABLES_REFUSED */
+/** Declares the guard, with `chains` for the tunnels. `port` is the probes' UDP port. @throws HOST_NFTABLES_REFUSED */
 export function guardTunnels(port: number, chains: readonly ChainSpec[], netns?: string): Promise<void> {
   return kernelOf(netns).set(owner, { protection, tables: [routedGuard(port, chains, false)] });
 }
 
-/** Ends `formerMs` early for all tunnels: the guard does not know whose an address was. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Stops accepting tunnel packets from all peers of the earlier router, before their grace period (`formerMs`) ends.
+ * It cannot single out one host, because the guard does not record which host an address belonged to.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export async function refuseFormerTunnels(): Promise<void> {
   const removal = changes();
   removal.flushSet(agreed.formerTunnelPeers);
   await commit(removal);
 }
 
-/** Ends `formerMs` early for the blocks that overlap `ranges`, whose ends are exclusive. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Stops accepting packets from those address blocks of the earlier router's peers that overlap `ranges`, before their
+ * grace period (`formerMs`) ends. The ends of `ranges` are exclusive.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export async function refuseFormerBlocks(
   ranges: readonly { readonly start: Ipv4; readonly end: Ipv4 }[],
 ): Promise<void> {
   if (ranges.length === 0) return;
   const refused = (await blocksIn("formerBlocks")).filter(({ from, to }) => {
-    const [first = 0, last = 0] = [from, to].map((address) => parseIpv4(String(address)));
+    const first = parseIpv4(String(from)) ?? 0;
+    const last = parseIpv4(String(to)) ?? 0;
     return ranges.some(({ start, end }) => first < end && last >= start);
   });
   if (refused.length === 0) return;
@@ -103,10 +120,14 @@ function changes(): Transaction {
   return new Transaction(routedTable);
 }
 
-/** The rest; the guard, bridge and TAP device are there. @throws HOST_NETLINK_REFUSED */
+/**
+ * Configures the TAP device, the gateway address, forwarding and the routing rules for a routed mesh.
+ * The guard, the bridge and the TAP device must exist.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export async function ensureRouted({ mac, consent, range }: RoutedSettings, netns?: string): Promise<void> {
   const found = await getLink(overlayTap, netns);
-  // Even setting the same one again makes the kernel forget all next hops.
+  // Set the MAC only if it differs: even setting the same MAC again makes the kernel forget all neighbour entries.
   await setLink(
     overlayTap,
     { master: "", hasArp: true, alias: aliasPrefix + consent, ...(found?.mac !== mac && { mac }) },
@@ -126,30 +147,32 @@ export async function ensureRouted({ mac, consent, range }: RoutedSettings, netn
 /** Whether the TAP device is still as `ensureRouted` left it. */
 export async function routedHolds({ mac }: Pick<RoutedSettings, "mac">, netns?: string): Promise<boolean> {
   const tap = await getLink(overlayTap, netns);
-  // Peers address their frames to the MAC.
+  // The MAC must be unchanged too, because peers address their frames to it.
   return isRoutedTap(tap?.alias) && tap?.master === undefined && tap?.isUp === true && tap.mac === mac;
 }
 
-/** An address of the host in the range: probes come from it. The TAP device and each tunnel have one, and no other. */
+/**
+ * Makes `address` the only address of the TAP or tunnel `device`. It is in the mesh's range, and probes come from it.
+ */
 export function setHostAddress(device: string, address: string, netns?: string): Promise<void> {
   const state = { claims: { addressLabels: [device] }, addresses: [{ device, address: `${address}/32` }] };
   return kernelOf(netns).set(`address of ${device}`, state);
 }
 
-/** The agreements on direct paths. */
+/** The content of the guard's sets: the peers with which this host has agreed on a direct path. */
 export interface RoutedConsent {
   readonly nextHops: readonly (readonly [device: string, address: string])[];
   /** Blocks whose owners agreed on a plain route. */
   readonly blocks: ReadonlySet<string>;
-  /** Their own addresses in the range, which probes come from. */
+  /** The agreeing peers' own addresses in the range, from which their probes come. */
   readonly hosts: ReadonlySet<string>;
   /** Blocks whose owners agreed on a tunnel. */
   readonly tunnelBlocks?: ReadonlySet<string>;
-  /** Their underlay addresses, with the IP protocol of each agreed tunnel. */
+  /** The underlay addresses of the peers that agreed on a tunnel, each with that tunnel's IP protocol number. */
   readonly tunnelPeers?: readonly (readonly [address: string, protocol: number])[];
 }
 
-/** In one transaction; everything ends `forMs` later, unless it is set again. */
+/** Replaces the guard's sets in one transaction. If `forMs` is given, the entries expire after it unless set again. */
 export async function setRoutedConsent(
   { nextHops, blocks, hosts, tunnelBlocks = new Set(), tunnelPeers = [] }: RoutedConsent,
   forMs: number | undefined,
@@ -163,8 +186,12 @@ export async function setRoutedConsent(
     [agreed.tunnelBlocks, [...tunnelBlocks]],
     [agreed.tunnelPeers, tunnelPeers],
   ] as const;
-  const [change, nothing] = [changes(), changes()];
-  for (const [set] of wanted) for (const one of [change, nothing]) one.flushSet(set);
+  const change = changes();
+  const flushOnly = changes();
+  for (const [set] of wanted) {
+    change.flushSet(set);
+    flushOnly.flushSet(set);
+  }
   for (const [set, keys] of wanted) change.addElements(set, keys.map(lasting));
   change.addElements(
     segments,
@@ -173,13 +200,18 @@ export async function setRoutedConsent(
   try {
     await commit(change, netns);
   } catch (error) {
-    // Without this a refused entry would leave peers allowed that no longer agree.
-    await commit(nothing, netns);
+    // The update failed as a whole, perhaps for a single entry. Empty the sets, because their old content would still
+    // permit peers that no longer agree.
+    await commit(flushOnly, netns);
     throw error;
   }
 }
 
-/** `intervals` must not overlap the mesh's range, whose packets would leave unencrypted. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Sets the addresses outside the mesh with which containers may exchange packets. `intervals` must not overlap the
+ * mesh's range, whose packets would then leave unencrypted.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export async function setOutsideNetworks(intervals: readonly Interval[]): Promise<void> {
   const change = changes();
   change.flushSet(outside);
@@ -190,7 +222,10 @@ export async function setOutsideNetworks(intervals: readonly Interval[]): Promis
   await commit(change);
 }
 
-/** Packets that containers sent to anything outside this host; undefined without a guard. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Counts the packets that containers sent out of this host. Undefined without a guard.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export async function countRoutedPackets(): Promise<number | undefined> {
   return (await listCounters(routedTable))?.get("sent")?.packets;
 }

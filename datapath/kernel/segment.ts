@@ -1,18 +1,18 @@
 /**
- * Whether the host can send containers' packets straight to an address of the underlay, and take them from there: it must be
- * on a segment of ours, and the host's own settings must let them pass. Changes nothing.
+ * Finds out whether the host can exchange containers' packets with an underlay address by a plain route. The address
+ * must be on a directly connected segment, and the host's sysctls must let the packets pass. This file changes nothing.
  */
 import { familyOf, isIp } from "../../base/ip.ts";
+import { readSysctl } from "../../host/devices/sysctl.ts";
 import { routeTo } from "../../host/netlink/route.ts";
-import { readSysctl } from "../../host/sysctl.ts";
 
 /** How an underlay address is reached. */
 export interface Segment {
-  /** Undefined: there is no route. */
+  /** The egress interface towards the address. Undefined if there is no usable route. */
   readonly device: string | undefined;
-  /** This host's address in packets that it sends there. */
+  /** The source address of this host's packets to the address. */
   readonly source?: string | undefined;
-  /** Why packets of containers cannot be sent or taken there; undefined: they can, directly. */
+  /** Why containers' packets cannot take a plain route to and from the address. Undefined if they can. */
   readonly why: string | undefined;
 }
 
@@ -43,12 +43,12 @@ export async function problemOf(device: string): Promise<string | undefined> {
   const setting = async (interfaceName: string, name: string) =>
     Number((await readSysctl(`net/ipv4/conf/${interfaceName}/${name}`)) ?? 0);
   if ((await setting(device, "forwarding")) === 0) {
-    return `this host does not forward what arrives on ${device}: sysctl -w net.ipv4.ip_forward=1`;
+    return `this host does not forward packets that arrive on ${device}: sysctl -w net.ipv4.ip_forward=1`;
   }
-  // The kernel takes the larger one.
+  // The kernel applies the larger of the global and the interface's rp_filter value. 1 is strict mode.
   if (Math.max(await setting("all", "rp_filter"), await setting(device, "rp_filter")) === 1) {
     const remedy = `sysctl -w net.ipv4.conf.${device}.rp_filter=2`;
-    return `the strict reverse-path filter of ${device} would drop packets while ways change: ${remedy}`;
+    return `the strict reverse-path filter of ${device} would drop packets while paths change: ${remedy}`;
   }
   return undefined;
 }

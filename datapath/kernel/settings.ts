@@ -1,35 +1,39 @@
-/** The settings of the kernel's own path, from the launch's options, and what its parts get from the router. */
+/**
+ * The fast path's kernel settings, derived from the launch options, and the services that the router provides to it.
+ */
 import { createHash } from "node:crypto";
 import type { Cidr, Ipv4 } from "../../base/address.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { vxlanPortOf } from "../../host/network-devices.ts";
+import { vxlanPortOf } from "../../host/devices/network-devices.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import type { FastPathOptions, FastPathPolicy, KernelPathInput } from "../fast-path-types.ts";
 
-/** `--fast-path`. `auto`, the default: wherever nothing is given away by it, so not in an encrypted mesh. */
+/** The value of `--fast-path`. The default, `auto`, enables the fast path only if the mesh is not encrypted. */
 export type FastPathChoice = { readonly kind: "auto" | "off" } | Extract<FastPathPolicy, { readonly kind: "trusted" }>;
 
-/** `port` is that of VXLAN in a bridged mesh, and that of probes in a routed one. */
+/** The fast path's settings. `port` is the UDP port of VXLAN in a bridged mesh, and of the probes in a routed mesh. */
 export interface KernelSettings extends FastPathOptions {
   /**
-   * `off`: no devices and no rules. `guarded`: the guard alone, which then drops all VXLAN. `plain`: in a mesh without
-   * encryption. `trusted`: in an encrypted mesh, with peers on underlays that both ends trust.
+   * - `off`: no devices and no rules.
+   * - `guarded`: no fast path, but its nftables rules (the guard) are installed and drop all VXLAN.
+   * - `plain`: the fast path of a mesh without encryption.
+   * - `trusted`: the fast path of an encrypted mesh, only with peers on underlay networks that both ends trust.
    */
   readonly mode: "off" | "guarded" | "plain" | "trusted";
-  /** TCP, of hosts' control connections; UDP of the sleeve. */
+  /** The port number of the control connections (TCP) and of the sleeve (UDP). */
   readonly controlPort: number;
-  /** UDP, of VXLAN in a routed mesh. */
+  /** The UDP port of the VXLAN tunnel in a routed mesh. */
   readonly tunnelPort: number;
   /** The MTU of containers' interfaces. */
   readonly mtu: number;
-  /** The host's id. The bridge has it, and in a routed mesh the TAP device and the VXLAN tunnel. */
+  /** The host's id, used as the MAC of the bridge, and in a routed mesh of the TAP device and the VXLAN tunnel. */
   readonly mac: string;
-  /** A routed mesh's, which this host's launch named as well. */
+  /** The address range from this host's launch options. In a routed mesh it equals the mesh's range. */
   readonly range: Cidr;
-  /** Identifies the peers with which direct routes may be agreed. A change of it removes earlier agreements. */
+  /** A fingerprint of the mode and the trusted networks. If it changes, earlier agreements on direct routes end. */
   readonly consent: string;
-  /** These agreements expire after this time without a router; undefined: never. */
+  /** Agreements on direct routes expire after this time without a running router. Undefined if they never expire. */
   readonly consentMs: Millis | undefined;
 }
 
@@ -37,15 +41,15 @@ export interface KernelPathParts {
   readonly settings: KernelSettings;
   event(event: EventOutput): void;
   feed(input: KernelPathInput): void;
-  /** Allocates the address that this host has in the range on a device; repeats give the same. */
+  /** Allocates this host's own address in the mesh's range for a device. Repeated calls return the same address. */
   allocateHostAddress(device: string): Promise<Ipv4>;
-  /** Undefined unless the mesh is known to route. */
+  /** Returns which host owns which addresses. Undefined unless the mesh is known to be routed. */
   ownership(): Ownership | undefined;
 }
 
 interface LaunchOptions {
   readonly fastPath: FastPathChoice;
-  /** The mesh is not encrypted. */
+  /** Whether the mesh is open, that is, not encrypted. */
   readonly open: boolean;
   readonly port: number;
   readonly range: Cidr;
@@ -57,7 +61,7 @@ export function kernelSettingsOf(options: LaunchOptions, mtu: number, mac: strin
   const { mode, policy } = modeOf(options);
   const networks = createHash("sha256").update(JSON.stringify(policy)).digest("hex").slice(0, 16);
   const ports = { controlPort: port, port: vxlanPortOf(port), tunnelPort: port < 65_534 ? port + 2 : port - 2 };
-  // While a router is down it cannot learn that a peer no longer trusts the underlay.
+  // In an encrypted mesh agreements expire, because a stopped router cannot learn that a peer has withdrawn its trust.
   const consentMs = open ? undefined : options.restartWindowMs;
   return { mode, policy, encrypted: !open, ...ports, mtu, mac, range, consent: `${mode}-${networks}`, consentMs };
 }
@@ -71,7 +75,7 @@ function modeOf({ fastPath: choice, open }: LaunchOptions): Pick<KernelSettings,
   return { mode: "guarded", policy: { kind: "never", why } };
 }
 
-/** False if this host agrees on a kernel path with no peer. */
+/** Whether the mode permits a fast path with any peer at all. */
 export function allowsKernelPath({ mode }: Pick<KernelSettings, "mode">): boolean {
   return mode === "plain" || mode === "trusted";
 }

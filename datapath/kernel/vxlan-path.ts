@@ -1,13 +1,14 @@
 /**
- * The shell of the fast path: applies the control machine's wanted state to the kernel, restores it when other programs flush the
- * host's rules, and reports which peers the kernel sent frames to. One change runs at a time, with the newest state. After a
- * failure it lists the kernel's state and retries. Entries of an earlier router are kept if they are still wanted.
+ * Runs the fast path of a bridged mesh. It applies the control machine's wanted state to the kernel, restores that
+ * state when other programs flush the host's rules, and reports which peers the kernel sent frames to. One change runs
+ * at a time, with the newest state. After a failure it lists the kernel's state and retries. Entries of an earlier
+ * router are kept if they are still wanted.
  */
 
 import { cached } from "../../base/cached.ts";
 import { event } from "../../base/machine.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
 import {
@@ -33,23 +34,29 @@ import { guardTable, steeringTable } from "./fast-path-rules.ts";
 import { splitMac } from "./network-mac.ts";
 import type { KernelPathParts } from "./settings.ts";
 
-/** Frames that renew an element are counted by it as well, one in five seconds. */
+/**
+ * Up to this many packets to a peer between two polls do not count as traffic. The reason is that the peer's counter in
+ * the nftables set `live` also counts the control frames that renew its element, one every five seconds.
+ */
 const renewalsMax = 3;
 const retryMs = 1_000;
-/** Less than half a second, because a rate needs two different readings. */
+/**
+ * How long the kernel's counters are cached. It is below half a second, so that a client that reads them twice to
+ * compute a rate does not get the same cached values.
+ */
 const countersFreshMs = 400;
 
 export class FastPathShell {
   readonly #parts: KernelPathParts;
   #wanted: FastPathKernel | undefined;
-  /** The entries in the kernel; undefined: they must be listed first. */
+  /** The entries in the kernel. Undefined if they are unknown, and must be listed before the next change. */
   #present: FastPathEntries | undefined;
   #isChanging = false;
   /** Serializes changes of the host's rules. */
   readonly #serialize = oneAtATime();
   #counted = new Map<number, number>();
   readonly #counters = cached(countersFreshMs, () => performance.now(), countFastPath);
-  /** Undefined: there are none, by choice or since the host cannot. */
+  /** The default network's devices. Undefined if the fast path is disabled, or this host cannot use it. */
   #devices: FastPathDevices | undefined;
   /** The separate networks of this host. */
   readonly #networks = new Set<number>();
@@ -67,7 +74,10 @@ export class FastPathShell {
     void this.#serialize(() => this.#change());
   }
 
-  /** Restores the devices and the entries. The reconciler has restored the rules, unless the kernel refuses them. */
+  /**
+   * Restores the VXLAN devices and the kernel's entries after another program changed them. The reconciler
+   * (`kernelOf`) has already restored the nftables rules, unless the kernel refuses them.
+   */
   restore(changed: KernelChanges): Promise<void> {
     const { settings } = this.#parts;
     const isTableChanged = changed.table(guardTable.name) || changed.table(steeringTable.name);
@@ -78,14 +88,15 @@ export class FastPathShell {
       if (isTableChanged || !isIntact) this.report(await ensureFastPath(settings));
       const damaged = this.#devices ? await damagedNetworks([...this.#networks], this.#devices) : [];
       if (!isIntact || damaged.length > 0) this.#parts.event(event("warn", "kernel-restored", { owner: "fast path" }));
-      // No event announces forwarding entries, so the reconciler's timer must lead to a comparison.
+      // The kernel sends no event when forwarding entries change, so they are compared at the reconciler's periodic
+      // check.
       else if (!isTableChanged && !(changed.routes && changed.rules)) return;
       this.#listAgain();
       for (const network of damaged) await ensureNetworkDevices(network, settings);
     });
   }
 
-  /** Gives a separate network its VXLAN devices, if the default network has some. Its bridge and TAP device exist. */
+  /** Creates a separate network's VXLAN devices if the fast path is in use. Its bridge and TAP device must exist. */
   addNetwork(network: number): Promise<void> {
     return this.#serialize(async () => {
       this.#networks.add(network);
@@ -104,7 +115,7 @@ export class FastPathShell {
     });
   }
 
-  /** Devices come or go with their entries, so the next run compares with the kernel. */
+  /** Makes the next change list the kernel's entries first. Creating or deleting a device changes these entries. */
   #listAgain(): void {
     this.#present = undefined;
     if (this.#wanted) this.want(this.#wanted);
@@ -123,7 +134,7 @@ export class FastPathShell {
     this.#parts.feed({ kind: "fast-path-used", peers: used });
   }
 
-  /** From now on no frame takes the kernel's path, and none is let in. */
+  /** Removes all entries from the kernel, so that the fast path neither sends nor accepts frames any more. */
   end(): Promise<void> {
     this.#wanted = undefined;
     this.#isRetired = true;
@@ -139,12 +150,15 @@ export class FastPathShell {
     return this.#serialize(removeFastPath);
   }
 
-  /** The kernel's counters; undefined without a guard. */
+  /** Returns the kernel's VXLAN counters for each peer, or undefined if the guard's rules are not installed. */
   counters(): Promise<FastPathCounters | undefined> {
     return this.#parts.settings.mode === "off" ? Promise.resolve(undefined) : this.#counters();
   }
 
-  /** Reports the devices, first those that the launch created. The machine may answer with the desired state at once. */
+  /**
+   * Reports the VXLAN devices to the control machine, which may call `want` at once.
+   * The first call reports the devices that the launch created.
+   */
   report(found: FastPathFound): void {
     const { mtu, mac } = this.#parts.settings;
     const unusable = found !== undefined && "unusable" in found ? found.unusable : undefined;
@@ -164,7 +178,7 @@ export class FastPathShell {
     if (!this.#wanted || this.#isUnusable) return;
     try {
       const present = this.#present ?? (await listFastPathEntries());
-      // It may have ended meanwhile.
+      // `end` or `retire` may have been called while the entries were listed.
       if (!this.#wanted) return;
       const macs = new Map([...this.#wanted.macs].filter(([mac]) => this.#hasNetwork(splitMac(mac).network)));
       const wanted = entriesOf({ ...this.#wanted, macs }, present);
@@ -188,7 +202,8 @@ export function entriesOf({ peers, macs, inherited }: FastPathKernel, present: F
   if (!inherited) return { addresses, steered, forwarded };
   const ofEjected = [...inherited.ejected].flatMap((name) => present.forwarded.get(name) ?? []);
   const refused = new Set([...inherited.refused, ...ofEjected]);
-  // A host that moved leaves no address behind: nothing would show whose it was when the host is ejected.
+  // Drop the old address of a host that has moved. If the host were ejected later, nothing would show that the old
+  // address was its own, and VXLAN from that address would still be accepted.
   for (const { mac, address } of peers) {
     const before = present.forwarded.get(mac);
     if (before !== undefined && before !== address) refused.add(before);

@@ -11,19 +11,21 @@
 
 namespace weave {
 
-// One of this host's addresses, in the same form. All zero: the kernel chooses.
+// An IP address of this host: IPv6, or IPv4 in its mapped form. All zero means that the kernel chooses the source.
 using LocalIp = std::array<uint8_t, 16>;
 
 struct Address {
   uint8_t ip[16] = {};
-  uint16_t port = 0;  // Host order; 0 means no address.
-  // Not an underlay address: the routers' control connection transports the datagrams, to the peer whose short id is in the last
-  // four bytes.
+  // The UDP port in host byte order. 0 means that the address is not set.
+  uint16_t port = 0;
+  // True for a pseudo-address that stands for the TCP fallback: the routers' control connection transports the
+  // datagrams. The last four bytes of `ip` are then the peer's short id.
   bool isTcpFallback = false;
-  // The peer has seen our own address as the source of a request to here, so no NAT or forwarder is between. Comparisons ignore it.
+  // True if a request that we sent to this address arrived with our own address as its source, so no NAT or forwarder
+  // is in between. `operator==` ignores this field.
   bool isUntranslated = false;
-  // Our end: where a datagram arrived, or the source to send from. NATs and firewalls accept an answer only from the address
-  // that was asked. Comparisons ignore it.
+  // Our own address on this path: the destination of a received datagram, or the source for sending. NATs and firewalls
+  // accept a reply only from the address to which the request went. `operator==` ignores this field.
   LocalIp local = {};
 
   bool hasLocal() const { return local != LocalIp{}; }
@@ -34,6 +36,7 @@ struct Address {
   bool operator!=(const Address &other) const { return !(*this == other); }
 };
 
+// Whether the address is IPv4, in the IPv4-mapped form ::ffff:a.b.c.d.
 inline bool isMapped(const Address &address) {
   static const uint8_t prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
   return memcmp(address.ip, prefix, 12) == 0;
@@ -48,6 +51,7 @@ inline bool isPrivate(const Address &address) {
          (ip[0] == 100 && (ip[1] & 0xc0) == 64);
 }
 
+// Returns the pseudo-address whose datagrams travel over the control connection to this peer (tcp_fallback.h).
 inline Address tcpFallbackTo(uint32_t shortId) {
   Address address;
   address.port = 1;
@@ -56,7 +60,7 @@ inline Address tcpFallbackTo(uint32_t shortId) {
   return address;
 }
 
-// As on the wire, 18 bytes.
+// Reads an address in its wire format: 16 bytes of IP address, then 2 bytes of port.
 inline Address loadAddress(const uint8_t *p) {
   Address address;
   memcpy(address.ip, p, 16);
@@ -69,7 +73,7 @@ inline void storeAddress(uint8_t *p, const Address &address) {
   store16(p + 16, address.port);
 }
 
-// An IPv4 or IPv6 literal; not set when the text is neither.
+// Parses an IPv4 or IPv6 literal. If `host` is neither, `isSet()` of the result is false.
 inline Address parseAddress(const std::string &host, uint16_t port) {
   Address address;
   in_addr four;
@@ -93,7 +97,8 @@ inline std::string formatHost(const Address &address) {
   return text;
 }
 
-// Fills `storage` and returns its length. A dual-stack socket takes both families.
+// Writes the address to `storage` as a sockaddr_in or sockaddr_in6, and returns the length of that structure. A
+// dual-stack socket accepts both.
 inline socklen_t toSocketAddress(const Address &address, sockaddr_in6 *storage) {
   if (!isMapped(address)) {
     *storage = {};

@@ -1,4 +1,4 @@
-// Big-endian fields and the monotonic clock: the two things that every file of the thread needs.
+// Basics that nearly every file of the packet thread needs: access to big-endian fields, and the monotonic clock.
 #pragma once
 #include <cstddef>
 #include <cstdint>
@@ -36,7 +36,7 @@ inline void store64(uint8_t *p, uint64_t value) {
   memcpy(p, &value, 8);
 }
 
-// Microseconds that never step back; every timer of the thread counts in them.
+// A duration, or a time on the monotonic clock, in microseconds. All timers of the packet thread use this unit.
 using Micros = uint64_t;
 
 inline Micros monotonicMicros() {

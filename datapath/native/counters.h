@@ -1,5 +1,5 @@
-// Counters of the whole process, by name. A packet that is not delivered raises exactly one counter whose name begins
-// with `drop`; the names are the ones that users see in `weave report` and in metrics.
+// The counters of the whole process. A packet that is not delivered increments exactly one counter whose name begins
+// with `drop`. Users see these names in `weave report` and in metrics.
 #pragma once
 #include <cstddef>
 #include <cstdint>
@@ -13,9 +13,9 @@ namespace weave {
   count(datagramsIn) count(bytesIn) count(datagramsOut) count(bytesOut)                                                \
   count(floodsOut) count(relayed) count(relayedBytes)                                                                  \
   count(heartbeatsIn) count(sessionsExpired) count(pathsDied)                                                          \
-  /* Moves from a path that worked to a better one. */                                                                 \
+  /* Switches from a path that still worked to a better path. */                                                       \
   count(pathMoves)                                                                                                     \
-  /* Requests to candidate addresses, and those that the rate limit held back. */                                      \
+  /* Probes to candidate addresses, and probes that the rate limit held back. */                                       \
   count(candidateProbes) count(candidateProbesLimited)                                                                 \
   /* Hole punches: addresses sent through relays, so that both ends open their NATs. */                                \
   count(holePunchesOut) count(holePunchesIn)                                                                           \
@@ -23,28 +23,28 @@ namespace weave {
   count(probesOut) count(probesIn) count(dropProbeLimited)                                                             \
   /* TCP fallback: datagrams over control connections. */                                                              \
   count(tcpFallbackOut)                                                                                                \
-  /* Path MTU discovery: sizes that no longer passed. */                                                               \
+  /* Path MTU discovery: how often a packet size that had worked stopped working. */                                   \
   count(mtuBlackHoles)                                                                                                 \
-  /* Loss recovery: parts of frames that lost fragments. */                                                            \
+  /* Intact parts of GSO packets that were delivered although other fragments were lost. */                            \
   count(framesRecovered)                                                                                               \
   count(fastPathsDied)                                                                                                 \
-  /* Unknown peer, too many sessions, or a send key that was used before. */                                           \
+  /* Sessions refused for an unknown peer, a full table, or a send key that was used before. */                        \
   count(sessionsRefused)                                                                                               \
   count(macsLearned) count(macsMoved) count(macsRefused) count(eventsLost)                                             \
   /* Claims of a MAC that were ignored, because two hosts claim it in turn. */                                         \
   count(macsDamped)                                                                                                    \
-  /* IGMP and MLD: frames that end in this process. */                                                                 \
+  /* IGMP and MLD frames, which this process consumes and does not forward. */                                         \
   count(membershipFrames)                                                                                              \
   /* No other host listens to the multicast group. */                                                                  \
   count(dropNoListener)                                                                                                \
   /* The datagram is too short or contradicts itself. */                                                               \
   count(dropMalformed)                                                                                                 \
-  /* Another version of the wire format, or a type, kind or critical flag of a newer one. */                           \
+  /* The datagram has another wire format version, or an unknown type, kind or critical flag. */                       \
   count(dropVersion)                                                                                                   \
   count(dropUnknownSession) count(dropBadTag) count(dropReplayed)                                                      \
-  /* An unsealed data frame while sealing is required. */                                                              \
+  /* An unencrypted data frame arrived although encryption is required. */                                             \
   count(dropUnsealed)                                                                                                  \
-  /* An unsealed data frame from an address that the session's peer does not have. */                                  \
+  /* An unencrypted data frame came from an address that the session's peer does not have. */                          \
   count(dropWrongAddress)                                                                                              \
   count(dropUnknownPeer) count(dropOwnSource) count(dropFloodRepeated) count(dropHopLimit)                             \
   /* No hop to the destination works. */                                                                               \
@@ -53,7 +53,7 @@ namespace weave {
   count(dropNoSession)                                                                                                 \
   count(dropQueueFull) count(dropQueueExpired)                                                                         \
   count(dropReassemblyTimeout) count(dropReassemblyFull)                                                               \
-  /* The frame's offload claims do not fit what it contains. */                                                        \
+  /* The offloads (checksum, GSO) that the frame asks for do not match its content. */                                 \
   count(dropOffload)                                                                                                   \
   /* The frame's source, or an address that it claims, belongs to another host than its sender. */                     \
   count(dropForged)                                                                                                    \
@@ -63,14 +63,14 @@ namespace weave {
   count(dropLocal)                                                                                                     \
   /* The frame belongs to a network that this host does not have. */                                                   \
   count(dropOtherNetwork)                                                                                              \
-  /* We have no short id yet, so nothing is forwarded. */                                                              \
+  /* The router has not given this host a short id yet, so nothing is forwarded. */                                    \
   count(dropNotConfigured)                                                                                             \
   count(dropTapWrite) count(dropSend)                                                                                  \
-  /* Longer than the MTU of the peer's overlay; the sender is told, up to so many times a second. */                   \
+  /* Frames longer than the MTU of the peer's overlay, and the rate-limited ICMP errors for them. */                   \
   count(dropTooBig) count(tooBigAnswered)                                                                              \
-  /* Over the rate limit for floods of one source. */                                                                  \
+  /* One source has exceeded the rate limit for frames that are flooded to all hosts. */                               \
   count(dropFloodLimited)                                                                                              \
-  /* Relayed traffic: switched off, or over the rate limit (`weave launch --relay`). */                                \
+  /* A frame to relay was dropped, because relaying is off or over its rate limit (`weave launch --relay`). */         \
   count(dropRelayOff) count(dropRelayLimited)
 // clang-format on
 
@@ -92,13 +92,14 @@ inline const char *counterName(size_t index) {
   return names[index];
 }
 
-// Dropped packets of one peer, by reason: the session's peer, whether or not the packet is authentic, or the destination.
+// The dropped packets of one peer, by reason. An incoming packet counts for the peer of its session, even if it is not
+// authentic. An outgoing packet counts for its destination.
 using Drops = std::map<Counter, uint64_t>;
 
 class Counters {
  public:
   void add(Counter counter, uint64_t by = 1) { values_[static_cast<size_t>(counter)] += by; }
-  // Counts for the peer as well.
+  // Counts dropped packets both in the process's totals and in a peer's own counters, `ofPeer`.
   void drop(Counter reason, Drops &ofPeer, size_t times = 1) {
     add(reason, times);
     if (times > 0) ofPeer[reason] += times;

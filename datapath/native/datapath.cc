@@ -1,16 +1,17 @@
-// Events that concern several parts: added and removed peers, and the timers. A tick is 100 ms, or 500 ms while idle.
+// The operations that involve several parts of the packet thread: adding and removing peers, and the timers. The timers
+// run in a tick, every 100 ms, or every 500 ms while the host is idle.
 #include "datapath.h"
 
 namespace weave {
 namespace {
 
-// If the thread overslept by this much, missing answers do not count against peers.
+// If a tick is late by more than this, the thread was starved of CPU, and the delay does not count as peers' silence.
 constexpr Micros starvedAfter = 150_ms;
 
 }  // namespace
 
 void Datapath::setPeer(PeerEntry entry) {
-  // Another host has taken the short id, and must not inherit the sessions.
+  // If the key differs, another host has taken this short id. It must not inherit the old host's sessions.
   if (const Peer *known = peers.find(entry.shortId); known != nullptr && known->key != entry.key) removePeer(entry.shortId);
   Peer *peer = peers.add(entry.shortId, entry.key);
   if (peer == nullptr) return;
@@ -47,7 +48,8 @@ void Datapath::setUplinks(UplinkChoice choice) {
   if (uplinks.set(std::move(choice), now)) restartPaths();
 }
 
-// Another uplink has another source address, another NAT and another MTU.
+// Probes all paths anew after a change of the uplink, because the new uplink has another source address, another NAT
+// and another MTU.
 void Datapath::restartPaths() {
   for (const auto &entry : peers.all()) {
     Peer &peer = *entry.second;
@@ -71,13 +73,14 @@ void Datapath::tick() {
     peer.fast.pardon(late, now);
     peer.choice.pardon(late, now);
     const PathState before = peer.path.state;
-    // Measurements leave first: behind an MTU probe, a short queue would drop them more often than it drops frames.
+    // Send the probes that measure loss and delay before the large MTU probes. If they followed a large probe, a short
+    // queue in the network would drop them more often than it drops frames, and the measured loss would be too high.
     comparison.tick(peer);
     outbox.flush();
     heartbeats.beat(peer);
     hasPathChanged = hasPathChanged || peer.path.state != before;
     fastPaths.beat(peer);
-    // Frames that waited for the session or the first echo of a hop.
+    // Sends the frames that were queued while a next hop had no session or had not answered yet.
     sender.sendPending(peer);
     assembler.expire(peer);
     sender.expirePending(peer);
@@ -106,7 +109,7 @@ void Datapath::beginSecond() {
   reports.reportCounters();
 }
 
-// Whether nothing is due before the next request on an idle path.
+// Whether the thread is idle and may tick slowly: nothing is due before the next keepalive request on an idle path.
 bool Datapath::isAtRest() const {
   if (peers.unfinishedBytes() > 0 || peers.pendingBytes() > 0 || !solicitations.isEmpty()) return false;
   for (const auto &entry : peers.all()) {

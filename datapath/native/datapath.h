@@ -1,61 +1,62 @@
-// The packet thread: TAP on one side, UDP on the other, the pushed tables between them. `Datapath` owns the parts and runs the
-// loop (loop.cc) and the timers (datapath.cc). datapath/README.md describes each part.
+// The packet thread forwards between TAP devices and a UDP socket, by the tables that the router pushes. `Datapath`
+// owns the thread's parts, and runs the event loop (loop.cc) and the timers (datapath.cc). README.md lists the parts.
 //
-// The main thread only opens, starts, stops and posts. Events leave by the `Emit` that it gave, and never wait for it.
+// The main thread calls only `open`, `start`, `stop` and `post`. The packet thread reports events through the `Emit`
+// function that the constructor gets, and never waits for the main thread.
 #pragma once
 #include <pthread.h>
 
 #include <functional>
 #include <mutex>
 
-#include "assembler.h"
-#include "authenticator.h"
 #include "counters.h"
-#include "datagram_sender.h"
-#include "delivery.h"
-#include "direct_paths.h"
-#include "endpoint.h"
-#include "events.h"
-#include "fast_path.h"
-#include "flood_rate_limit.h"
-#include "flooder.h"
-#include "forwarder.h"
-#include "heartbeat.h"
-#include "hole_punching.h"
-#include "hop_selector.h"
-#include "loss_recovery.h"
-#include "mac_learning.h"
-#include "moderation.h"
-#include "mtu_probe.h"
-#include "multicast.h"
-#include "nat_keepalive.h"
-#include "nat_mappings.h"
-#include "networks.h"
-#include "options.h"
-#include "outbox.h"
-#include "own_addresses.h"
-#include "ownership.h"
-#include "path_comparison.h"
-#include "peers.h"
-#include "poller.h"
-#include "probes.h"
-#include "receiver.h"
-#include "relay.h"
-#include "reports.h"
-#include "sender.h"
-#include "sessions.h"
-#include "solicitations.h"
-#include "taps.h"
-#include "tcp_fallback.h"
-#include "udp.h"
+#include "io/moderation.h"
+#include "io/networks.h"
+#include "io/outbox.h"
+#include "io/poller.h"
+#include "io/taps.h"
+#include "io/tcp_fallback.h"
+#include "io/udp.h"
+#include "liveness/direct_paths.h"
+#include "liveness/fast_path.h"
+#include "liveness/heartbeat.h"
+#include "liveness/mtu_probe.h"
+#include "multicast/flood_rate_limit.h"
+#include "multicast/flooder.h"
+#include "multicast/multicast.h"
+#include "nat/endpoint.h"
+#include "nat/hole_punching.h"
+#include "nat/nat_keepalive.h"
+#include "nat/nat_mappings.h"
+#include "nat/probes.h"
+#include "paths/hop_selector.h"
+#include "paths/own_addresses.h"
+#include "paths/path_comparison.h"
+#include "paths/relay.h"
+#include "process/events.h"
+#include "process/options.h"
+#include "process/reports.h"
+#include "receiving/assembler.h"
+#include "receiving/delivery.h"
+#include "receiving/loss_recovery.h"
+#include "receiving/receiver.h"
+#include "sending/datagram_sender.h"
+#include "sending/forwarder.h"
+#include "sending/sender.h"
+#include "sending/solicitations.h"
+#include "sessions/authenticator.h"
+#include "sessions/sessions.h"
+#include "tables/mac_learning.h"
+#include "tables/ownership.h"
+#include "tables/peers.h"
 
 namespace weave {
 
 constexpr Micros tickInterval = 100_ms;
-// While there is nothing to do, so that an idle host wakes up less often.
+// The interval between ticks while there is nothing to do, so that an idle host wakes up less often.
 constexpr Micros restInterval = 500_ms;
 
-// A peer as the router pushes it.
+// A peer's entry in the router's command `peers`. The fields are explained in `Peer` (peer.h).
 struct PeerEntry {
   uint32_t shortId;
   std::string name;
@@ -68,34 +69,38 @@ struct PeerEntry {
 class Datapath {
  public:
   Datapath(DatapathOptions given, Events::Emit emit) : options(std::move(given)), events(counters, emit) {}
-  // Opens TAP and UDP, which needs rights. Returns an error message, or "".
+  // Opens the TAP device and the sockets, which needs privileges. Returns an error message, or "" on success.
   std::string open();
-  // Starts the thread. Returns likewise.
+  // Starts the packet thread. Returns an error message, or "" on success.
   std::string start();
   // Ends the thread and waits for it.
   void stop();
-  // Runs `command` in the packet thread, in order.
+  // Queues `command` for the packet thread, which runs commands in the order in which they were posted.
   void post(std::function<void(Datapath &)> command);
 
-  // The rest is for the packet thread: for posted commands, and for fuzzers, which take the loop's steps themselves.
+  // Only the packet thread may use the members below. They are public for posted commands, and for fuzzers, which call
+  // the steps of the event loop themselves.
 
-  // A peer that is set again keeps its sessions, counters and the state of its path, unless its endpoint or its key changes.
+  // Adds or updates a peer. A known peer keeps its sessions, its counters and the state of its path, unless its
+  // endpoint or its key changes.
   void setPeer(PeerEntry entry);
   void removePeer(uint32_t shortId);
   void setOwnership(Ownership table);
   void setUplinks(UplinkChoice choice);
-  // Each handles one batch; `drainUdp` returns false when nothing more waits.
+  // These handle one batch of frames or of datagrams. `drainUdp` returns false if the socket has no more datagrams.
   void drainTap();
   bool drainUdp();
   void tick();
 
   const DatapathOptions options;
-  // The loop reads the clock once for each batch.
+  // The current time, which all parts share. The event loop reads the clock once for each batch.
   Micros now = monotonicMicros();
-  // How long the loop has waited in this second. The rest of the second is this host's load as a relay.
+  // How long the event loop has waited for input in the current second. The busy remainder of the second is reported to
+  // peers as this host's load as a relay.
   Micros slept = 0;
 
-  // The parts. Each gets only parts above it, and never the `Datapath`, so there are no cycles.
+  // The parts of the packet thread. Each gets references only to parts that are declared above it, and never to the
+  // `Datapath`, so there are no dependency cycles.
   Counters counters;
   Events events;
   Peers peers{options.underlayMtu};
@@ -154,7 +159,8 @@ class Datapath {
 
   Moderation moderation_;
   Micros lastTick_ = now;
-  Micros tickPause_ = tickInterval;  // Until the next one.
+  // The time from the last tick to the next: `tickInterval`, or `restInterval` while idle.
+  Micros tickPause_ = tickInterval;
   Micros lastSecond_ = now;
   unsigned seconds_ = 0;
 };

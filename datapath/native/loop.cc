@@ -1,5 +1,5 @@
-// The thread and its event loop. Each round waits once, and then does a bounded piece of work for each source, so that
-// neither direction starves the other.
+// The packet thread and its event loop. Each round waits once, and then does a bounded piece of work for each source of
+// input, so that neither sending nor receiving starves the other.
 #include <poll.h>
 #include <sched.h>
 #include <sys/eventfd.h>
@@ -10,15 +10,17 @@
 #include <cerrno>
 
 #include "datapath.h"
-#include "time_slice.h"
+#include "io/time_slice.h"
 
 namespace weave {
 namespace {
 
-// As many as fit in one send, and few enough that the other direction does not wait long.
+// The most frames and bytes that one round of the loop reads from the TAP devices: as many as fit in one send, and few
+// enough that incoming datagrams do not wait long.
 constexpr unsigned framesPerRound = 64;
 constexpr size_t bytesPerRound = 128 << 10;
-// This many frames in one round may fill a container's socket before its reader runs.
+// After writing this many frames in one round the thread yields the CPU, because they may fill a container's socket
+// buffer before the reading program runs.
 constexpr uint64_t burstFrames = 16;
 
 }  // namespace
@@ -27,7 +29,8 @@ std::string Datapath::open() {
   std::string problem = taps.open(options.tap);
   if (problem.empty()) problem = udp.open(options.port);
   if (problem.empty()) problem = ownAddresses.open();
-  // Open it after the port, so that a second process fails there first.
+  // The Unix socket for TAP devices is opened after the UDP port. So a second datapath process fails to bind the port
+  // before it can replace the socket file of the first.
   if (problem.empty()) problem = networks.open(options.socket + ".taps");
   if (!problem.empty()) return problem;
   if (options.fastPath) fastPaths.open();
@@ -36,7 +39,7 @@ std::string Datapath::open() {
   const bool isWatching = poller.add(wakeup_, Poller::Kind::commands) && poller.add(udp.descriptor(), Poller::Kind::udp) &&
                           (fastPaths.descriptor() < 0 || poller.add(fastPaths.descriptor(), Poller::Kind::packets));
   if (!isWatching) return std::string("watch the sockets: ") + strerror(errno);
-  // Here, because the sandbox would refuse it.
+  // The short time slice is requested before the packet thread starts, because the sandbox forbids that system call.
   requestShortSlice();
   return "";
 }
@@ -65,8 +68,9 @@ void Datapath::post(std::function<void(Datapath &)> command) {
     std::lock_guard<std::mutex> hold(commandsLock_);
     commands_.push_back(std::move(command));
   }
-  const uint64_t one = 1;
-  if (write(wakeup_, &one, sizeof one) < 0) return;  // Full means that a wake-up is already under way.
+  const uint64_t increment = 1;
+  // The write fails only if the eventfd's counter is full, and then a wake-up is pending already.
+  if (write(wakeup_, &increment, sizeof increment) < 0) return;
 }
 
 void Datapath::runCommands() {
@@ -88,13 +92,13 @@ void Datapath::run() {
     const Poller::Ready ready = wait();
     if (ready.packets) fastPaths.drain();
     if (ready.commands) runCommands();
-    // There may be work from now on.
+    // A command or a frame may create work for the timers, so the loop returns to the short tick interval.
     if (ready.commands || taps.hasFrames()) tickPause_ = tickInterval;
     if (now - lastTick_ >= tickPause_) tick();
     if (taps.hasFrames()) drainTap();
     if (ready.udp) drainUdp();
     tcpFallback.flushDue();
-    // Last, because missing fragments may have arrived while the thread did not run.
+    // Loss recovery runs last, because the missing fragments may have arrived while the thread was not running.
     recovery.recoverDue();
   }
 }
@@ -104,10 +108,10 @@ Poller::Ready Datapath::wait() {
   const Micros from = monotonicMicros();
   const Micros sinceTick = from - lastTick_;
   int timeoutMs = taps.hasFrames() || sinceTick >= tickPause_ ? 0 : static_cast<int>((tickPause_ - sinceTick) / 1000) + 1;
-  // Unfinished frames and batches are due soon.
+  // Wakes up within a millisecond if incomplete frames or batches of the TCP fallback are waiting.
   if (recovery.isWaiting() || tcpFallback.isWaiting()) timeoutMs = std::min(timeoutMs, 1);
   if (moderation_.takePause() && timeoutMs > 0) {
-    // A datagram ends the pause.
+    // Pauses so that more frames collect in the TAP queues (moderation.h). An incoming datagram ends the pause.
     pollfd input = {udp.descriptor(), POLLIN, 0};
     constexpr timespec pause = {0, Moderation::pause * 1000};
     ppoll(&input, 1, &pause, nullptr);
@@ -142,7 +146,8 @@ void Datapath::drainTap() {
     counters.add(Counter::framesFromTap);
     counters.add(Counter::bytesFromTap, static_cast<uint64_t>(length));
     forwarder.forwardSlots(network, vnet, static_cast<size_t>(length));
-    // A full send leaves while its bytes are in the processor's cache, and a lone frame does not wait for the next read.
+    // A full batch is sent while its bytes are still in the CPU cache. A lone frame is sent without waiting for the
+    // next read.
     if (outbox.isClosed() || (frames == 1 && wasQuiet)) outbox.flush();
   }
   outbox.flush();

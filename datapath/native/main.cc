@@ -1,6 +1,7 @@
-// The datapath process: `weave-datapath --socket PATH [--tap NAME] [--port N] [--underlay-mtu N] [--fast-path]`. Its packet thread
-// forwards, and its main thread exchanges the messages of datapath/process-messages.ts with the router. It outlives the router and
-// keeps all state. It gives up every right (sandbox.h) before it reads its first packet.
+// The datapath process: `weave-datapath --socket PATH [--tap NAME] [--port N] [--underlay-mtu N] [--fast-path]`. Its
+// packet thread forwards packets, and its main thread exchanges the messages of datapath/process-messages.ts with the
+// router. The process keeps running, with all its state, while the router is down. It drops all privileges (sandbox.h)
+// before it reads its first packet.
 #include <sodium.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -10,17 +11,17 @@
 #include <charconv>
 #include <csignal>
 
-#include "commands.h"
-#include "event_queue.h"
-#include "log.h"
-#include "router_socket.h"
-#include "sandbox.h"
-#include "socket_holder.h"
+#include "process/commands.h"
+#include "process/event_queue.h"
+#include "process/log.h"
+#include "process/router_socket.h"
+#include "process/sandbox.h"
+#include "process/socket_holder.h"
 
 namespace weave {
 namespace {
 
-// The exit statuses. `tapGone`: someone deleted the TAP device.
+// The exit statuses of the process. `tapGone` means that another program deleted the TAP device.
 enum class Exit { stopped = 0, failed = 1, alreadyRunning = 3, tapGone = 4 };
 
 EventQueue events;
@@ -66,7 +67,8 @@ DatapathOptions readOptions(const std::vector<std::string> &words) {
   return options;
 }
 
-// OpenSSL loads a cipher at its first use, which the sandbox would not allow.
+// Uses each cipher once as a self-test. OpenSSL loads a cipher at its first use, which the sandbox would not allow
+// later.
 void loadCiphers() {
   if (sodium_init() < 0) throw std::runtime_error("cannot initialize libsodium");
   const uint8_t zeros[keyBytes] = {};
@@ -81,7 +83,7 @@ void loadCiphers() {
   }
 }
 
-// Each queue of each network is a descriptor.
+// Raises the limit of open files to the hard limit, because each queue of each network's TAP device is a descriptor.
 void raiseDescriptorLimit() {
   rlimit limit = {};
   if (getrlimit(RLIMIT_NOFILE, &limit) < 0) return;
@@ -105,7 +107,8 @@ void obey(const std::string &line) {
   datapath->post(parseCommand(line));
 }
 
-// From the control connection with the peer. The receiver validates them.
+// Passes datagrams of the TCP fallback, which the router got over its control connection with `peer`, to the packet
+// thread. `Receiver` validates them there.
 void receiveDatagrams(uint32_t peer, std::vector<uint8_t> datagrams) {
   datapath->post([peer, batch = std::move(datagrams)](Datapath &self) mutable { self.receiver.receiveTcpFallback(peer, batch); });
 }
@@ -129,7 +132,7 @@ void passEvents(RouterSocket &router) {
   const int signals = watchSignals();
   if (signals < 0 || events.descriptor() < 0) throw std::runtime_error("no file descriptor is free");
   datapath = new Datapath(options, [](nlohmann::json &&event) { return events.push(std::move(event)); });
-  // If two processes start at the same time, one does not get the port and ends here.
+  // If two processes start at the same time, the second cannot bind the UDP port and ends here.
   check(datapath->open());
   SocketHolder holder(options.socket + ".held");
   RouterSocket router(options.socket, {obey, receiveDatagrams});

@@ -1,4 +1,5 @@
-// A token bucket (the generic cell rate algorithm): all it keeps is when it will be full again. A burst is given as time at the rate.
+// A token bucket (the generic cell rate algorithm), whose only state is the time at which it is full again. The caller
+// passes the rate and the bucket's size, `burst`, which is the time in which the bucket fills at that rate.
 #pragma once
 #include <algorithm>
 
@@ -8,7 +9,7 @@ namespace weave {
 
 class TokenBucket {
  public:
-  // Whether there is enough; a full one has enough for anything.
+  // Whether the bucket has `tokens` tokens. A full bucket admits any amount, even more than its size.
   bool has(uint64_t tokens, uint64_t perSecond, Micros burst, Micros now) const {
     const uint64_t nowNanos = now * 1000;
     return fullAt_ <= nowNanos || fullAt_ - nowNanos + costOf(tokens, perSecond) <= burst * 1000;
@@ -16,7 +17,7 @@ class TokenBucket {
   void take(uint64_t tokens, uint64_t perSecond, Micros now) {
     fullAt_ = std::max(fullAt_, now * 1000) + costOf(tokens, perSecond);
   }
-  // False if there is none.
+  // Takes one token. Returns false if the bucket is empty.
   bool takeOne(uint64_t perSecond, Micros burst, Micros now) {
     if (!has(1, perSecond, burst, now)) return false;
     take(1, perSecond, now);
@@ -27,7 +28,8 @@ class TokenBucket {
  private:
   static uint64_t costOf(uint64_t tokens, uint64_t perSecond) { return tokens * 1'000'000'000 / perSecond; }
 
-  uint64_t fullAt_ = 0;  // Nanoseconds.
+  // When the bucket is full again, in nanoseconds on the monotonic clock.
+  uint64_t fullAt_ = 0;
 };
 
 }  // namespace weave

@@ -1,9 +1,11 @@
-// The sleeve's wire format, version 1; docs/design/protocol-sleeve.md is the specification.
+// The wire format of the sleeve, weave's UDP tunnel, in version 1. docs/design/protocol-sleeve.md is the specification.
 //
 // A datagram consists of: header (16), content, and the tag (16) unless it is a data datagram of a session of suite `none`.
 // Reserved bytes are sent as zero and ignored. The content of a data datagram is a hop header, then a fragment (direct, flood) or
 // one complete inner datagram (relay). The content of a heartbeat datagram is a heartbeat. A compact datagram is a data datagram
 // whose content is only an Ethernet frame (compact_frame.h). All numbers are big-endian.
+//
+// The table gives each field's offset in bytes. A word before a colon names the kind of message that has the field.
 //
 //   header      0 version, 1 type, 2 reserved (compact: network), 4 receiver's session index, 8 counter
 //   hop header  0 kind, 1 hop limit, 2 network (relay: MTU); relay: 4 source, 8 destination; flood: 4 source, 8 sequence
@@ -32,11 +34,12 @@ enum DatagramType : uint8_t {
   datagramHeartbeat = 2,
   datagramProbe = 3,
   datagramCompact = 4,
-  // Compact, and the frame's TCP or UDP checksum is not computed yet.
+  // A compact datagram whose frame has a TCP or UDP checksum that is not computed yet.
   datagramCompactNeedsChecksum = 5
 };
 inline bool isCompact(uint8_t type) { return type == datagramCompact || type == datagramCompactNeedsChecksum; }
-// A probe belongs to no session, and has only version, type and index in common with the others (probes.h).
+// The size limits of a probe (probes.h). A probe belongs to no session, and shares only the fields version, type and
+// index with other datagrams.
 constexpr size_t probeBytesMin = 44;
 constexpr size_t probeBytesMax = 1100;
 // A beacon is a probe that is broadcast on a LAN, so it has no receiver's index (features/host-addresses/beacon-wire.ts).
@@ -47,50 +50,55 @@ enum HopKind : uint8_t { hopDirect = 1, hopRelay = 2, hopFlood = 3 };
 constexpr size_t hopDirectBytes = 4;
 constexpr size_t hopRelayBytes = 12;
 constexpr size_t hopFloodBytes = 16;
-// A host forwards the frames of every network, and delivers those of the networks that it has.
+// The offset of the network's number in a direct or flood hop header. A host forwards the frames of every network, and
+// delivers those of the networks that it has.
 constexpr size_t hopNetworkAt = 2;
 constexpr uint16_t defaultNetwork = 0;
-// The smallest path MTU (`Peer::mtuAsIpv6`) with which a relay has sent the datagram on; 0 from its source.
+// The offset of the MTU field in a relay hop header. The source sends 0, and each relay lowers the field to the path
+// MTU (`Peer::mtuAsIpv6`) of its next hop.
 constexpr size_t hopMtuAt = 2;
 
 constexpr size_t fragmentHeaderBytes = 8;
 constexpr size_t bodyHeaderBytes = 4;
 constexpr size_t ethernetBytes = 14;
 constexpr uint16_t etherIpv4 = 0x0800, etherArp = 0x0806, etherIpv6 = 0x86dd;
-// IEEE 802's two types for local experiments (fast_path.h): for probes between hosts, and for frames that stay on this host.
+// IEEE 802's two EtherTypes for local experiments. The fast path (fast_path.h) uses the first for probes between hosts,
+// and the second for the frames that switch a path on or off, which stay on this host.
 constexpr uint16_t probeEtherType = 0x88b5, flipEtherType = 0x88b6;
-// Headers without options.
+// The lengths of an IPv4 header without options, and of an IPv6 header without extensions.
 constexpr size_t ipv4Bytes = 20, ipv6Bytes = 40;
-// An IP packet of 65,535 bytes behind an Ethernet header with one VLAN tag.
+// The largest frame: an IP packet of 65,535 bytes behind an Ethernet header with one VLAN tag.
 constexpr size_t frameBytesMax = 65535 + ethernetBytes + 4;
 constexpr size_t bodyBytesMax = bodyHeaderBytes + frameBytesMax;
 constexpr unsigned fragmentsMax = 255;
 
-// A receiver ignores flags of the high half that it does not know, and drops a frame with such a flag of the low half.
+// The flags in the body header. A receiver ignores unknown flags in the high four bits, and drops a frame with an
+// unknown flag in the low four bits, the critical flags.
 enum BodyFlag : uint8_t { bodyNeedsChecksum = 0x01, bodyFlagsCritical = 0x0f };
 enum OffloadKind : uint8_t { offloadNone = 0, offloadTcp4 = 1, offloadTcp6 = 2, offloadUdp = 3 };
 
-// The fast ones probe the kernel's own path, in Ethernet frames through VXLAN.
+// The first byte of a heartbeat. The two `Fast` kinds probe the fast path, and travel in Ethernet frames through VXLAN.
 enum HeartbeatKind : uint8_t {
   heartbeatRequest = 1,
   heartbeatEcho = 2,
   heartbeatFastRequest = 3,
   heartbeatFastEcho = 4,
-  // A segment of a control connection for the receiver's router, behind the 16 bytes.
+  // A segment of the routers' control connection follows the heartbeat's 16 bytes.
   heartbeatSegment = 5,
-  // These compare paths (path_history.h), directly or through a relay.
+  // A request and its echo that measure a path's loss and delay (path_history.h), directly or through a relay.
   heartbeatMeasurement = 6,
   heartbeatMeasurementEcho = 7
 };
 constexpr size_t heartbeatBytes = 16;
-// The first bit of the field is `heartbeatIsRelayed`.
+// A measurement's sequence number has 15 bits, because the top bit of its field is `heartbeatIsRelayed`.
 constexpr uint32_t measurementSequenceMask = 0x7fff;
-// In the first byte of the requester's clock, which is echoed: the heartbeat travels through a relay. A relay could unwrap it and
-// send it directly, or the reverse, and must not make the other path look alive that way.
+// This flag in byte 8 of a heartbeat, the first byte of the requester's clock, marks a heartbeat that is sent through a
+// relay. The echo returns it. A relay could unwrap a heartbeat and send it directly, or the reverse, and must not be
+// able to make the other path look alive that way.
 constexpr uint8_t heartbeatIsRelayed = 0x80;
 constexpr size_t relayedHeartbeatBytes = hopRelayBytes + headerBytes + heartbeatBytes + tagBytes;
 
-// Whether the content of a data datagram is a heartbeat through a relay, which is not traffic.
+// Whether the content of a data datagram is a heartbeat that travels through a relay. That does not count as traffic.
 inline bool isRelayedHeartbeat(const uint8_t *content, size_t length) {
   return length == relayedHeartbeatBytes && content[0] == hopRelay && content[hopRelayBytes + 1] == datagramHeartbeat;
 }
@@ -105,22 +113,23 @@ inline bool isHolePunch(const uint8_t *content, size_t length) {
          content[hopRelayBytes + 1] == datagramHeartbeat;
 }
 
-// Flags of requests. An echo of a direct request has one address behind the 16 bytes: where the request came from.
+// The flags in byte 1 of a heartbeat request. An echo has no flags. The echo of a direct request is followed, after its
+// 16 bytes, by the one address from which the request came, and the echo's length shows that.
 enum HeartbeatFlag : uint8_t {
-  // The sender's addresses follow.
+  // A list of the sender's addresses follows the heartbeat.
   heartbeatHasCandidates = 1,
-  // The receiver is to answer with its own.
+  // The receiver should answer with a list of its own addresses.
   heartbeatWantsCandidates = 2,
-  // The receiver's datagrams arrive at the sender directly.
+  // The sender still gets the receiver's datagrams directly, so at least that direction works.
   heartbeatHears = 4
 };
-// The same as in mesh/connections/segment.ts.
+// The largest segment of a control connection in a heartbeat. It must equal the limit in mesh/connections/segment.ts.
 constexpr size_t controlSegmentBytesMax = 1024;
 
-// Enough for a relay chain across any mesh that still works; a loop ends after as many hops.
+// The initial hop limit. It is enough for a chain of relays across any mesh that still works, and ends a routing loop.
 constexpr uint8_t hopLimitStart = 16;
 
-// IPv6 and UDP, the larger of the underlay's two headers. `Peer::mtuAsIpv6` returns the 20 bytes that IPv4 does not need.
+// The IPv6 and UDP headers of the underlay. IPv4 needs 20 bytes less, for which `Peer::mtuAsIpv6` compensates.
 constexpr size_t underlayHeaderBytes = 48;
 constexpr size_t underlayMtuMin = 576;
 constexpr size_t underlayMtuMax = 9216;

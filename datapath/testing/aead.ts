@@ -1,4 +1,4 @@
-/** The addon's `Aead` (native/aead.h), for tests. */
+/** The addon's `Aead` (native/sessions/aead.h), for tests. */
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 

@@ -1,6 +1,7 @@
 /**
- * Judges the whole packet thread by single datagrams and frames (decision 0165). A *trial* is a list of steps for a new datapath, in
- * native/testing/thread_bench.cc. It takes a few milliseconds, and waits for no timer.
+ * Judges the whole packet thread by single datagrams and frames (docs/design/access-tests.md#packet-thread-mutants). A
+ * *trial* is a list of steps for a new datapath, in native/testing/thread_bench.cc. It takes a few milliseconds, and
+ * waits for no timer.
  *
  * This host has the short id 1 and the networks 0, 1 and 2. Host N owns 10.32.N.0/24, and the session with it has the index N at
  * both ends. Bytes are in hex.

@@ -1,6 +1,7 @@
 #!/bin/sh
-# build.sh DIR [ARCHITECTURE]: the Debian package of weave in DIR, for this machine's architecture, or for arm64 elsewhere, as root. On
-# Debian 12. The rpm has the same files. The same commit makes the same package, byte for byte.
+# build.sh DIR [ARCHITECTURE]: builds weave's Debian package in DIR, by default for this machine's architecture. Run it
+# on Debian 12, and as root to cross-build for arm64. The rpm has the same files. The same commit gives the same
+# package, byte for byte.
 set -eu
 case "$#:${2:-}" in 1: | 2:amd64 | 2:arm64) ;; *) echo "usage: build.sh DIR [ARCHITECTURE]" >&2; exit 64 ;; esac
 mkdir -p "$1"
@@ -22,7 +23,7 @@ units=$tree/usr/lib/systemd/system
 mkdir -p "$place/node_modules" "$tree/usr/bin" "$share/doc/weave" "$share/man/man1" "$share/bash-completion/completions" \
   "$share/zsh/vendor-completions" "$share/fish/vendor_completions.d" "$units" "$tree/DEBIAN"
 
-# Node by the lock file; of it the program and its licences alone.
+# Download the version of Node that the lock file names, and keep only its executable and its licence file.
 node=node-linux-$(echo "$architecture" | sed s/amd64/x64/)
 cp package-lock.json "$work"
 printf '{"optionalDependencies": {"%s": "*"}}' "$node" >"$work/package.json"
@@ -32,7 +33,7 @@ cp "$work/node_modules/$node/LICENSE" "$place/node_modules/$node/"
 install -m 755 "$work/node_modules/$node/bin/node" "$place/node_modules/$node/bin/"
 
 sh deploy/package/build.sh "$place" "$architecture"
-# Symbols take 18 MB. The line above has installed the tools for another architecture.
+# Strip Node's symbols, which take 18 MB. For a cross-build, the line above has installed the matching `strip`.
 "$(echo "$architecture" | sed 's/amd64/x86_64/; s/arm64/aarch64/')-linux-gnu-strip" "$place/node_modules/$node/bin/node"
 ln -s ../libexec/weave/weave "$tree/usr/bin/weave"
 mkdir -p "$tree/usr/libexec/netavark"
@@ -49,7 +50,7 @@ printf '%s\n' '# An upgrade restarts this unit only if the version of BoringSSL,
 install -D -m 644 -t "$share/weave" weave-cli/mesh-file/mesh.schema.json
 install -D -m 644 -t "$tree/usr/lib/systemd/network" deploy/neighbours/00-weave.network
 install -D -m 644 -t "$tree/usr/lib/NetworkManager/conf.d" deploy/neighbours/weave.conf
-# Where Debian's users look for it.
+# Move the manual pages and the documentation to Debian's standard locations.
 mv "$place"/man/*.1 "$share/man/man1/"
 gzip -9n "$share"/man/man1/*.1
 about=$share/doc/weave
@@ -57,7 +58,7 @@ mkdir "$about/deploy"
 mv "$place/deploy/monitoring" "$place/deploy/cloud-init" "$about/deploy/"
 mv "$place/README.md" "$place/CHANGELOG.md" "$place/docs" "$place/sbom.cdx.json" "$about/"
 cat "$place/LICENSE" "$place/third-party-licenses.txt" >"$about/copyright"
-rm -r "$place/LICENSE" "$place/third-party-licenses.txt" "$place/man" "$place/deploy"
+rm -r "$place/LICENSE" "$place/third-party-licenses.txt" "$place/man" "$place/deploy/systemd"
 
 glibc=$(sh deploy/package/glibc.sh "$place")
 for script in preinst postinst prerm postrm; do install -m 755 "deploy/debian/$script" "$tree/DEBIAN/$script"; done

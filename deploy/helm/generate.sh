@@ -1,6 +1,7 @@
 #!/bin/sh
 # generate.sh: writes deploy/kubernetes, which is the chart with its default values. Run it after a change of the chart.
-# generate.sh --check: fails if only one of them was changed. It compares a checksum at the end of the manifests and needs no helm.
+# generate.sh --check: fails if the chart or the manifests were changed without the other. It compares a checksum at the
+# end of the manifests, and needs no helm.
 set -eu
 cd "$(dirname "$0")"
 weave=../kubernetes/weave.yaml

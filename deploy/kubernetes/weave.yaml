@@ -235,6 +235,7 @@ spec:
         - name: router
           image: weave:latest
           imagePullPolicy: IfNotPresent
+          # On a machine that has its own router, this runs only the agent.
           command: [weave, launch, --foreground, --log-file=-, --kubernetes=primary, --join=/etc/weave-mesh/join]
           env:
             - name: NODE_NAME
@@ -252,13 +253,13 @@ spec:
             - { name: control, containerPort: 6783, hostPort: 6783, protocol: TCP }
             - { name: metrics, containerPort: 6782, hostPort: 6782, protocol: TCP }
           readinessProbe:
-            # Not /ready, which a router that the machine itself runs would answer too.
-            httpGet: { host: 127.0.0.1, port: 6782, path: /ready/node }
+            # The agent's own port. On a host of the mesh, that host's router has the metrics' port.
+            httpGet: { host: 127.0.0.1, port: 6781, path: /ready }
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
           livenessProbe:
-            httpGet: { host: 127.0.0.1, port: 6782, path: /metrics }
+            httpGet: { host: 127.0.0.1, port: 6781, path: /live }
             initialDelaySeconds: 300
             periodSeconds: 30
             timeoutSeconds: 10
@@ -440,4 +441,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 8e0bce01cf91404fc74321cbff67cf90d9e43abf0895a5aaedfbd4889d247716
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum ab047c13be8d1baeacf006e1878afd5dff37fff5298c52ed36676b9d16c2f0cf

@@ -71,6 +71,13 @@ groups:
         annotations:
           summary: "The network between {{ $labels.instance }} and {{ $labels.name }} loses packets."
           remedy: weave status connections
+      # It fires at once, and ends when the token is replaced. Every host reports the same intruders.
+      - alert: WeaveClusterTokenStolen
+        expr: max by (cluster) (weave_cluster_intruders) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A host joined with the token of the cluster {{ $labels.cluster }}, and no Node has its key."
+          remedy: "On an admin: weave invite --cluster {{ $labels.cluster }} --replace. weave status names the host"
       # Warnings about single events end after ten minutes.
       - alert: WeaveWarning
         expr: max by (host, kind) (weave_warnings) > 0 unless on (host) weave_host_info{ephemeral="true"}

@@ -1,6 +1,6 @@
 #!/bin/sh
-# build.sh DIR [ARCHITECTURE]: the npm package of weave in DIR, for this machine's architecture, or for arm64 elsewhere, as root. On
-# Debian 12. The same commit makes the same package, byte for byte.
+# build.sh DIR [ARCHITECTURE]: builds weave's npm package in DIR, by default for this machine's architecture. Run it on
+# Debian 12, and as root to cross-build for arm64. The same commit gives the same package, byte for byte.
 set -eu
 case "$#:${2:-}" in 1: | 2:amd64 | 2:arm64) ;; *) echo "usage: build.sh DIR [ARCHITECTURE]" >&2; exit 64 ;; esac
 mkdir -p "$1"

@@ -1,7 +1,8 @@
 #!/bin/sh
-# build.sh TREE ARCHITECTURE: in the folder TREE what every package of weave has, for amd64 or arm64: programs as JavaScript,
-# native parts, units, manual, documentation, and a list of what is inside with all licences. The same commit makes the same
-# bytes, wherever it lies. Debian's cross compiler makes what this machine is not.
+# build.sh TREE ARCHITECTURE: writes to the folder TREE the files that all of weave's packages share, for amd64 or
+# arm64: the programs as JavaScript, native parts, systemd units, manual pages, documentation, and an inventory with all
+# licences. The same commit gives the same bytes in any directory. For another architecture than this machine's, it uses
+# Debian's cross compiler.
 set -eu
 tree=$(readlink -f "$1")
 architecture=$2
@@ -9,7 +10,7 @@ cd "$(dirname "$0")/../.."
 ./weave --install boringssl >&2
 ./weave --install dev >&2
 
-# The installation has compiled the native parts for this machine.
+# `./weave --install dev` above has compiled the native parts for this machine's architecture.
 native=build
 if [ "$architecture" != "$(dpkg --print-architecture)" ]; then
   [ "$architecture" = arm64 ] || { echo "build.sh: build for $architecture on a machine of that architecture" >&2; exit 69; }
@@ -24,6 +25,11 @@ for part in datapath.node host.node weave-attach weave-bpf weave-cni weave-datap
 done
 cp build/*.bpf.o "$tree/build/"
 cp -r deploy/systemd deploy/monitoring deploy/cloud-init "$tree/deploy/"
+# Include the Helm chart, which `weave cluster k3s` passes to k3s. This copy names the image by tag and not by digest,
+# because the image contains this package.
+mkdir -p "$tree/deploy/helm"
+cp -r deploy/helm/weave "$tree/deploy/helm/"
+[ -z "${WEAVE_IMAGE:-}" ] || sed -i "s|^image: .*|image: $WEAVE_IMAGE|" "$tree/deploy/helm/weave/values.yaml"
 cp -r build/map "$tree/build/"
 cp -r README.md CHANGELOG.md LICENSE docs "$tree/"
 install -m 755 weave "$tree/"

@@ -1,8 +1,8 @@
 /**
  * `node bundle.ts TREE ARCHITECTURE`: bundles our sources into the package folder TREE, for `amd64` or `arm64`. The
- * programs are plain JavaScript with the npm packages that they use inside, because Node runs no TypeScript below
- * `node_modules`. The manifest makes npm install Node. The inventory lists all contents, including a Node that is
- * already in TREE. The output is reproducible in any directory.
+ * programs become plain JavaScript that includes the npm packages they use, because Node runs no TypeScript below
+ * `node_modules`. The generated package.json makes npm install Node. The inventory (inventory.ts) lists all contents,
+ * including Node if TREE has a copy of it. The output is the same, whatever directory the build runs in.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -10,7 +10,10 @@ import { fileURLToPath } from "node:url";
 import { build, RUNTIME_MODULE_ID } from "rolldown";
 import { boringSslPart, linkedParts, npmPart, pageParts, writeInventory } from "./inventory.ts";
 
-/** All programs that are started by path. Shared chunks are one folder below the root too (`host/program.ts`). */
+/**
+ * All programs that are started by their path. Like them, the shared chunks must be one folder below the package's
+ * root, because `host/program.ts` relies on that depth.
+ */
 const programs = [
   "weave-cli/main.ts",
   "router/main.ts",
@@ -37,7 +40,9 @@ const packages = join(tree, "node_modules");
 const installed = existsSync(packages) ? readdirSync(packages).map((name) => npmPart(name, packages)) : [];
 writeInventory(tree, manifest.version, [...bundled, ...installed, ...pageParts(), ...linkedParts(), boringSslPart()]);
 
-/** Writes the programs; the npm packages whose code is in them. */
+/**
+ * Writes the bundled programs to the package folder, and returns the names of the npm packages whose code they contain.
+ */
 async function bundle(): Promise<ReadonlySet<string>> {
   const { output } = await build({
     cwd: root,
@@ -48,15 +53,16 @@ async function bundle(): Promise<ReadonlySet<string>> {
       dir: tree,
       entryFileNames: "[name].js",
       chunkFileNames: "shared/[name]-[hash].js",
-      // Node loads CommonJS faster, and fewer of its own modules with it (decision 0101).
+      // Node loads CommonJS faster than ES modules, and loads fewer of its internal modules for it (decision 0101).
       format: "cjs",
       strict: true,
       dynamicImportInCjs: false,
-      // V8 keeps the source in memory, with two bytes a character if a single one needs them.
+      // Keep the output small and ASCII. V8 keeps the source in memory, with two bytes per character if any character
+      // needs two.
       minify: true,
       charset: "ascii",
       comments: false,
-      // For host/source-stack.ts.
+      // host/system/source-stack.ts uses the source maps to name the original files in stack traces.
       sourcemap: "hidden",
       sourcemapExcludeSources: true,
       sourcemapPathTransform: (source, map) => relative(root, resolve(dirname(map), source)),
@@ -71,7 +77,7 @@ function packageOf(module: string): string | undefined {
   return /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(module)?.[1];
 }
 
-/** Without `engines`: npm's own Node runs nothing of ours. */
+/** Writes the package's package.json. It has no `engines`, because the Node that runs npm never runs weave's code. */
 function writeManifest(): void {
   const { name, version, description, license } = manifest;
   const cpu = architecture === "amd64" ? "x64" : architecture;

@@ -7,7 +7,7 @@ command -v aarch64-linux-gnu-g++ >/dev/null && command -v mmdebstrap >/dev/null 
   apt-get install -y --no-install-recommends g++-aarch64-linux-gnu mmdebstrap
 mkdir -p "$place/bin"
 
-# What the cross compiler lacks of the libraries that we build with.
+# Unpack the arm64 versions of the libraries that the build needs and that the cross compiler does not include.
 if [ ! -d "$place/libraries/usr/include/bpf" ]; then
   rm -rf "$place/libraries" "$place/libraries.new"
   # shellcheck source=/dev/null
@@ -23,7 +23,8 @@ exec aarch64-linux-gnu-g++ "\$@" -L/usr/aarch64-linux-gnu/lib -Llibraries/usr/li
 END
 chmod +x "$place/bin/g++"
 
-# A copy of the sources builds into a folder build/ of its own. With the test hooks, tests can check the ciphers in an emulator.
+# Build in a copy of the sources, which has its own folder build/. The target `testing` adds the hooks with which tests
+# check the ciphers in an emulator.
 rm -rf "$place"/*/native "$place"/weave-cli
 tar -c Makefile ./*/native weave-cli/lab/native node_modules/node-api-headers | tar -x -C "$place"
 export PATH="$place/bin:$PATH"

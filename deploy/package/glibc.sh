@@ -1,8 +1,8 @@
 #!/bin/sh
-# glibc.sh PATH...: prints the version of glibc that the programs and addons below the paths need, by their symbols. Fails if one
-# needs a library or a symbol that RHEL 9 or Ubuntu 22.04 lacks.
+# glibc.sh PATH...: prints the version of glibc that the programs and addons below the paths need, by their symbols.
+# Fails if one needs a library or a symbol that RHEL 9 or Ubuntu 22.04 lacks.
 set -eu
-# Those of glibc 2.34 and GCC 11.
+# The newest symbol versions that are allowed: those of glibc 2.34 and GCC 11.
 newest='GLIBC_2.34 GLIBCXX_3.4.29 CXXABI_1.3.13 GCC_7.0.0'
 
 refuse() {

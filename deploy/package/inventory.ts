@@ -30,7 +30,7 @@ interface Locked {
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const packages = lockedIn("");
 
-/** By the folder that npm installs them in. */
+/** Returns the packages in a project's lock file, keyed by the path at which npm installs each. */
 function lockedIn(project: string): Readonly<Record<string, Locked>> {
   const { packages } = JSON.parse(readFileSync(join(root, project, "package-lock.json"), "utf8")) as {
     readonly packages: Readonly<Record<string, Locked>>;
@@ -38,10 +38,13 @@ function lockedIn(project: string): Readonly<Record<string, Locked>> {
   return packages;
 }
 
-/** An npm package that the lock file names; it is installed below `folder`. */
+/**
+ * Describes an npm package from its entry in the lock file and its licence file below `folder`.
+ * @throws if it has no licence
+ */
 export function npmPart(name: string, folder = join(root, "node_modules"), locked = packages): Part {
   const entry = locked[`node_modules/${name}`];
-  const file = readdirSync(join(folder, name)).find((one) => /^(licen[cs]e|copying)/i.test(one));
+  const file = readdirSync(join(folder, name)).find((fileName) => /^(licen[cs]e|copying)/i.test(fileName));
   if (entry?.license === undefined || file === undefined) throw new Error(`the npm package ${name} has no licence`);
   const { version, license, integrity } = entry;
   return {
@@ -54,7 +57,7 @@ export function npmPart(name: string, folder = join(root, "node_modules"), locke
   };
 }
 
-/** The production dependencies of the map's page. */
+/** Describes the npm packages that the web page of `weave map` needs in production. */
 export function pageParts(): readonly Part[] {
   const locked = lockedIn("router/map/page");
   const names = Object.entries(locked).flatMap(([path, { dev }]) =>
@@ -63,13 +66,19 @@ export function pageParts(): readonly Part[] {
   return names.map((name) => npmPart(name, join(root, "router/map/page/node_modules"), locked));
 }
 
-/** The LGPL requires a copy of its text. Debian's copyright files only refer to these, which other distributions lack. */
+/**
+ * The licence texts to include for each library, because the LGPL requires a copy of its text. Debian's copyright files
+ * only refer to /usr/share/common-licenses, which other distributions lack.
+ */
 const commonLicenses: Readonly<Record<string, readonly string[]>> = {
   glibc: ["LGPL-2.1"],
   libelf: ["LGPL-3", "GPL-3"],
 };
 
-/** Debian's libraries whose code the linker puts into our native parts, by the packages that have it. */
+/**
+ * Describes the libraries that are linked into our native parts, with the versions of the Debian packages that supply
+ * them.
+ */
 export function linkedParts(): readonly Part[] {
   const compiler = execFileSync("g++", ["-dumpversion"], { encoding: "utf8" }).trim().split(".")[0];
   const linked = [
@@ -93,7 +102,7 @@ export function linkedParts(): readonly Part[] {
   });
 }
 
-/** BoringSSL has the version of the crate that `datapath/native/boringssl.sh` takes it from. */
+/** Describes BoringSSL. Its version is that of the Rust crate from which `datapath/native/boringssl.sh` takes it. */
 export function boringSslPart(): Part {
   const read = (file: string) => readFileSync(join(root, "build/boringssl", file), "utf8");
   const [crate = "", version = "", content = ""] = read("crate").trim().split(" ");

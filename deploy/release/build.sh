@@ -6,6 +6,7 @@ set -eu
 files=$out/files
 
 build_packages() {
+  export WEAVE_IMAGE="$image:$version"
   for architecture in amd64 arm64; do
     package=$(sh deploy/debian/build.sh "$files" $architecture)
     dpkg-deb --fsys-tarfile "$package" | tar -xO ./usr/share/doc/weave/sbom.cdx.json >"${package%.deb}.cdx.json"
@@ -31,7 +32,7 @@ build_image() {
   digest=$(digest_of "oci:$out/image")
 }
 
-# Both name the image by its digest, so their checksums cover the image, too.
+# The chart and the manifest name the image by its digest, so their checksums cover the image too.
 build_chart_and_manifest() {
   name_image() { sed "s|image: weave:latest\$|image: $image:$version@$digest|" "$@"; }
   cp -r deploy/helm/weave "$work/chart"

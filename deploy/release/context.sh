@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2034
-# The start of each step of a release: checks the argument DIR and the tag, and derives all addresses from the workflow's variables
-# (deploy/README.md), so that a fork publishes to its own.
+# Each step of a release sources this file. It checks the argument DIR and the tag, and derives all URLs from the
+# workflow's variables (deploy/README.md), so that a fork publishes to its own repository and registry.
 fail() {
   printf '%s: %s\n' "${0##*/}" "$2" >&2
   exit "$1"
@@ -29,7 +29,7 @@ chart=$image/charts/weave
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# Prints the service that vouches for the workflow's identity, as its tokens name it. Prints nothing outside a workflow.
+# Prints the OIDC issuer of the workflow's identity tokens (their claim `iss`). Prints nothing outside a workflow.
 token_issuer() {
   [ -z "${GITHUB_RUN_ID:-}" ] || : "${ACTIONS_ID_TOKEN_REQUEST_URL:?give the job the permission id-token: write}"
   [ -n "${ACTIONS_ID_TOKEN_REQUEST_URL:-}" ] || return 0
@@ -38,14 +38,14 @@ token_issuer() {
   jq --exit-status --raw-output '.value | split(".")[1] | gsub("-"; "+") | gsub("_"; "/") | @base64d | fromjson | .iss' "$work/token"
 }
 
-# For skopeo, helm and cosign, until the script ends.
+# Logs skopeo, helm and cosign in to the registry. The credentials are in $work, which is removed when the script ends.
 log_in_to_registry() {
   export DOCKER_CONFIG="$work" REGISTRY_AUTH_FILE="$work/config.json" HELM_REGISTRY_CONFIG="$work/config.json"
   echo "${GITHUB_TOKEN:?}" | skopeo login --username "${GITHUB_ACTOR:?}" --password-stdin "$registry" ||
     fail 69 "cannot log in to $registry. To use another host, set the repository's variable REGISTRY"
 }
 
-# digest_of REFERENCE, in skopeo's notation.
+# digest_of REFERENCE: prints the digest of an image's manifest. REFERENCE is in skopeo's notation.
 digest_of() {
   skopeo inspect --raw "$1" >"$work/manifest"
   skopeo manifest-digest "$work/manifest"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# new-key.sh: prints a new private key for repositories.sh. RSA, because all versions of apt and rpm accept it, also in FIPS mode.
-# It does not expire, because hosts would then get no more updates.
+# new-key.sh: prints a new private signing key for repositories.sh. It is an RSA key, because all versions of apt and
+# rpm accept RSA, also in FIPS mode. The key does not expire, because hosts would get no more updates after its expiry.
 set -eu
 GNUPGHOME=$(mktemp -d)
 export GNUPGHOME

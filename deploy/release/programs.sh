@@ -1,6 +1,6 @@
 #!/bin/sh
 # programs.sh: installs the programs that the other scripts of this folder need. Run it as root on Debian 12 for amd64.
-# The job that signs runs it too, so all come from Debian.
+# The job that signs a release runs this script too, so all programs come from Debian and from no other source.
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -11,7 +11,7 @@ if ! dpkg --status $packages >/dev/null 2>&1; then
   DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $packages
 fi
 
-# Debian 12 has no cosign. That of Debian 13 needs only the C library, and runs on 12.
+# Debian 12 has no cosign. The cosign of Debian 13 needs only the C library, and runs on Debian 12.
 if [ ! -x build/release-programs/cosign ]; then
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT

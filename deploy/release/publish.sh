@@ -1,6 +1,6 @@
 #!/bin/sh
-# publish.sh DIR: creates the release of the tag, with the files of DIR. It is a draft until all files are there, so users never see
-# half a release. Then it replaces dnf's index.
+# publish.sh DIR: creates the release of the tag, with the files of DIR. It is a draft until all files are there, so
+# users never see half a release. Then it replaces dnf's index.
 set -eu
 . "$(dirname "$0")/context.sh"
 releases=${GITHUB_API_URL:?}/repos/$GITHUB_REPOSITORY/releases
@@ -15,7 +15,7 @@ api() {
     fail 69 "$1 $2 failed: $(cat "$work/answer"). If an earlier run left a draft, delete it"
 }
 
-# publish TAG FOLDER NOTES IS-PRERELEASE
+# publish TAG FOLDER NOTES IS-PRERELEASE: creates a draft release, uploads the files of FOLDER, and publishes the draft.
 publish() {
   jq --null-input --arg tag "$1" --arg notes "$3" --argjson prerelease "$4" \
     '{tag_name: $tag, name: $tag, body: $notes, draft: true, prerelease: $prerelease}' >"$work/request"
@@ -31,12 +31,12 @@ publish() {
   echo "published $repository/releases/tag/$1"
 }
 
-# Leaves the release of the tag $1 in $work/answer.
+# Succeeds if the tag $1 has a release that is not a draft. Leaves the API's response in $work/answer.
 is_published() {
   (api GET "$releases/tags/$1" application/json /dev/null) 2>/dev/null && jq --exit-status '.draft | not' "$work/answer" >/dev/null
 }
 
-# A second attempt continues with the index.
+# If an earlier run has published the release, skip it and continue with dnf's index.
 notes=$(cat "$out/notes.md")
 if is_published "$tag"; then echo "$tag is already published"; else publish "$tag" "$out/files" "$notes" false; fi
 

@@ -1,5 +1,6 @@
 #!/bin/sh
-# repositories.sh DIR REPOSITORY VERSION: makes signed repositories of the packages in DIR/files, and the install.sh that uses them.
+# repositories.sh DIR REPOSITORY VERSION: makes signed repositories of the packages in DIR/files, and the install.sh
+# that uses them.
 # The variable SIGNING_KEY holds the private OpenPGP key. Below REPOSITORY/releases, serve
 #
 #   DIR/files     as download/vVERSION and as latest/download
@@ -8,7 +9,7 @@ set -eu
 case $#:${2:-}${3:-} in
   3:*[!A-Za-z0-9:/._-]*) echo "repositories.sh: not a valid URL and version: $2 $3" >&2; exit 65 ;;
   3:https://* | 3:http://*) ;;
-  # apt keeps a link to a file: index instead of a verified copy, so it would accept later changes.
+  # Refuse file: URLs. apt keeps a link to such an index instead of a verified copy, so it would accept later changes.
   3:*) echo "repositories.sh: the URL must begin with https:// or http://: $2" >&2; exit 65 ;;
   *) echo "usage: repositories.sh DIR REPOSITORY VERSION" >&2; exit 64 ;;
 esac
@@ -28,7 +29,7 @@ gpg --armor --export >weave.asc
 
 index_for_apt() {
   apt-ftparchive packages . >Packages
-  # apt would leave the dot in the URL.
+  # Remove the leading ./ from the file names, because apt would keep it in the download URL.
   sed -i 's|^Filename: \./|Filename: |' Packages
   release=$(apt-ftparchive -o APT::FTPArchive::Release::Origin=weave -o APT::FTPArchive::Release::Label=weave release .)
   echo "$release" | gpg --clearsign --output InRelease

@@ -1,12 +1,12 @@
 #!/bin/sh
-# sign.sh DIR: signs what build.sh made in DIR, and runs none of it. SIGNING_KEY signs the repositories for apt and dnf. In a
-# workflow, cosign also signs SHA256SUMS, which covers all files, with a certificate for the workflow's identity. DIR/notes.md gets
-# the text of the release's page.
+# sign.sh DIR: signs what build.sh made in DIR, and runs none of it. SIGNING_KEY signs the repositories for apt and dnf.
+# In a workflow, cosign also signs SHA256SUMS, which covers all files, with a certificate for the workflow's identity.
+# DIR/notes.md gets the text of the release's page.
 set -eu
 . "$(dirname "$0")/context.sh"
 files=$out/files
 
-# SLSA provenance 1, as an in-toto statement.
+# Writes provenance.json: SLSA provenance version 1, as an in-toto statement.
 write_provenance() {
   commit=$(git rev-parse HEAD)
   (cd "$files" && sha256sum -- *) >"$work/subjects"

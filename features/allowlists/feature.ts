@@ -1,14 +1,17 @@
-/** Enforces the label `weave.egress`: keeps the rules of each container with an allowlist, and screens its DNS queries. */
+/**
+ * Enforces the label `weave.egress`, a container's *allowlist* of destinations. Maintains the nftables rules of each
+ * container with an allowlist, and filters its DNS queries.
+ */
 import { apiError } from "../../api/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, identityOf, startsClosed } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import type { Task } from "../../host/periodic.ts";
+import { type Attachment, identityOf, startsClosed } from "../../host/containers/attachment.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { forgetConnections } from "../../host/filter/tracked-connections.ts";
 import { coalesced } from "../../host/serialize.ts";
-import { forgetConnections } from "../../host/tracked-connections.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import { type Allowlist, allowlistOf, egressLabel } from "../containers/allowlist.ts";
 import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
@@ -21,9 +24,12 @@ import { allowlistTables, type OwnRules, ownRules, type Permissions, type Sender
 
 interface Deps extends Pick<FeatureContext, "kernel" | "event">, ScreenDeps {
   readonly names: MeshNames;
-  /** Whether a rule with `domainNames` depends on the responses that this container gets. */
+  /** Whether a policy rule with `domainNames` depends on the DNS responses that this container receives. */
   readonly hasNamesInPolicy: (row: EndpointRow) => boolean;
-  /** Connections between two containers pass the rules of IP once this has resolved. @throws HOST_REQUIREMENT_MISSING */
+  /**
+   * Resolves when bridged traffic between two containers passes through the host's IP filter rules too.
+   * @throws HOST_REQUIREMENT_MISSING
+   */
   filterBridgedFrames(): Promise<void>;
 }
 
@@ -32,15 +38,21 @@ interface Restricted extends Sender, OwnRules {
   readonly rows: readonly EndpointRow[];
   readonly permissions: Permissions;
   readonly derive: ReturnType<typeof permissionsOf>;
-  /** `Resolutions.revision` when `permissions` were derived. */
+  /** The revision of the container's resolved DNS addresses from which `permissions` were derived. */
   readonly revision: number;
-  /** The addresses of the mesh's names in its allowlist, as one text. */
+  /** The addresses of the mesh names in the container's allowlist, joined into one string to detect changes. */
   readonly inMesh: string;
 }
 
-/** How often the rules follow the mesh's names. An address is in quarantine for a minute before another container gets it. */
+/**
+ * How often the rules are updated for changes of the mesh's DNS names. A stale rule does no harm meanwhile, because no
+ * other container gets a released address for a minute (its quarantine).
+ */
 const checkEveryMs: Millis = 1_000;
-/** Flows are judged when the kernel's counters are read, which may be after the container's end. */
+/**
+ * How long the permissions of a stopped container are kept. A connection is reported as allowed or denied only when the
+ * kernel's counters are read, which may be after the container has stopped.
+ */
 const keptAfterEndMs: Millis = 60_000;
 const overflowShownMs: Millis = 3_600_000;
 
@@ -49,19 +61,22 @@ export class HostAllowlists implements Feature {
   readonly warningKind = "policy";
   readonly tasks: readonly Task[] = [{ everyMs: checkEveryMs, run: () => this.#check() }];
   readonly #deps: Deps;
-  /** By the container's id. */
+  /** The containers that have an allowlist, by container id. */
   #restricted: ReadonlyMap<string, Restricted> = new Map();
-  /** By address, the containers that have ended. */
+  /** The last permissions of recently stopped containers, by the addresses that these containers had. */
   readonly #ended = new Map<string, { readonly permissions: Permissions; readonly at: Millis }>();
-  /** The rows and the revision of the mesh's names from which `#restricted` follows. */
+  /** The endpoint rows and the revision of the DNS name index from which `#restricted` was last computed. */
   #read: { readonly rows: readonly EndpointRow[]; readonly names: number } | undefined;
-  /** Settles when the rules of `#restricted` are in force. Undefined: they must be declared. */
+  /** Settles when the kernel has the rules for `#restricted`. Undefined if the rules still have to be submitted. */
   #declared: Promise<void> | undefined;
-  /** The containers as the rules in force have them. */
+  /** The container states whose rules the kernel has accepted. */
   readonly #inForce = new WeakSet<Restricted>();
-  /** The addresses whose earlier connections are forgotten. */
+  /** The container addresses that are known to have no conntrack entries left from a previous user of the address. */
   #cleared = new Set<string>();
-  /** Deriving the rules is O(addresses). So under a flood of queries, all responses that wait for one change share the next. */
+  /**
+   * Updates the rules, which is O(addresses). Calls are coalesced, so that under a flood of DNS queries all responses
+   * that arrive during one update share the next update.
+   */
   readonly #reconcileBatch = coalesced(() => this.#reconcile());
   readonly #screen: AllowlistScreen;
   #reported: ReadonlySet<string> = new Set();
@@ -76,7 +91,7 @@ export class HostAllowlists implements Feature {
 
   async begin(): Promise<void> {
     const declared = this.#reconcile();
-    // These containers were restricted before this launch, so their connections continue.
+    // These containers already had their allowlists before this router started, so their conntrack entries are kept.
     this.#cleared = this.#addresses();
     this.#deps.endpoints.watch(({ put, removed }) => {
       if (![...put, ...removed].some(allowlistOf)) return;
@@ -88,13 +103,14 @@ export class HostAllowlists implements Feature {
     this.#screen.begin();
   }
 
-  /** @throws NETWORK_REFUSED */
+  /** Refuses a container whose allowlist this host could not enforce. @throws NETWORK_REFUSED */
   async admit(row: Attachment & Partial<Pick<EndpointRow, "description" | "name">>): Promise<void> {
     const allowlist = allowlistOf(row);
     if (allowlist === undefined) return;
     const refusal = (text: string) =>
       apiError("NETWORK_REFUSED", `${row.name} has the label ${egressLabel}, ${text}`, { container: row.containerId });
-    const isOfPlugin = (other: Attachment) => startsClosed(other) && identityOf(other) === identityOf(row);
+    const isOfPlugin = (attachment: Attachment) =>
+      startsClosed(attachment) && identityOf(attachment) === identityOf(row);
     if (![row, ...this.#deps.endpoints.all()].some(isOfPlugin))
       throw refusal(
         "which must hold from the container's start. Create the container on a network with the driver weave",
@@ -105,11 +121,14 @@ export class HostAllowlists implements Feature {
       throw refusal("whose names need weave's DNS server. Launch the router without --no-dns, or list only addresses");
   }
 
-  /** @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING */
+  /**
+   * Resolves when the container's allowlist, if it has one, is enforced.
+   * @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING
+   */
   async prepare(row: Attachment): Promise<void> {
     if (this.#allowlistAt(row) === undefined) return;
     await Promise.all([this.#deps.filterBridgedFrames(), this.#reconcile()]);
-    // An earlier holder of an address may have left connections, which the rules would take for established ones.
+    // A previous user of an address may have left conntrack entries, which the rules would accept as established.
     const addresses = this.#restricted.get(idOf(this.#rowOf(row) as EndpointRow))?.addresses ?? [];
     await Promise.all(addresses.filter((address) => !this.#cleared.has(address)).map(forgetConnections));
     for (const address of addresses) this.#cleared.add(address);
@@ -126,13 +145,13 @@ export class HostAllowlists implements Feature {
     return [this.#problem ?? [], this.#ownNetworkWarnings(), [...new Set(overflowing)]].flat();
   }
 
-  /** Returns a judge that also denies what an allowlist does not permit. */
+  /** Wraps the policies' verdict function, so that it also denies connections that an allowlist does not permit. */
   judging(policies: Judge): Judge {
     return (from, to, service) =>
       this.refuses(from, to, service) ? { verdict: "denied", policies: [egressLabel] } : policies(from, to, service);
   }
 
-  /** Whether the allowlist of this host's container at `from` forbids a new connection. */
+  /** Whether the local container with the address `from` has an allowlist that forbids this new connection. */
   refuses(...[from, to, service]: Parameters<Judge>): boolean {
     if (to === linkLocalAddress) return false;
     const sender = [...this.#restricted.values()].find(({ addresses }) => addresses.includes(from));
@@ -142,7 +161,10 @@ export class HostAllowlists implements Feature {
     return permissions !== undefined && !sender?.addresses.includes(to) && !permits(permissions, to, service);
   }
 
-  /** Resolves when the rules permit the addresses that this container has got. Undefined: they do, whatever other containers wait for. */
+  /**
+   * Resolves when the rules permit all addresses that this container has received in DNS responses. Returns undefined
+   * if they do already, so that the response does not wait for updates that concern other containers.
+   */
   #enforceResponses(receiver: Attachment): Promise<void> | undefined {
     const row = this.#rowOf(receiver);
     if (row === undefined || allowlistOf(row) === undefined) return undefined;
@@ -178,7 +200,10 @@ export class HostAllowlists implements Feature {
     );
   }
 
-  /** Resolves when the rules permit all that the rows, the mesh's names and the responses so far imply. Cheap if nothing has changed. */
+  /**
+   * Resolves when the rules permit everything that follows from the current containers, the mesh's DNS names and the
+   * DNS responses so far. The call is cheap if nothing has changed.
+   */
   #reconcile(): Promise<void> {
     const before = this.#restricted;
     this.#restricted = this.#readRestricted();
@@ -202,7 +227,7 @@ export class HostAllowlists implements Feature {
     return declared;
   }
 
-  /** A container without changes stays the same object. */
+  /** Computes the state of each container with an allowlist. An unchanged container keeps its object identity. */
   #readRestricted(): ReadonlyMap<string, Restricted> {
     const { endpoints, names } = this.#deps;
     const read = { rows: endpoints.all(), names: names.server.index.revision };

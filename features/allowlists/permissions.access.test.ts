@@ -23,6 +23,7 @@ test.each([
   ["203.0.113.1", "TCP 80", false],
   ["203.0.113.1", "", false],
   ["203.0.113.2", "", true],
+  ["203.0.113.2", "TCP 80", true],
   ["203.0.113.3", "TCP 443", false],
   ["192.168.5.10", "TCP 22", true],
   ["192.168.5.10", "TCP 80", false],
@@ -122,4 +123,23 @@ test("a wildcard matches whole labels only", () => {
   const allowlist = parseAllowlist(["*.cdn.example.org"]);
   expect(entriesFor(allowlist, "a.cdn.example.org", "weave.internal")).toHaveLength(1);
   expect(entriesFor(allowlist, "badcdn.example.org", "weave.internal")).toEqual([]);
+});
+
+test("the mesh's domain is appended only to a name without a dot", () => {
+  const allowlist = parseAllowlist(["a.cache.weave.internal"]);
+  expect(entriesFor(allowlist, "a.cache", "weave.internal")).toEqual([]);
+});
+
+test("an address of this host is permitted as a network, and a resolved address keeps its permit", () => {
+  const current = permissionsOf(parseAllowlist(["db:5432", "api.example.com"]));
+  const sources = {
+    resolutions: [{ name: "api.example.com", address: "203.0.113.1" as Ip }],
+    inMesh: (name: string) => (name === "db" ? ["10.32.0.1", "10.32.0.5"] : []),
+    isOwn: (address: string) => address === "10.32.0.1",
+    isPublic: () => true,
+  };
+  const { networks, addresses } = current(sources);
+  expect(networks).toEqual([{ network: "10.32.0.1/32", port: 5432 }]);
+  expect(addresses).toEqual([{ address: "203.0.113.1" }, { address: "10.32.0.5", port: 5432 }]);
+  expect(current(sources).addresses[0]).toBe(addresses[0]);
 });

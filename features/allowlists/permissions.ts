@@ -1,4 +1,7 @@
-/** The destinations that an allowlist permits now, given the mesh's names and the responses that its container has got. Pure. */
+/**
+ * Computes the destinations that an allowlist currently permits, from the mesh's DNS names and the DNS responses that
+ * the container has received. The module is pure.
+ */
 import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
 import { type Ip, prefixContains, prefixOf } from "../../base/ip.ts";
 import type { Allowlist } from "../containers/allowlist.ts";
@@ -7,10 +10,14 @@ import type { Resolution } from "../dns/resolutions.ts";
 import type { Service } from "../policy/verdict.ts";
 import type { Permissions, Permit } from "./rules.ts";
 
-/** The entries that match a name. `domain`: the mesh's, which a resolver with a search list appends to a container's name. */
+/**
+ * Returns the entries of the allowlist that match a queried name.
+ * @param domain the mesh's DNS domain, which a resolver with a search list appends to a container's name
+ */
 export function entriesFor(allowlist: Allowlist, name: string, domain: string): Allowlist {
   const forms = [name, withoutDomain(name, { domain }), ...(name.includes(".") ? [] : [`${name}.${domain}`])];
-  // A wildcard matches only the name as it was queried. Else `*.example.org` would match `x.example.org.DOMAIN` too.
+  // A wildcard is matched only against the name as it was queried. If the mesh's domain were cut off first, as it is
+  // for exact names, `*.example.org` would also match `x.example.org.DOMAIN`.
   const matches = (pattern: string) => (isWildcard(pattern) ? matchesDomain(pattern, name) : forms.includes(pattern));
   return allowlist.filter((entry) => "name" in entry && matches(entry.name));
 }
@@ -20,11 +27,14 @@ export interface Sources {
   readonly inMesh: (name: string) => readonly string[];
   readonly resolutions: readonly Resolution[];
   readonly isPublic: (address: Ip) => boolean;
-  /** Whether this host has the address. */
+  /** Whether the address is assigned to an interface of this host. */
   readonly isOwn: (address: string) => boolean;
 }
 
-/** Returns a function that gives the permissions. It judges each resolution once, and returns the same permits for it again. */
+/**
+ * Returns a function that computes the allowlist's current permissions. The function matches each resolved address
+ * against the allowlist only once, and returns the same `Permit` objects for it in later calls.
+ */
 export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permissions {
   const networks = allowlist.filter((entry) => "network" in entry);
   const names = allowlist.filter((entry) => "name" in entry);
@@ -35,13 +45,13 @@ export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permi
         address,
         port,
       }));
-    // A response waits for this, and `flatMap` takes several times as long.
+    // This is a plain loop because a DNS response waits for the result, and `flatMap` takes several times as long.
     const resolved: Permit[] = [];
     for (const resolution of resolutions) {
       if (!known.has(resolution)) known.set(resolution, permitsOf(resolution));
       for (const permit of known.get(resolution) ?? []) resolved.push(permit);
     }
-    // Any member can add names below a wildcard, so only a whole name opens addresses of the mesh.
+    // Any member can register names that match a wildcard, so only an exact name permits addresses in the mesh.
     const containers = names
       .filter(({ name }) => !isWildcard(name))
       .flatMap(({ name, port }) => inMesh(name).map((address) => ({ address, port })));
@@ -51,7 +61,10 @@ export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permi
   };
 }
 
-/** Decides as the rules do. `service` undefined: a protocol without ports. */
+/**
+ * Whether the permissions allow a connection to the address `to`. The result is the same as that of the nftables
+ * rules. `service` is undefined for a protocol without ports.
+ */
 export function permits({ networks, addresses }: Permissions, to: string, service: Service | undefined): boolean {
   const hasPort = (port: number | undefined) =>
     port === undefined || (service?.protocol !== "SCTP" && port === service?.port);

@@ -1,12 +1,15 @@
 /**
- * The host's rules for containers with an allowlist (decision 0174). Pure. A section can only drop, so policies apply in addition.
+ * Builds the host's nftables rules for containers with an allowlist
+ * (features/allowlists/README.md#addresses-from-dns-responses). The module is pure. These rules can only drop packets,
+ * so network policies apply in addition.
  *
- * Each container has a chain and sets of its own, and a map leads from its source addresses there. The rules judge the address and the
- * port that the container connected to, before destination NAT.
+ * Each container has its own chain and sets, and a verdict map sends packets to that chain by their source address.
+ * The rules match the address and the port that the container connected to, before destination NAT.
  */
 import { familyOf, type IpFamily, ipFamilies, type Prefix } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { anyBridge, egressBridge } from "../../host/devices/network-devices.ts";
 import {
   type ChainSpec,
   type SetSpec,
@@ -15,14 +18,16 @@ import {
   stageChains,
   type TableSpec,
 } from "../../host/kernel/state.ts";
-import { anyBridge, egressBridge } from "../../host/network-devices.ts";
 import { accept, decide, drop, type Element, goto, match, type Rule, set } from "../../host/nftables/rules.ts";
 import { addressType } from "../../host/nftables/types.ts";
 
 /** Where one container may connect to. Without a port, all protocols and ports are permitted. */
 export interface Permissions {
   readonly networks: readonly { readonly network: Prefix; readonly port?: number | undefined }[];
-  /** They do not lead to the host itself, which may take an address after a name has opened it. */
+  /**
+   * Single permitted addresses. They apply only to forwarded packets, never to the host itself, because the host may
+   * acquire an address after a DNS response has permitted it.
+   */
   readonly addresses: readonly Permit[];
 }
 
@@ -31,12 +36,12 @@ export interface Permit {
   readonly port?: number | undefined;
 }
 
-/** The ends of one container on this host's bridges. */
+/** The ports and source addresses of one container on this host's bridges. */
 export interface Sender {
-  /** Unique on this host, and valid in the name of a chain. */
+  /** Identifies the container on this host. The key is valid as part of an nftables chain name. */
   readonly key: string;
   readonly ports: readonly string[];
-  /** Without link-local ones, from which it may send only neighbour discovery. */
+  /** The container's source addresses, except link-local ones, from which it may send only neighbour discovery. */
   readonly addresses: readonly string[];
 }
 
@@ -56,7 +61,10 @@ const isForwarded = match("meta oif", "!=", 0);
 const refuse = drop("egress_label");
 const sendersOf = (family: IpFamily) => `senders${fields[family].version}`;
 
-/** Without these a container has no IPv6, and gets no multicast. No router forwards them. */
+/**
+ * Rules that accept neighbour discovery, MLD and IGMP. Without these packets a container has no IPv6 and receives no
+ * multicast. They cannot leave the link, because IP routers do not forward them.
+ */
 const linkMaintenance: readonly Rule[] = [
   // The hop limit shows that the packet has not been routed (RFC 4861, 7.1).
   [match("icmpv6 type", "==", ["nd-neighbor-solicit", "nd-neighbor-advert"]), match("ip6 hoplimit", "==", 255), accept],
@@ -68,7 +76,7 @@ const linkMaintenance: readonly Rule[] = [
   [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
 ];
 
-/** The reconciler compares elements by identity first, so each permit keeps its element. */
+/** Caches the nftables set element of each permit, because the reconciler compares elements by identity first. */
 const elements = new WeakMap<Permit, Element>();
 
 function elementOf(permit: Permit): Element {
@@ -76,7 +84,7 @@ function elementOf(permit: Permit): Element {
   return getOrCreate(elements, permit, () => ({ key: port === undefined ? address : [address, port] }));
 }
 
-/** `key`: as `Sender.key`. */
+/** Builds the chain and the sets of one container. `key` identifies the container, and prefixes their names. */
 export function ownRules(key: string, { networks, addresses }: Permissions): OwnRules {
   const nameOf = (family: IpFamily, hasPort: boolean) =>
     `${key}_${hasPort ? "ports" : "addresses"}${fields[family].version}`;
@@ -103,9 +111,13 @@ export function ownRules(key: string, { networks, addresses }: Permissions): Own
   return { chain: { name: key, rules }, sets };
 }
 
-/** Without containers the sections have no chains, so other hosts' packets pay nothing. */
+/**
+ * Builds the rules for all containers with an allowlist. If there are no such containers, the result has no chains,
+ * so that a host that does not use allowlists pays nothing per packet.
+ */
 export function allowlistTables(containers: readonly (Sender & OwnRules)[]): readonly TableSpec[] {
-  const [packets, frames] = [sectionOf("inet", "allowlist"), sectionOf("bridge", "allowlist")];
+  const packets = sectionOf("inet", "allowlist");
+  const frames = sectionOf("bridge", "allowlist");
   if (containers.length === 0) return [packets, frames].map((section) => ({ ...section, chains: [] }));
   const holders = Map.groupBy(
     containers.flatMap(({ key, addresses }) => [...new Set(addresses)].map((address) => ({ address, key }))),
@@ -120,7 +132,8 @@ export function allowlistTables(containers: readonly (Sender & OwnRules)[]): rea
       name: `chains${fields[family].version}`,
       key: addressType[family],
       data: "verdict",
-      // Docker reuses an address at once, so for a moment two rows may have it. It then permits nothing.
+      // Docker reuses an address at once, so two containers may briefly have the same address. Such an address gets
+      // no map element, so its new connections are dropped.
       elements: addressesOf(family).flatMap((address) => {
         const [only, ...others] = holders.get(address) ?? [];
         return only === undefined || others.length > 0 ? [] : { key: address, data: goto(only.key) };
@@ -155,7 +168,8 @@ const packetChains: readonly ChainSpec[] = [
   {
     name: "to_host",
     rules: [
-      // The DNS server knows a container only by its addresses in the mesh. spoof-rules.ts lets only queries reach this address.
+      // Accept DNS queries only from weave's bridges, because the DNS server identifies a container by its mesh
+      // addresses. The rules of spoof-rules.ts let nothing but queries reach this link-local address.
       [match("iifname", "==", anyBridge), match("ct original ip daddr", "==", linkLocalAddress), accept],
       [goto("judged")],
     ],
@@ -171,7 +185,11 @@ const packetChains: readonly ChainSpec[] = [
   },
 ];
 
-/** Anti-spoofing also lets a port send from link-local addresses and from none, and the rules above would not recognize such packets. */
+/**
+ * Drops a frame from a container with an allowlist unless its source is one of the container's addresses. The general
+ * anti-spoofing rules are not enough: they also allow link-local and unspecified sources, and the IP rules above could
+ * not tell which container such packets come from.
+ */
 const frameChains: readonly ChainSpec[] = [
   ...stageChains({ frame_access: [[match("iifname", "==", set("ports")), goto("sources")]] }),
   {

@@ -6,7 +6,10 @@ import type { Cidr } from "../../base/address.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { RequestIpam } from "../feature.ts";
 
-/** None means one of the mesh's range. @throws ADDRESS_INVALID */
+/**
+ * Parses addresses as users write them. An empty list requests one address from the default subnet.
+ * @throws ADDRESS_INVALID
+ */
 export function addressRequestsOf(texts: readonly string[]): readonly AddressRequest[] {
   if (texts.length === 0) return [{ kind: "default" }];
   return texts.map((text) => {
@@ -20,7 +23,11 @@ export function addressRequestsOf(texts: readonly string[]): readonly AddressReq
   });
 }
 
-/** Returns the owner's addresses for a request. A repeated request gets the same ones. `leaseKey`: from `leaseKeyOn`. */
+/**
+ * Claims or allocates the requested addresses for the owner, and returns them. A repeated request gets the same
+ * addresses.
+ * @param leaseKey the container's lease key, as `leaseKeyOn` returns it
+ */
 export async function granted(
   request: RequestIpam,
   owner: AddressOwner,
@@ -36,6 +43,7 @@ export async function granted(
   return (await request({ kind: "allocate", owner, subnet, ipRange, leaseKey }, undefined, signal)).addresses;
 }
 
+/** Returns the addresses that are allocated to the owner. */
 export async function heldBy(request: RequestIpam, owner: AddressOwner): Promise<readonly Cidr[]> {
   return (await request({ kind: "lookup", owner })).addresses;
 }

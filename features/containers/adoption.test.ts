@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { type Cidr, formatIpv4, parseAddressWithPrefix } from "../../base/address.ts";
 import type { EventOutput } from "../../base/machine.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { Adoption, type AdoptionDeps, claimBorne } from "./adoption.ts";
 

@@ -1,37 +1,42 @@
 /**
- * Adopts addresses that this host's containers have but that address management does not list as theirs. That happens
- * if the router lost its state, if the containers are older than the mesh, or if a decision gave this host's space to
- * another. Each address is claimed at launch and at every reconciliation until the claim succeeds: its owner may be
- * unreachable, or gone and not removed yet, in which case the heir quarantines it long enough (ipam-crdt/reconcile.ts).
- * Meanwhile the container keeps the address, and `weave status` shows the conflict.
+ * Adopts addresses that this host's containers use but that IPAM has not allocated to them. That happens if the router
+ * lost its state, if the containers are older than the mesh, or if an admin reassigned this host's address space to
+ * another host. Each address is claimed at launch and at every reconciliation until the claim succeeds. The host that
+ * owns the address may be unreachable, or gone and not removed yet. In the latter case, the host that inherits the
+ * space allocates nothing from it until the claim has had time to arrive (ipam-crdt/reconcile.ts). Meanwhile the
+ * container keeps the address, and `weave status` shows the conflict.
  *
- * At most `claimsAtOnce` claims run at a time, to leave room for other callers. Cost: O(addresses) a reconciliation.
+ * At most `claimsAtOnce` claims run at a time, to leave room for other callers. A reconciliation costs O(addresses).
  */
 
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
 import { atMost } from "../../host/serialize.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
 
 export type AdoptionDeps = Pick<FeatureContext, "request" | "ipam" | "event">;
 
-/** A launch may wait long for a ring; the claims wait with it. */
+/**
+ * The timeout is long because a claim waits for the ring, the record of which host owns which addresses. A router may
+ * receive the ring long after its launch.
+ */
 const claimTimeoutMs: Millis = 3_600_000;
 const claimsAtOnce = 64;
 const warningsMax = 3;
 
+/** An address that a container uses, and that still has to be claimed for it. */
 interface Wanted {
   readonly owner: AddressOwner;
   readonly address: Cidr;
-  /** Aborted when it is forgotten. */
+  /** Cancels the pending claim when the container is detached. */
   readonly withdrawal: AbortController;
-  /** Is queued, or waits for its answer. */
+  /** Whether a claim is queued or waits for its result. */
   isClaimed: boolean;
-  /** Why the last claim was refused; empty: it was not yet. */
+  /** Why the last claim was refused. Empty if no claim has been refused yet. */
   reason: string;
 }
 
@@ -44,27 +49,30 @@ export class Adoption {
     this.#deps = deps;
   }
 
-  /** Claims the addresses that these use but do not hold. Does not wait for the claims, which may need a ring. */
+  /**
+   * Claims the addresses that these interfaces use but that are not allocated to them. Does not wait for the claims,
+   * because they may have to wait for the address ring.
+   */
   reconcile(attached: readonly Attachment[]): void {
     const held = this.#deps
       .ipam()
-      .allocations.flatMap(({ owner, addresses }) => addresses.map((one) => nameOf(owner, one)));
+      .allocations.flatMap(({ owner, addresses }) => addresses.map((address) => nameOf(owner, address)));
     const borne = attached.flatMap(({ containerId: container, interface: name, addresses }) =>
       addresses.map((address) => ({ owner: { container, interface: name }, address })),
     );
-    const missing = new Map(borne.map((one) => [nameOf(one.owner, one.address), one]));
+    const missing = new Map(borne.map((used) => [nameOf(used.owner, used.address), used]));
     for (const name of held) missing.delete(name);
     for (const [name, { isClaimed }] of this.#wanted) if (!missing.has(name) && !isClaimed) this.#wanted.delete(name);
     for (const [name, found] of missing) {
       const before = this.#wanted.get(name);
       if (before?.isClaimed) continue;
-      const one = { ...found, withdrawal: new AbortController(), isClaimed: true, reason: before?.reason ?? "" };
-      this.#wanted.set(name, one);
-      void this.#limited(() => this.#claim(one));
+      const wanted = { ...found, withdrawal: new AbortController(), isClaimed: true, reason: before?.reason ?? "" };
+      this.#wanted.set(name, wanted);
+      void this.#limited(() => this.#claim(wanted));
     }
   }
 
-  /** Call it on a detach, so that the owner's waiting claims no longer succeed. */
+  /** Cancels the pending claims of an interface. Call it on a detach, so that no claim succeeds afterwards. */
   forget({ container, interface: name }: AddressOwner): void {
     for (const [key, { owner, withdrawal }] of this.#wanted) {
       if (owner.container !== container || owner.interface !== name) continue;
@@ -88,27 +96,27 @@ export class Adoption {
       : shown;
   }
 
-  async #claim(one: Wanted): Promise<void> {
-    const { owner, address, withdrawal } = one;
+  async #claim(wanted: Wanted): Promise<void> {
+    const { owner, address, withdrawal } = wanted;
     try {
       await this.#deps.request({ kind: "claim", owner, address }, claimTimeoutMs, withdrawal.signal);
       this.#wanted.delete(nameOf(owner, address));
     } catch (error) {
       if (withdrawal.signal.aborted) return;
       const reason = (error as Error).message;
-      if (reason !== one.reason) {
+      if (reason !== wanted.reason) {
         const facts = { container: owner.container, address: formatCidr(address), reason };
         this.#deps.event(event("warn", "claim-refused", facts));
       }
-      one.reason = reason;
+      wanted.reason = reason;
     }
-    one.isClaimed = false;
+    wanted.isClaimed = false;
   }
 }
 
 /**
- * Before a container is attached again, claims the addresses that it uses but does not hold, or it would get another
- * address as well. A refused claim is retried at the next reconciliation.
+ * Claims the addresses that a container uses (`borne`) but that are not allocated to it. Call it before attaching the
+ * container again, or the container would get a second address. A refused claim is retried at the next reconciliation.
  */
 export async function claimBorne(
   { request }: Pick<AdoptionDeps, "request">,
@@ -119,7 +127,7 @@ export async function claimBorne(
   if (borne.length === 0) return;
   const { addresses: held } = await request({ kind: "lookup", owner });
   for (const address of borne) {
-    if (held.some((one) => one.address === address.address)) continue;
+    if (held.some((cidr) => cidr.address === address.address)) continue;
     await request({ kind: "claim", owner, address }, undefined, signal).catch(() =>
       ignoreError("claim-is-left-to-sweep"),
     );

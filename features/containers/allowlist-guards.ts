@@ -1,10 +1,12 @@
 /**
- * The rules inside a container with an allowlist, for the two paths that pass none of weave's ports (decision 0175). They belong to
- * no process, so they outlive the router, and a flush on the host does not reach them. Removing them needs CAP_NET_ADMIN.
+ * The nftables rules inside a container that has an allowlist. They block the two paths that bypass the rules on the
+ * host: Docker's embedded DNS resolver, and interfaces of other networks
+ * (features/allowlists/README.md#blocking-dockers-resolver). The rules belong to no process, so they outlive the
+ * router, and a flush of the host's ruleset does not affect them. Removing them needs CAP_NET_ADMIN.
  */
-import { sandboxOf } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { dnsPort, dockersResolver } from "../../host/dns-ports.ts";
+import { sandboxOf } from "../../host/containers/attachment.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { dnsPort, dockersResolver } from "../../host/filter/dns-ports.ts";
 import { chainsFrom, type KernelState, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, masquerade, match, translateTo } from "../../host/nftables/rules.ts";
 import { allowlistOf } from "./allowlist.ts";
@@ -15,8 +17,9 @@ const loopback = "127.0.0.0/8";
 const isFromOutside = match("iifname", "!=", "lo");
 
 /**
- * Docker's resolver forwards any name, and from the host's namespace. Its socket gets no packet at all, because a process with CAP_NET_RAW
- * could forge every mark and source that a rule might exempt. Queries for it go to the host's DNS server instead.
+ * Blocks Docker's embedded DNS resolver, which would forward a query for any name from the host's namespace. The
+ * resolver's socket gets no packet at all, because a process with CAP_NET_RAW could forge every mark and source that a
+ * rule might exempt. Queries to the resolver are redirected to the host's DNS server.
  */
 export const resolverTable: TableSpec = {
   family: "ip",
@@ -33,7 +36,8 @@ export const resolverTable: TableSpec = {
         ],
       ],
       masqueraded: [[match("ip daddr", "==", linkLocalAddress), match("ip saddr", "==", loopback), masquerade()]],
-      // The redirection needs `route_localnet`, with which the kernel would accept these (CVE-2020-8558).
+      // The redirection needs `route_localnet`. With that setting the kernel would accept packets with loopback
+      // addresses from other interfaces (CVE-2020-8558), so drop them.
       martians: (["ip saddr", "ip daddr"] as const).map((field) => [
         isFromOutside,
         match(field, "==", loopback),
@@ -42,7 +46,7 @@ export const resolverTable: TableSpec = {
     },
     {
       shut: { type: "filter", hook: "input", priority: 0 },
-      // Before Docker's own NAT.
+      // This priority runs before Docker's own NAT rules.
       redirected: { type: "nat", hook: "output", priority: -101 },
       masqueraded: { type: "nat", hook: "postrouting", priority: 99 },
       martians: { type: "filter", hook: "prerouting", priority: -300 },
@@ -50,6 +54,7 @@ export const resolverTable: TableSpec = {
   ),
 };
 
+/** The rules and the sysctl that block Docker's embedded DNS resolver inside a container. */
 export const shutResolver: KernelState = {
   tables: [resolverTable],
   sysctls: { "net/ipv4/conf/all/route_localnet": "1" },
@@ -58,9 +63,13 @@ export const shutResolver: KernelState = {
 /** The loopback interface has this index in every namespace. */
 const loopbackIndex = 1;
 
-/** Lets packets leave only by the interfaces with these indexes. A runtime gives the name of a removed interface to the next one, but not its index. */
+/**
+ * Lets packets leave only by the interfaces with these indexes. The rules match indexes because a runtime reuses the
+ * name of a removed interface, but not its index.
+ */
 export function interfaceTable(indexes: readonly number[]): TableSpec {
-  // Docker fails to connect a network if it cannot announce the new address. Only a raw socket can send such a message.
+  // Neighbour advertisements may leave by any interface, because Docker fails to connect a network if it cannot
+  // announce the new address. A program needs a raw socket to send them.
   const announcing = [match("icmpv6 type", "==", "nd-neighbor-advert"), accept];
   const rules = [announcing, [match("meta oif", "!=", [loopbackIndex, ...indexes]), drop("egress_label")]];
   const chains = chainsFrom({ leaving: rules }, { leaving: { type: "filter", hook: "postrouting", priority: 0 } });
@@ -69,13 +78,22 @@ export function interfaceTable(indexes: readonly number[]): TableSpec {
 
 interface Plan {
   readonly hasResolver: boolean;
-  /** The host's ends of the interfaces that weave's rules guard. Undefined: Docker is still connecting the container for its start. */
+  /**
+   * The host's ends of the veth pairs that weave's rules guard. Undefined while Docker is still connecting the networks
+   * of a starting container.
+   */
   readonly ports: readonly string[] | undefined;
-  /** The kernel may give an interface another index when it arrives. */
+  /**
+   * The number of interfaces that have moved into the container. The rules are rewritten when it changes, because the
+   * kernel may give an interface a new index in the move.
+   */
   readonly arrived: number;
 }
 
-/** Keeps the rules after the start. The plugins of Docker and podman write them before it, and fail the start if the kernel refuses. */
+/**
+ * Maintains the allowlist's rules inside running containers. The plugins of Docker and podman first write them before
+ * the container starts, and fail the start if the kernel refuses them.
+ */
 export function allowlistGuards(kernel: Pick<ContainerKernel, "peerIndexesOf">): NamespaceOwner<Plan> {
   return {
     name: "the rules of the label weave.egress",
@@ -89,7 +107,7 @@ export function allowlistGuards(kernel: Pick<ContainerKernel, "peerIndexesOf">):
       ]);
       return { hasResolver: rows.some(sandboxOf), ports: arrived > 0 ? ports : undefined, arrived };
     },
-    // A container's labels never change, so there is nothing to remove without a plan.
+    // Without a plan the container has no allowlist. Its labels never change, so it has no old rules to remove either.
     async states(plan) {
       if (plan === undefined) return [];
       const { tables = [], ...settings } = plan.hasResolver ? shutResolver : {};

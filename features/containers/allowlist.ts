@@ -1,24 +1,33 @@
-/** A container's *allowlist*: the destinations in its label `weave.egress`, to which alone it may connect. features/allowlists enforces it. */
+/**
+ * A container's *allowlist* is the list of destinations in its label `weave.egress`. The container may connect only to
+ * these. This file parses the label, and features/allowlists enforces it.
+ */
 import { apiError } from "../../api/error.ts";
 import { type DomainPattern, parseDomainPattern } from "../../base/domain-pattern.ts";
-import { shown } from "../../base/fields.ts";
 import { type Prefix, parseIp, parseNetwork, prefixOf } from "../../base/ip.ts";
+import { shown } from "../../base/json/values.ts";
 
 export const egressLabel = "weave.egress";
 
-/** Empty: the container may connect to nothing. */
+/** An empty allowlist forbids all outgoing connections. */
 export type Allowlist = readonly AllowlistEntry[];
 
 export type AllowlistEntry = ({ readonly name: DomainPattern } | { readonly network: Prefix }) & {
-  /** For TCP and UDP. Absent: all protocols and ports. */
+  /** The TCP and UDP port. If absent, all protocols and ports are allowed. */
   readonly port?: number;
 };
 
-/** Each network is a rule that new connections pass one after the other. */
+/**
+ * The length of an allowlist is limited because each network becomes a rule, and a new connection passes these rules in
+ * sequence.
+ */
 export const entriesMax = 256;
 const portMax = 65_535;
 
-/** `texts`: the label's entries, such as `*.example.org:443` and `[2001:db8::/32]:22`. @throws API_REQUEST_INVALID */
+/**
+ * Parses the entries of the label `weave.egress`, such as `*.example.org:443` and `[2001:db8::/32]:22`.
+ * @throws API_REQUEST_INVALID
+ */
 export function parseAllowlist(texts: readonly string[]): Allowlist {
   const invalid = (problem: string) =>
     apiError("API_REQUEST_INVALID", `the label ${egressLabel} ${problem}`, { field: egressLabel });
@@ -34,35 +43,44 @@ export function parseAllowlist(texts: readonly string[]): Allowlist {
 }
 
 function parseEntry(text: string): AllowlistEntry | undefined {
-  // The last group of an IPv6 address is no port, so the address needs brackets then (RFC 3986, 3.2.2).
+  // An IPv6 address with a port needs brackets, or the port would look like its last group (RFC 3986, 3.2.2).
   const [, bracketed, plain, digits] = /^(?:\[(.*:.*)\]|([^:]*))(?::(\d+))?$/.exec(text) ?? [];
   const destination = bracketed ?? plain ?? text;
   const port = digits === undefined ? undefined : Number(digits);
   if (port !== undefined && (port < 1 || port > portMax)) return undefined;
   const address = parseIp(destination);
-  const [network, name] = [address ? prefixOf(address) : parseNetwork(destination), parseDomainPattern(destination)];
-  const entry = network === undefined ? (name === undefined ? undefined : { name }) : { network };
-  return entry && { ...entry, ...(port !== undefined && { port }) };
+  const network = address ? prefixOf(address) : parseNetwork(destination);
+  const withPort = port === undefined ? {} : { port };
+  if (network !== undefined) return { network, ...withPort };
+  const name = parseDomainPattern(destination);
+  return name === undefined ? undefined : { name, ...withPort };
 }
 
-/** A row, or a stored container. */
+/** A row of the endpoint table, or a stored container. */
 interface Described {
   readonly description?: { readonly fromLabels: { readonly allowlist?: Allowlist | undefined } } | undefined;
 }
 
-/** Undefined: the container has no such label, or its labels are not known yet. */
+/**
+ * Returns the container's allowlist. Returns undefined if the container has no label `weave.egress`, or if its labels
+ * are not known yet.
+ */
 export function allowlistOf(container: Described | undefined): Allowlist | undefined {
   return container?.description?.fromLabels.allowlist;
 }
 
-/** For a container with the label. `others`: its networks of other drivers, as users know them. @throws NETWORK_REFUSED */
+/**
+ * Refuses a container that has an allowlist and is also on networks of other drivers, where weave cannot enforce it.
+ * @param others the names of these networks, as users know them
+ * @throws NETWORK_REFUSED
+ */
 export function assertNoOtherNetworks(name: string, others: readonly string[]): void {
   if (others.length === 0) return;
   const text = `${name} has the label ${egressLabel}, which weave cannot enforce on ${others.join(" and ")}. Use only networks with the driver weave`;
   throw apiError("NETWORK_REFUSED", text, { container: name });
 }
 
-/** For `weave status`, about a running container whose label has no effect. */
+/** Returns the warning of `weave status` about a running container whose label `weave.egress` has no effect. */
 export function unenforcedWarning(name: string): string {
   return `the container ${name} has the label ${egressLabel}, which has no effect, because the container has no interface of its own on a network with the driver weave. Create it again with --network weave`;
 }

@@ -1,9 +1,11 @@
 /**
- * Makes a container with a closed port repeat its ARP requests often and for long. Its first packet waits for an answer, which the closed
- * port drops. By default the kernel would ask again only after a second, and fail the connection after three (arp(7)).
+ * Makes a container repeat its ARP requests quickly and for a long time while its bridge port is *closed*, that is,
+ * blocked until the container's labels are known (closed-ports.ts). The container's first packet waits for an ARP
+ * reply, and the closed port drops ARP. By default the kernel would retry only after a second, and fail the connection
+ * after three seconds (arp(7)).
  */
 import type { Millis } from "../../base/time.ts";
-import { isClosed, sandboxOf, startsClosed } from "../../host/attachment.ts";
+import { isClosed, sandboxOf, startsClosed } from "../../host/containers/attachment.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
@@ -12,14 +14,20 @@ import type { Entered, NamespaceOwner, Namespaces } from "./namespaces.ts";
 
 interface Plan {
   readonly ports: readonly string[];
-  /** Changes with the host's links while an interface may still be on its way into the container. */
+  /**
+   * Counts changes of the host's links while an interface may still be moving into the container, so that the settings
+   * are written again after the move. Undefined once all interfaces are inside.
+   */
   readonly linkChanges: number | undefined;
 }
 
-/** A request every 50 ms, for 30 seconds. */
+/** These sysctls make the kernel send an ARP request every 50 ms, for 30 seconds. */
 const whileClosed = { retrans_time_ms: "50", mcast_solicit: "600" };
 const kernelDefaults = { retrans_time_ms: "1000", mcast_solicit: "3" };
-/** A request that is still unanswered would fail with the defaults, so it first gets the time for some more. */
+/**
+ * How long a container keeps the fast ARP retries after its port has opened. A pending lookup has already sent more
+ * requests than the kernel's defaults allow, so it would fail at once if the defaults returned immediately.
+ */
 const afterOpeningMs: Millis = 2_000;
 
 export class ArpRetries implements NamespaceOwner<Plan> {
@@ -27,7 +35,7 @@ export class ArpRetries implements NamespaceOwner<Plan> {
   readonly #deps: Pick<FeatureContext, "clock" | "kernel">;
   readonly #rows: Rows;
   readonly #changed: () => Promise<unknown>;
-  /** The ports whose containers have `whileClosed`. */
+  /** The ports whose containers currently have the fast ARP retries (`whileClosed`). */
   readonly #withFastArp = new Set<string>();
   #linkChanges = 0;
 
@@ -38,7 +46,7 @@ export class ArpRetries implements NamespaceOwner<Plan> {
   }
 
   begin(): void {
-    // A Docker that starts runs its containers before it reports them.
+    // Watch the host's links, because a Docker daemon that is starting runs its containers before it reports them.
     this.#deps.kernel.watch(({ interfaces }) => {
       if (!interfaces || !this.#rows.all().some((row) => isClosed(row) && sandboxOf(row) && !row.inside)) return;
       this.#linkChanges++;
@@ -72,7 +80,10 @@ export class ArpRetries implements NamespaceOwner<Plan> {
     return [{ sysctls }];
   }
 
-  /** A container that podman restarts has the same port, which may be closed again. */
+  /**
+   * Restores the default ARP settings, unless the port is closed again: podman reuses the port when it restarts a
+   * container.
+   */
   #end(port: string): void {
     if (this.#rows.get(port)?.phase === "open" && this.#withFastArp.delete(port)) void this.#changed();
   }

@@ -2,11 +2,11 @@
 
 import type { AttachRequest } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
-import { interfacesIn } from "../../host/attached-interface.ts";
-import { type Attachment, identityOf, isClosed } from "../../host/attachment.ts";
-import type { Container } from "../../host/container.ts";
+import { interfacesIn } from "../../host/containers/attached-interface.ts";
+import { type Attachment, identityOf, isClosed } from "../../host/containers/attachment.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { hostError } from "../../host/error.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import type { Container } from "../../host/runtimes/container.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
@@ -19,8 +19,9 @@ export function changesOf({ namespace, labels, names, routes, allowedAddresses }
 }
 
 /**
- * The network that the request is about. A request that changes settings and names no network means one that the container is on:
- * labelling a container of a separate network must not put it on the default network.
+ * Returns the network that the request is about. If the request changes settings and names no network, that is a
+ * network that the container is already on: labelling a container of a separate network must not put it on the default
+ * network.
  * @throws NETWORK_UNKNOWN
  */
 export async function networkMeant(
@@ -40,8 +41,8 @@ export async function networkMeant(
 }
 
 /**
- * The interface by which a runtime put the container on the network, and the container as its runtime knows it.
- * Undefined: the request is about an interface of `weave attach`.
+ * Returns the interface that a runtime created for the container on this network, and the container as that runtime
+ * knows it. Returns undefined if the request is about an interface that `weave attach` creates or has created.
  * @throws NETWORK_REFUSED, HOST_INTERFACE_TAKEN
  */
 export async function interfaceToChange(
@@ -51,21 +52,23 @@ export async function interfaceToChange(
   request: AttachRequest,
 ): Promise<{ readonly row: EndpointRow; readonly container: Container } | undefined> {
   const all = await interfacesIn(container.netns, table.all());
-  const present = all.filter((one) => one.attachment.network === network.number);
+  const present = all.filter(({ attachment }) => attachment.network === network.number);
   const isOfDocker = ({ runtime }: Attachment) => runtime?.kind === "docker";
   const refusal = (text: string) => apiError("NETWORK_REFUSED", text, { network: network.name });
   if (all.some(({ attachment }) => isClosed(attachment)))
     throw refusal(`the labels of ${container.name} are not known yet. See weave status, and try again`);
-  // A second interface is made only on request, and never beside Docker's: replies could leave by the wrong one.
+  // A second interface on the network is created only on request, and never beside Docker's interface, because replies
+  // could leave by the wrong one.
   const isOwn = request.interface !== undefined || present.some(({ name }) => name === interfaceFor(network));
   const found = present.find(({ attachment }) => isOfDocker(attachment) || !isOwn);
 
-  // The policies of a container would not cover an interface that is recorded for another one.
-  const isOther = (one: Attachment) => identityOf(one) !== identityOf({ containerId: container.id });
-  const isOfRuntime = (one: EndpointRow) => one.description?.fromLabels.labels !== undefined;
-  const other = all.find(({ attachment }) => isOther(attachment) && isOfRuntime(attachment))?.attachment;
-  if (other !== undefined) {
-    const { name } = other;
+  // Refuse a container that shares the network namespace of another, attached container. The policies that select the
+  // new container would not cover the existing interface, which is recorded for the other container.
+  const isOfAnother = (attachment: Attachment) => identityOf(attachment) !== identityOf({ containerId: container.id });
+  const isOfRuntime = (row: EndpointRow) => row.description?.fromLabels.labels !== undefined;
+  const sharedRow = all.find(({ attachment }) => isOfAnother(attachment) && isOfRuntime(attachment))?.attachment;
+  if (sharedRow !== undefined) {
+    const { name } = sharedRow;
     const text = `${container.name} shares the network of ${name}, which is attached already. Attach ${name} instead`;
     throw hostError("HOST_INTERFACE_TAKEN", text, { container: container.id, attachedAs: name });
   }
@@ -82,6 +85,6 @@ export async function interfaceToChange(
       `${isOnIt}, and its runtime decides about the interface and its names. Omit --interface and --without-dns`,
     );
   if (isOfRuntime(attachment)) return { row: attachment, container };
-  // The labels of a container of CNI come from its configuration.
+  // A container that CNI attached takes its labels from the CNI configuration, so ignore those of its runtime.
   return { row: attachment, container: { ...container, id: attachment.containerId, labels: undefined } };
 }

@@ -1,12 +1,13 @@
 /**
- * Reconciles the bridges with the addresses that the host has opened or holds as a gateway (exposure.ts): their IPv4 and IPv6
- * addresses, and the translations of gateway.ts. Exposed subnets are translated in both directions; subnets of CNI networks with
- * `ipMasq` only towards the outside, so that services see the containers' addresses.
+ * Gives the bridges the addresses that the host has exposed or holds as a gateway (exposure.ts), in IPv4 and IPv6, and
+ * writes the NAT rules of gateway.ts. Exposed subnets are masqueraded in both directions. Subnets of CNI networks with
+ * `ipMasq` are masqueraded only towards the outside, so that services see the containers' addresses.
  */
 
 import { type Cidr, formatCidr, subnetOf } from "../../base/address.ts";
 import { ipv6Of, linkLocalOfMac } from "../../base/ipv6.ts";
-import { anyBridge, bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
+import { areSameItems } from "../../base/lists.ts";
+import { anyBridge, bridgeOf, networkOfBridge } from "../../host/devices/network-devices.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -20,17 +21,19 @@ export interface BridgeAddressesDeps extends FeatureContext {
 }
 
 export interface HeldAddress {
-  /** Its interface is the bridge of the network. */
+  /** `owner.interface` is the name of the network's bridge. */
   readonly owner: AddressOwner;
   readonly network: number;
   readonly cidr: Cidr;
 }
 
-/** Whether it is the host's own address, which host-address.ts puts on the bridge. */
+/** Whether the address is the host's own address on the mesh, which host-address.ts puts on the bridge. */
 export const isOwn = ({ owner }: Pick<HeldAddress, "owner">) => owner.container === hostOwner.container;
 export const isGateway = ({ owner }: HeldAddress) => owner.container === gatewayOwner;
 
-/** The caller runs one `reconcile` or `declare` at a time. */
+/**
+ * Keeps the bridges' addresses and NAT rules current. The caller must serialize the calls of `reconcile` and `declare`.
+ */
 export class BridgeAddresses {
   readonly #deps: BridgeAddressesDeps;
   /** Subnets of CNI containers whose traffic leaves with the host's address. */
@@ -38,17 +41,17 @@ export class BridgeAddresses {
   #translates = false;
   /** The addresses of each bridge. */
   #declared: ReadonlyMap<string, readonly string[]> = new Map();
-  /** Whether they include IPv6. */
+  /** Whether the host forwarded IPv6 when the addresses were last declared. */
   #hasIpv6 = false;
-  /** The separate networks that had IPv6 then. */
-  #dualStack = "";
+  /** The names of the separate networks that had IPv6 when the addresses were last declared. */
+  #dualStack: readonly string[] = [];
   #isReconciled = false;
 
   constructor(deps: BridgeAddressesDeps) {
     this.#deps = deps;
   }
 
-  /** The exposed addresses and the gateways, according to address management. */
+  /** Returns the exposed addresses and the gateway addresses that IPAM has allocated to this host. */
   held(): readonly HeldAddress[] {
     return this.#deps.ipam().allocations.flatMap(({ owner, addresses }) => {
       const isOpen = isOwn({ owner })
@@ -60,10 +63,10 @@ export class BridgeAddresses {
   }
 
   exposed(): readonly HeldAddress[] {
-    return this.held().filter((one) => !isGateway(one));
+    return this.held().filter((held) => !isGateway(held));
   }
 
-  /** With prefix length; none if the host does not forward IPv6. */
+  /** Returns the IPv6 counterparts of these addresses, with prefix length. Empty if the host does not forward IPv6. */
   async ipv6For(addresses: readonly Cidr[]): Promise<readonly string[]> {
     const prefix = this.#deps.ipam().ipv6Prefix;
     if (prefix === undefined || !(await forwardsIpv6(this.#deps.mtu))) return [];
@@ -75,14 +78,16 @@ export class BridgeAddresses {
     this.#masqueraded = distinctSubnets([...this.#masqueraded, ...addresses]);
   }
 
-  /** False if the last `reconcile` failed, or the host has begun or ceased to forward IPv6. */
+  /**
+   * Returns false if the last `reconcile` failed, or if the host's IPv6 forwarding has been switched on or off since.
+   */
   async isCurrent(): Promise<boolean> {
     return this.#isReconciled && this.#hasIpv6 === (await forwardsIpv6(this.#deps.mtu));
   }
 
   /** Whether a separate network has gained or lost IPv6 since the last `reconcile`. */
   get hasOtherFamilies(): boolean {
-    return this.#isReconciled && this.#dualStack !== this.#dualStackNow();
+    return this.#isReconciled && !areSameItems(this.#dualStack, this.#dualStackNow());
   }
 
   async reconcile(): Promise<void> {
@@ -93,14 +98,16 @@ export class BridgeAddresses {
     this.#isReconciled = true;
   }
 
-  /** Makes these the bridges' addresses. */
+  /**
+   * Gives the bridges the wanted addresses, removes those declared earlier, and announces new ones to the neighbours.
+   */
   async declare(wanted: readonly HeldAddress[]): Promise<void> {
     const { networks, kernel, mtu } = this.#deps;
     this.#hasIpv6 = await forwardsIpv6(mtu);
     this.#dualStack = this.#dualStackNow();
     const next = new Map<string, readonly string[]>();
     const here = wanted.filter(({ network }) => networks.here().includes(network));
-    for (const [network, held] of Map.groupBy(here, (one) => one.network))
+    for (const [network, held] of Map.groupBy(here, (address) => address.network))
       next.set(bridgeOf(network), await this.#addressesOf(network, held));
     const addresses = [...next].flatMap(([device, all]) => all.map((address) => ({ device, address })));
     const gateways = here.filter(isGateway).map(({ network }) => bridgeOf(network));
@@ -112,26 +119,28 @@ export class BridgeAddresses {
     this.#declared = next;
   }
 
-  #dualStackNow(): string {
+  #dualStackNow(): readonly string[] {
     const { networks } = this.#deps;
     const names = networks.usedHere().map(({ name }) => name);
-    return names.filter((name) => networks.hasIpv6(name)).join();
+    return names.filter((name) => networks.hasIpv6(name));
   }
 
   async #addressesOf(network: number, held: readonly HeldAddress[]): Promise<readonly string[]> {
-    const ipv4 = held.filter((one) => !isOwn(one)).map(({ cidr }) => formatCidr(cidr));
-    // A runtime may ask for IPv6 where the network does not, and needs a gateway then.
+    const ipv4 = held.filter((address) => !isOwn(address)).map(({ cidr }) => formatCidr(cidr));
+    // Gateways get an IPv6 address even on a network without IPv6, because a runtime may still request IPv6 for a
+    // container.
     const name = this.#deps.networks.find(network)?.name;
     const dual = name !== undefined && this.#deps.networks.hasIpv6(name) ? held : held.filter(isGateway);
     const ipv6 = await this.ipv6For(dual.map(({ cidr }) => cidr));
-    // For a packet that it forwards, Linux sends neighbour solicitations from a link-local address or not at all.
+    // The bridge also gets a link-local address. Without one, Linux sends no neighbour solicitations for the packets
+    // that it forwards.
     return ipv6.length === 0 ? ipv4 : [...ipv4, `${linkLocalOfMac(this.#deps.mac)}/64`, ...ipv6];
   }
 
   async #translate(): Promise<void> {
     const entering = distinctSubnets(this.exposed().map(({ cidr }) => cidr));
     const leaving = distinctSubnets([...entering, ...this.#masqueraded]);
-    const { isNode } = this.#deps.ingress;
+    const isNode = this.#deps.ingress.isNode || this.#deps.hasNodeRole(this.#deps.self);
     const isNeeded = leaving.length > 0 || isNode;
     if (!isNeeded && !this.#translates) return;
     this.#translates = isNeeded;

@@ -1,8 +1,9 @@
 /**
- * Keeps the port of a container closed until its labels are known, so that its policies and routes hold from the first packet
- * (decision 0079). ARP is dropped too: the container's kernel then holds its first packets back, and does not lose them.
+ * Keeps a container's bridge port *closed*, dropping its traffic, until the container's labels are known. So its
+ * policies and routes hold from the first packet (features/containers/README.md#closed-ports). ARP is dropped too: the
+ * container's kernel then queues its first packets while it waits for an ARP reply, and does not lose them.
  */
-import { isClosed } from "../../host/attachment.ts";
+import { isClosed } from "../../host/containers/attachment.ts";
 import {
   type Kernel,
   type KernelState,
@@ -17,8 +18,9 @@ import type { EndpointRow } from "./endpoint-row.ts";
 const closed: NamedSet = { name: "closed", key: "ifname" };
 const mld = ["mld-listener-query", "mld-listener-report", "mld-listener-done", "mld2-listener-report"] as const;
 /**
- * No policy forbids these. A program joins its groups at its start, and the kernel reports that for a second only. Without the
- * reports the program would get nothing until the next query, up to two minutes later.
+ * IGMP and MLD pass a closed port, because no policy can forbid them. A program joins its multicast groups when it
+ * starts, and the kernel sends the membership reports for only a second. Without the reports the program would receive
+ * no multicast until the next query, up to two minutes later.
  */
 const memberships: readonly Rule[] = [
   [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
@@ -40,7 +42,10 @@ export function closedPortsState(rows: readonly EndpointRow[]): KernelState {
   return { protection: "the rules that close the ports of starting containers", tables: [table] };
 }
 
-/** In force when it returns. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Closes the ports of the containers whose labels are not known yet. Resolves when the kernel has the rules.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export function declareClosedPorts(kernel: Kernel, rows: readonly EndpointRow[]): Promise<void> {
   return kernel.set("closed ports", closedPortsState(rows));
 }

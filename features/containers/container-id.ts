@@ -1,13 +1,17 @@
 /** Finds the container that a user names. */
 import { apiError } from "../../api/error.ts";
-import { type Attachment, dockerPartOf } from "../../host/attachment.ts";
-import { resolveContainer } from "../../host/container.ts";
+import { type Attachment, dockerPartOf } from "../../host/containers/attachment.ts";
+import { resolveContainer } from "../../host/runtimes/container.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 
-/** Resolves a user's text to an id: the recorded id, a unique prefix of it, or a name that a runtime knows. */
+/**
+ * Returns the id of the container that a user means by a full id, a unique prefix of it, or a name that a runtime
+ * knows.
+ * @throws DETACH_REFUSED if only Docker has connected the container
+ */
 export async function idMeant(text: string, attached: readonly Attachment[], ipam: IpamStatus): Promise<string> {
   const ids = [
-    ...new Set([...attached.map((one) => one.containerId), ...ipam.allocations.map(({ owner }) => owner.container)]),
+    ...new Set([...attached.map((row) => row.containerId), ...ipam.allocations.map(({ owner }) => owner.container)]),
   ];
   if (ids.includes(text)) return text;
   const beginning = text.length >= 6 ? ids.filter((id) => id.startsWith(text)) : [];

@@ -1,21 +1,24 @@
-/** The life cycle's access to the kernel, beside `FeatureContext.kernel`. A simulator has its own. */
-import { attachContainer, detachContainers } from "../../host/attach.ts";
-import { changePortIdentity, interfacesIn } from "../../host/attached-interface.ts";
-import { isWaiting } from "../../host/attachment.ts";
-import { pathInDocker } from "../../host/docker-daemon.ts";
+/**
+ * The kernel operations that a container's life cycle needs beyond `FeatureContext.kernel`. The simulator replaces
+ * them.
+ */
+import { attachContainer, detachContainers } from "../../host/containers/attach.ts";
+import { changePortIdentity, interfacesIn } from "../../host/containers/attached-interface.ts";
+import { isWaiting } from "../../host/containers/attachment.ts";
 import { Reconciler } from "../../host/kernel/reconciler.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { getLink, listLinks } from "../../host/netlink/link.ts";
 import { dropWaitingPackets } from "../../host/netlink/neighbour.ts";
 import { type NetnsIdentity, namespacesByIdentity, netnsIdentityIfAny, ownNetnsIdentity } from "../../host/netns.ts";
+import { pathInDocker } from "../../host/runtimes/docker-daemon.ts";
 
 /** Where the container's end of a port's veth pair is. */
 export type PortLocation = "gone" | "in the host" | "in a container";
 
 /** A container's network namespace. */
 export interface Namespace {
-  /** A path by which the router can enter it now. */
+  /** A path by which the router can currently enter the namespace. */
   readonly netns: string;
   readonly identity: NetnsIdentity;
 }
@@ -36,7 +39,10 @@ export const containerKernel = {
     return isWaiting(link) ? "in the host" : "in a container";
   },
 
-  /** The names of the links that have a carrier. A port loses it when its other end leaves the container. */
+  /**
+   * Returns the names of the links that have a carrier. A port loses its carrier when its veth peer leaves the
+   * container.
+   */
   async workingLinks(): Promise<ReadonlySet<string>> {
     return new Set([...(await linkSummaries()).values()].flatMap(({ hasCarrier, name }) => (hasCarrier ? name : [])));
   },
@@ -47,25 +53,35 @@ export const containerKernel = {
     return links.flatMap((link) => link?.parent?.index ?? []);
   },
 
-  /** The names of a namespace's Ethernet interfaces that are up. Kernel modules put others into each namespace, which are down. */
+  /**
+   * Returns the names of a namespace's Ethernet interfaces that are up. This leaves out the devices that kernel modules
+   * create in every namespace, because those are down.
+   */
   async ethernetsIn(netns: string): Promise<readonly string[]> {
     const links = await listLinks(undefined, netns);
     return links.filter(({ isEthernet, isUp }) => isEthernet && isUp).map(({ name }) => name);
   },
 
-  /** `key`: as `Sandbox.key`. A Docker with a mount namespace of its own, such as Ubuntu's snap, has the file only there. */
+  /**
+   * Finds the namespace of a Docker sandbox. `key` is the path of its namespace file (`Sandbox.key`). If Docker has a
+   * mount namespace of its own, as in Ubuntu's snap, the file exists only there.
+   */
   async namespaceOfSandbox(key: string): Promise<Namespace | undefined> {
     return (await namespaceAt(key)) ?? namespaceAt(pathInDocker(key) ?? key);
   },
 
-  /** A new reconciler each time, because a path may mean another namespace later. @throws as `Kernel.set` */
+  /**
+   * Applies a state inside a network namespace. Each call uses a new reconciler, because the same path may later refer
+   * to another namespace.
+   * @throws as `Kernel.set`
+   */
   writeInside: (netns: string, owner: string, state: KernelState) => new Reconciler(netns).set(owner, state),
 
   /** Discards the packets in the namespace that wait for a neighbour's MAC. */
   dropWaitingPackets: (netns: string) => dropWaitingPackets(() => true, netns),
 };
 
-/** Undefined: the path is no network namespace, or is the host's. */
+/** Identifies the network namespace at a path. Returns undefined if there is none, or if it is the host's own. */
 async function namespaceAt(netns: string): Promise<Namespace | undefined> {
   const identity = await netnsIdentityIfAny(netns);
   return identity === undefined || identity === ownNetnsIdentity ? undefined : { netns, identity };

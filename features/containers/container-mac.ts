@@ -1,15 +1,20 @@
-/** A container's MAC: the one that follows from its address (decision 0065), or one that its user or runtime chose. */
+/**
+ * Chooses a container's MAC. The MAC is derived from the IP address (decision 0065), unless the user or the runtime has
+ * specified one.
+ */
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { addressOfMac, derivedMac } from "../../base/derived-mac.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import { type AttachExtras, randomMac } from "../../host/attach.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import { type AttachExtras, randomMac } from "../../host/containers/attach.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 
 type Mesh = Pick<IpamStatus, "range" | "ipv6Prefix">;
 
-/** Follows from the first address in the mesh's range; random without one. */
+/**
+ * Derives a MAC from the first address that lies in the mesh's range. Returns a random MAC if there is no such address.
+ */
 export function macFor({ range, ipv6Prefix }: Mesh, addresses: readonly Cidr[]): string {
   const first = addresses.find(({ address }) => range !== undefined && cidrContains(range, address));
   return first && ipv6Prefix ? derivedMac(ipv6Prefix, first.address) : randomMac();
@@ -27,8 +32,9 @@ interface MacRequest {
 }
 
 /**
- * Returns the MAC that the user chose, or undefined if there is none. A MAC that follows from another address of the mesh is not a
- * choice: a tool has copied it from an earlier container (decision 0144). `addresses`: those of the new interface.
+ * Returns the MAC that the user chose, or undefined if there is none. A MAC that is derived from another address of the
+ * mesh is ignored, because a tool has copied it from an earlier container (features/containers/README.md#copied-macs).
+ * @param addresses the addresses of the new interface
  */
 export function chosenMac(deps: MacDeps, { id, extras }: MacRequest, addresses: readonly Cidr[]): string | undefined {
   const mac = extras?.mac;
@@ -40,13 +46,17 @@ export function chosenMac(deps: MacDeps, { id, extras }: MacRequest, addresses: 
   return undefined;
 }
 
-/** The address of the mesh from which the MAC follows, unless that address is among `own`. */
+/** Returns the mesh address from which the MAC is derived. Undefined if there is none, or if it is among `own`. */
 function otherAddressOf({ range, ipv6Prefix }: Mesh, mac: string, own: readonly Cidr[]): Ipv4 | undefined {
   const address = range && ipv6Prefix && addressOfMac(ipv6Prefix, range, mac);
   return own.some((cidr) => cidr.address === address) ? undefined : address;
 }
 
-/** Other hosts send the frames for a MAC that follows from an address to that address's owner. @throws MAC_TAKEN */
+/**
+ * Refuses a MAC that is derived from an address that the container does not have. Other hosts would send the frames for
+ * this MAC to the host that owns that address.
+ * @throws MAC_TAKEN
+ */
 export function assertOwnMacs(
   mesh: Mesh,
   {

@@ -1,6 +1,6 @@
-/** Changes the DNS names in the endpoint table and in the store. `features/dns` answers with them. */
+/** Changes the containers' DNS names in the endpoint table and on disk. `features/dns` answers queries for them. */
 import { apiError } from "../../api/error.ts";
-import type { Container } from "../../host/container.ts";
+import type { Container } from "../../host/runtimes/container.ts";
 import { checkedName, invalid, nameFor, nameOf, outsideName } from "./dns-name.ts";
 import { addressesOn, type EndpointRow, idOf, type RowName } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
@@ -13,7 +13,7 @@ import type { StoredNames } from "./stored-names.ts";
 interface NamesDeps {
   readonly table: Rows;
   readonly record: Pick<HostRecord, "publish">;
-  /** As `LifeCycle.run`. */
+  /** Runs the request in the state machine that serializes the changes of each container; see `LifeCycle.run`. */
   run(request: ChangeNames): Promise<void>;
 }
 
@@ -22,33 +22,42 @@ export class ContainerNames {
   readonly #deps: NamesDeps;
   readonly #stored: StoredNames;
 
-  /** `domain`: in lower case, without a dot at the end. */
+  /** @param domain the mesh's DNS domain, in lower case and without a trailing dot */
   constructor(domain: string, deps: NamesDeps, stored: StoredNames) {
     this.domain = domain;
     this.#deps = deps;
     this.#stored = stored;
   }
 
-  /** The names that a runtime's resolver would have, also those that DNS cannot have: first the container's own, then aliases. */
+  /**
+   * Turns the names that a runtime reports into DNS names; `nameFor` rewrites those that are not valid in DNS. The
+   * first is the container's own name, and the others are aliases.
+   */
   ofRuntime(names: readonly string[]): readonly RowName[] {
     const forms = names.flatMap((name) => [nameFor(name, this.domain), outsideName(name, this.domain) ?? []].flat());
     return [...new Set(forms)].map((name, at) => ({ name, source: "runtime", ...(at > 0 && { isAlias: true }) }));
   }
 
-  /** The names of `ofRuntime`, and those of a container's settings. @throws NAME_INVALID */
+  /**
+   * Returns the DNS names of a stopped container: those from its runtime, followed by those from its settings.
+   * @throws NAME_INVALID
+   */
   ofStopped(names: readonly string[], ofSettings: readonly string[]): RecordEntry["names"] {
     const all = [
       ...this.ofRuntime(names).map(({ name }) => name),
-      ...ofSettings.map((one) => checkedName(one, this.domain)),
+      ...ofSettings.map((name) => checkedName(name, this.domain)),
     ];
     return Array.from(new Set(all), (name, at) => ({ name, ...(at > 0 && { isAlias: true }) }));
   }
 
-  /** For `weave attach`: the container's name in its runtime, and its host name if that is in the domain. A process has none. */
+  /**
+   * Returns the names that `weave attach` gives a container by default: its name in its runtime, and its hostname if
+   * that is in the mesh's domain. A plain process has no name in a runtime.
+   */
   ofContainer({ name, hostname = "", runtime }: Container): readonly RowName[] {
-    const own = [nameOf(hostname) ?? ""].filter((one) => one.endsWith(`.${this.domain}`));
+    const own = [nameOf(hostname) ?? ""].filter((whole) => whole.endsWith(`.${this.domain}`));
     const names = [...(runtime === "process" ? [] : [nameFor(name, this.domain)]), ...own];
-    return names.map((one) => ({ name: one, source: "runtime" }));
+    return names.map((whole) => ({ name: whole, source: "runtime" }));
   }
 
   /** @throws NAME_INVALID */
@@ -57,7 +66,10 @@ export class ContainerNames {
     return texts.map((text) => ({ name: checkedName(text, this.domain), source, ...(isAlias && { isAlias }) }));
   }
 
-  /** The names of a container, or of `weave:expose` or `weave:extern`. */
+  /**
+   * Returns the names of a container. `owner` may also be `weave:expose` or `weave:extern`, which own the names that
+   * belong to no container.
+   */
   of(owner: string): readonly RowName[] {
     return owner.startsWith(hostsPrefix) ? this.#stored.of(owner) : this.rowsOf(owner).flatMap(({ names }) => names);
   }
@@ -67,8 +79,9 @@ export class ContainerNames {
   }
 
   /**
-   * Adds a user's name, or addresses and services to it. Without `given` the name has all addresses of the container.
-   * @throws CONTAINER_UNKNOWN, NAME_INVALID, and as `HostRecord.publish`. Nothing has changed then
+   * Adds a name that a user gave, or adds addresses and services to an existing name. Without `name.given`, the name
+   * resolves to all addresses of the container.
+   * @throws CONTAINER_UNKNOWN, NAME_INVALID, and as `HostRecord.publish`. After an error, nothing has changed.
    */
   async add(owner: string, name: RowName): Promise<void> {
     const rows = this.rowsOf(owner);
@@ -76,23 +89,28 @@ export class ContainerNames {
       throw apiError("CONTAINER_UNKNOWN", `${owner} has no address on the mesh; weave attach gives it one`, {
         container: owner,
       });
-    // A name for the address of an interface ends with that interface.
-    const home = rows.find((row) => addressesOn(row).some((one) => name.given?.addresses.includes(one))) ?? rows[0];
+    // Store the name in the row of the interface that has its address, so that the name is removed with that interface.
+    const home =
+      rows.find((row) => addressesOn(row).some((address) => name.given?.addresses.includes(address))) ?? rows[0];
     await this.#change(owner, (names, row) =>
       name.given && row?.hostInterface !== home?.hostInterface ? names : withName(names, name),
     );
   }
 
-  /** Removes the owner's names, or only this one; with `addresses`, only these from them. Returns how many names changed. */
+  /**
+   * Removes all names of the owner, or only `name`. If `addresses` is not empty, removes only these addresses from the
+   * names. Returns how many names changed.
+   */
   async remove(owner: string, name: string | undefined, addresses: readonly string[]): Promise<number> {
     const changed = new Set<string>();
     await this.#change(owner, (names, row) =>
-      names.flatMap((one) => {
-        const { network, addresses: present } = one.given ?? { ...row, addresses: row ? addressesOn(row) : [] };
+      names.flatMap((entry) => {
+        const { network, addresses: present } = entry.given ?? { ...row, addresses: row ? addressesOn(row) : [] };
         const left = addresses.length === 0 ? [] : present.filter((address) => !addresses.includes(address));
-        if (one.name !== (name ?? one.name) || (addresses.length > 0 && left.length === present.length)) return one;
-        changed.add(`${one.name} ${network}`);
-        return left.length === 0 ? [] : { ...one, given: { network: network ?? 0, addresses: left } };
+        if (entry.name !== (name ?? entry.name) || (addresses.length > 0 && left.length === present.length))
+          return entry;
+        changed.add(`${entry.name} ${network}`);
+        return left.length === 0 ? [] : { ...entry, given: { network: network ?? 0, addresses: left } };
       }),
     );
     return changed.size;
@@ -110,13 +128,14 @@ export class ContainerNames {
   async #changeStored(owner: string, change: (names: readonly RowName[]) => readonly RowName[]): Promise<void> {
     const before = this.#stored.of(owner);
     const after = change(before);
-    const [added, removed] = [new Set(after).difference(new Set(before)), new Set(before).difference(new Set(after))];
+    const added = new Set(after).difference(new Set(before));
+    const removed = new Set(before).difference(new Set(after));
     [...added].flatMap((name) => entryOfGiven(owner, name) ?? []).forEach(assertPublishable);
     this.#stored.replace(owner, after);
     try {
       await this.#deps.record.publish(owner);
     } catch (error) {
-      // Other requests may have changed further names meanwhile.
+      // Undo only this change, because other requests may have changed further names meanwhile.
       this.#stored.replace(owner, [...this.#stored.of(owner).filter((name) => !added.has(name)), ...removed]);
       await Promise.allSettled([this.#deps.record.publish(owner)]);
       throw error;
@@ -124,7 +143,11 @@ export class ContainerNames {
   }
 }
 
-/** Adds a name, or merges it with the same one. @throws NAME_INVALID */
+/**
+ * Adds a name to the list. If the list has that name from the same source already, their addresses and services are
+ * merged.
+ * @throws NAME_INVALID
+ */
 export function withName(names: readonly RowName[], added: RowName): readonly RowName[] {
   const isSame = ({ name, source, given }: RowName) =>
     name === added.name && source === added.source && given?.network === added.given?.network;
@@ -132,7 +155,7 @@ export function withName(names: readonly RowName[], added: RowName): readonly Ro
   const services = { ...same?.services, ...added.services };
   if (Object.keys(services).length > servicesMax)
     throw invalid(added.name, `a name has at most ${servicesMax} services`);
-  const addresses = [...new Set([same, added].flatMap((one) => one?.given?.addresses ?? []))];
+  const addresses = [...new Set([same, added].flatMap((entry) => entry?.given?.addresses ?? []))];
   const merged = { ...added, services, given: added.given && { network: added.given.network, addresses } };
-  return same === undefined ? [...names, merged] : names.map((one) => (one === same ? merged : one));
+  return same === undefined ? [...names, merged] : names.map((entry) => (entry === same ? merged : entry));
 }

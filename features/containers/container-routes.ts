@@ -1,12 +1,15 @@
-/** `weave attach --route`: the container sends these networks to its host, which knows their gateways (`features/subnet-routes/`). */
+/**
+ * Parses the destination networks of `weave attach --route`. The container sends packets for them to its host, which
+ * knows the gateway of each network (`features/subnet-routes/`).
+ */
 
 import { apiError } from "../../api/error.ts";
 import { routeLengthMax } from "../../api/policy-types.ts";
 import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
-import { halvesOfDefault } from "../../host/container-route.ts";
+import { halvesOfDefault } from "../../host/containers/container-route.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 
-/** Refuses routes that are wrong, or on a separate network. @throws ROUTE_INVALID, ROUTE_REFUSED */
+/** Refuses invalid routes, and any route on a separate network. @throws ROUTE_INVALID, ROUTE_REFUSED */
 export function checkRoutes(routes: readonly string[] | undefined, network: string): void {
   if (routes !== undefined && network !== defaultNetworkName) {
     const reason = `the network ${network} has no routes. Use --route with the default network`;
@@ -20,7 +23,10 @@ export function routesNeedDefaultNetwork(container: string): Error {
   return apiError("ROUTE_REFUSED", reason, { container });
 }
 
-/** Reads a pod's annotation `weave.route`. Undefined: it names no network. @throws ROUTE_INVALID, ROUTE_REFUSED */
+/**
+ * Parses a pod's annotation `weave.route`. Returns undefined if it names no network.
+ * @throws ROUTE_INVALID, ROUTE_REFUSED
+ */
 export function podRoutesOf(annotation: string | undefined, isRouted: boolean): readonly string[] | undefined {
   const texts = annotation?.match(/[^\s,]+/g) ?? [];
   const where = "the annotation weave.route";
@@ -31,7 +37,10 @@ export function podRoutesOf(annotation: string | undefined, isRouted: boolean): 
   return [...new Set(texts.map((text) => formatCidr(networkOf(text, `${JSON.stringify(text)} in ${where}`))))];
 }
 
-/** @throws ROUTE_INVALID */
+/**
+ * Returns the route destinations for a network in CIDR notation. The default route becomes two /1 routes.
+ * @throws ROUTE_INVALID
+ */
 export function destinationsOf(text: string): readonly string[] {
   const network = networkOf(text, text);
   return network.prefixLength === 0 ? halvesOfDefault : [formatCidr(network)];

@@ -1,29 +1,32 @@
-/** A container's spec, and the interface of the runtime adapters that report it (decision 0167). */
+/**
+ * A container's *spec*, which is what its runtime reports about it, and the interface of the adapters that read specs
+ * (features/containers/README.md#the-endpoint-machine).
+ */
 import type { OwnNetwork } from "../../api/policy-types.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Subscription } from "../../host/docker.ts";
-import type { PublishedPort } from "../../host/runtime-container.ts";
+import type { Subscription } from "../../host/runtimes/docker.ts";
+import type { PublishedPort } from "../../host/runtimes/runtime-container.ts";
 import type { Reported } from "./descriptions.ts";
 
 /** The runtimes that keep stopped containers, and that report labels only on request. */
 export type FollowedRuntime = "docker" | "podman";
 
-/** A container in weave's terms, also a stopped one. */
+/** A running or stopped container, described in a form that is the same for all runtimes. */
 export interface ContainerSpec extends Reported {
   readonly runtime: FollowedRuntime;
-  /** The path of its network namespace; undefined: it does not run. */
+  /** The path of the container's network namespace. Undefined if the container does not run. */
   readonly netns: string | undefined;
-  /** True also without a health check. */
+  /** Whether the container passes its health check. True if it has no health check. */
   readonly isHealthy: boolean;
-  /** Its networks whose driver is weave. */
+  /** The container's networks whose driver is weave. */
   readonly networks: readonly NetworkSpec[];
-  /** Its networks of other drivers. */
+  /** The container's networks of other drivers. */
   readonly ownNetworks: readonly OwnNetwork[];
-  /** Only podman's: as in `InspectedContainer`. */
+  /** Only podman reports this field; see `InspectedContainer.resolvConf`. */
   readonly resolvConf?: string | undefined;
-  /** This and the next three are only Docker's, and are as in `EndpointRow`. */
+  /** Only Docker reports this field and the next three. `EndpointRow` describes them. */
   readonly isForeign?: boolean;
-  /** Absent: they stay as they were at the container's start. */
+  /** If this is absent, the endpoint table keeps the DNS resolvers that the container had at its start. */
   readonly resolvers?: readonly string[] | undefined;
   readonly dnsServers?: readonly string[] | undefined;
   readonly published?: readonly PublishedPort[] | undefined;
@@ -32,7 +35,10 @@ export interface ContainerSpec extends Reported {
 export interface NetworkSpec {
   /** The number of the mesh's network. */
   readonly network: number;
-  /** The container's own name, and then its aliases. They need not be valid DNS names. Empty: the network has no DNS. */
+  /**
+   * The container's own name, followed by its aliases. They need not be valid DNS names. Empty if the network has no
+   * DNS.
+   */
   readonly names: readonly string[];
   /** Docker's id for the interface, while the container runs. */
   readonly endpoint?: string | undefined;
@@ -42,29 +48,45 @@ export interface NetworkSpec {
 export interface ContainerSummary {
   readonly id: string;
   readonly isRunning: boolean;
-  /** Its health may change, which only an event shows. */
+  /** Whether the container's health may change. The runtime reports such a change only as an event. */
   readonly needsEvents: boolean;
   /** Plain data that changes with the container's state, name and networks. */
   readonly revision: unknown;
 }
 
-/** Reads one runtime, and changes nothing in it, in the kernel or in the endpoint table. `runtime-follower.ts` decides when it is asked. */
+/**
+ * Reads the containers of one runtime. An adapter changes nothing in the runtime, the kernel or the endpoint table.
+ * `runtime-follower.ts` decides when to call it.
+ */
 export interface RuntimeAdapter {
   readonly runtime: FollowedRuntime;
-  /** The pause after a subscription has ended. */
+  /** How long to wait before subscribing again after the runtime's event stream has ended. */
   readonly resubscribeAfterMs: Millis;
-  /** How many containers a sweep inspects at a time. It must leave room for the containers that start. */
+  /**
+   * How many containers are inspected concurrently in a sweep, the periodic check of all containers. The limit must
+   * leave the runtime capacity for starting containers.
+   */
   readonly sweptAtOnce: number;
   /** False while the runtime's daemon does not answer. */
   readonly isUp: boolean;
-  /** Undefined: the container is removed. It may wait until the container has started. @throws if the runtime does not answer */
+  /**
+   * Returns the container's spec, or undefined if the container has been removed. The call may block until the
+   * container has started.
+   * @throws if the runtime does not answer
+   */
   inspect(id: string): Promise<ContainerSpec | undefined>;
-  /** The containers that matter to weave, and at least those of `known` that exist. @throws if the runtime does not answer */
+  /**
+   * Lists the containers that matter to weave, including every container in `known` that still exists.
+   * @throws if the runtime does not answer
+   */
   list(known: ReadonlySet<string>): Promise<readonly ContainerSummary[]>;
-  /** Undefined: the runtime does not know the image, or does not answer. */
+  /** Returns the image's labels. Undefined if the runtime does not know the image, or does not answer. */
   imageLabels(image: string): Promise<Readonly<Record<string, string>> | undefined>;
-  /** Whether to keep a subscription now. */
+  /** Whether runtime-follower.ts should currently be subscribed to the runtime's events. */
   needsEvents(): boolean;
-  /** Calls `changed` with the id of each container whose spec may have changed. Undefined: the runtime does not answer. */
+  /**
+   * Calls `changed` with the id of each container whose spec may have changed. Returns undefined if the runtime does
+   * not answer.
+   */
   subscribe(changed: (id: string) => void): Promise<Subscription | undefined>;
 }

@@ -2,8 +2,8 @@
 
 import type { ContainerView } from "../../api/containers.ts";
 import { cidrContains, formatCidr } from "../../base/address.ts";
-import { isClosed } from "../../host/attachment.ts";
-import { bridgeOf, defaultNetwork, networkOfBridge } from "../../host/network-devices.ts";
+import { isClosed } from "../../host/containers/attachment.ts";
+import { bridgeOf, defaultNetwork, networkOfBridge } from "../../host/devices/network-devices.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
@@ -23,7 +23,10 @@ export function viewOf(row: EndpointRow, networks: Pick<Networks, "find">): Cont
   };
 }
 
-/** Addresses without an attachment: the host's own, or the container is gone, or a caller of the API keeps them. */
+/**
+ * Describes allocated addresses that have no interface. They belong to the host itself, to a container that is gone, or
+ * to a client of the API that reserved them.
+ */
 export function viewOfHeld(
   { owner, addresses }: IpamStatus["allocations"][number],
   bridgeMac: string,
@@ -44,7 +47,9 @@ export function viewOfHeld(
   };
 }
 
-/** A host that lost its state may know only the bridge. */
+/**
+ * Names a separate network. A host that lost its state may not know the name, and shows the name of the bridge instead.
+ */
 function networkView(number: number, networks: Pick<Networks, "find">): Pick<ContainerView, "network"> {
   return number === defaultNetwork ? {} : { network: networks.find(number)?.name ?? bridgeOf(number) };
 }

@@ -1,4 +1,7 @@
-/** The containers of this host: the operations of the API and of the runtimes' plugins, which all become requests to the endpoint machine. */
+/**
+ * The operations on this host's containers that the API and the runtimes' plugins call. Each operation becomes a
+ * request to the endpoint machine (life-cycle/), the state machine that runs each container's requests one at a time.
+ */
 
 import type { AddressRequest } from "../../api/address-notation.ts";
 import { changing } from "../../api/changes.ts";
@@ -7,12 +10,12 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { type Container, resolveContainer } from "../../host/container.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { notANamespace } from "../../host/netns.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
-import type { Task } from "../../host/periodic.ts";
+import { type Container, resolveContainer } from "../../host/runtimes/container.ts";
 import { queuesByName } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
@@ -55,7 +58,7 @@ export interface ContainersDeps extends FeatureContext {
   readonly storedNames: StoredNames;
 }
 
-/** How often the rows of deleted interfaces are removed. */
+/** How often interfaces that no longer exist are removed from the endpoint table. */
 const reconcileEveryMs: Millis = 2_000;
 const sweepEveryMs: Millis = 20_000;
 const idleRoutes = "its routes have no effect, because it is not on the network weave";
@@ -72,7 +75,9 @@ export class Containers implements Feature {
     { everyMs: sweepEveryMs, run: () => this.stored.reconcile() },
   ];
   readonly lifeCycle: LifeCycle;
-  /** It is a feature of its own, because it begins after all that declare state. */
+  /**
+   * `Namespaces` is a separate feature, because it must begin after all features that declare state inside containers.
+   */
   readonly namespaces: Namespaces;
   readonly hostRoutes: HostRoutes;
   readonly names: ContainerNames;
@@ -84,10 +89,13 @@ export class Containers implements Feature {
   readonly #arpRetries: ArpRetries;
   readonly #vanished: VanishedContainers;
   readonly #followers = new Map<Container["runtime"], RuntimeFollower>();
-  /** By the container's id. A command builds on the settings and names that the one before it has left. */
+  /**
+   * Serializes the commands for each container id, because a command builds on the settings and names that the previous
+   * one left.
+   */
   readonly #commands = queuesByName();
 
-  /** `domain`: of the containers' DNS names. */
+  /** @param domain the DNS domain of the containers' names */
   constructor(deps: ContainersDeps, domain: string, containerKernel = realKernel) {
     const { table, record, stored } = deps;
     this.#deps = deps;
@@ -114,7 +122,7 @@ export class Containers implements Feature {
     this.#vanished = new VanishedContainers({ ...deps, containerKernel, lifeCycle: this.lifeCycle });
   }
 
-  /** The runtime's feature runs the follower's tasks, and closes it. */
+  /** Starts to follow a container runtime. The caller must run the follower's tasks, and close it. */
   follow(adapter: RuntimeAdapter): RuntimeFollower {
     const follower = new RuntimeFollower({ ...this.#deps, lifeCycle: this.lifeCycle, names: this.names }, adapter);
     this.#followers.set(adapter.runtime, follower);
@@ -142,7 +150,7 @@ export class Containers implements Feature {
     return this.#table.ofContainer(row).every(({ network }) => network !== defaultNetwork);
   }
 
-  /** `weave attach`. */
+  /** Implements `weave attach`: gives the container an interface, or changes the settings of an existing interface. */
   async attach(request: AttachRequest, signal?: AbortSignal): Promise<AttachedView & { readonly changed: boolean }> {
     const { networks, ipam } = this.#deps;
     const container = await resolveContainer(request.container);
@@ -162,11 +170,12 @@ export class Containers implements Feature {
     return { ...viewOf(row, networks), changed, warnings: [...warnings, ...aboutRoutes] };
   }
 
-  /** For an interface that a runtime made. @throws CONTAINER_UNKNOWN */
+  /** Applies the settings of `weave attach` to an interface that a runtime created. @throws CONTAINER_UNKNOWN */
   async #changeSettings({ hostInterface: port }: EndpointRow, container: Container, changes: Settings) {
     // Docker's report of a container that has just started may still be on its way.
     if (!this.#table.get(port)?.inside) await this.#followers.get(container.runtime)?.refresh(container.id);
-    // The command also repairs, for example the routes of an interface that was down.
+    // Force a rewrite of the state inside the container, so that the command also restores lost routes, such as those
+    // of an interface that was down.
     this.namespaces.doubt(port);
     await this.lifeCycle.run({ kind: "report", ports: { [port]: {} }, container, changes });
     const row = this.#table.get(port);
@@ -174,7 +183,7 @@ export class Containers implements Feature {
     throw apiError("CONTAINER_UNKNOWN", `${container.name} is not attached`, { container: container.id });
   }
 
-  /** Makes an interface of `weave attach`, or changes one. */
+  /** Creates an interface for `weave attach`, or changes an interface that the command created earlier. */
   async #attachInterface(container: Container, network: Network, request: AttachRequest, signal?: AbortSignal) {
     const { id, netns } = container;
     const changes = changesOf(request);
@@ -197,7 +206,8 @@ export class Containers implements Feature {
       mtu: request.mtu,
       extras: {
         allowed: settings.allowed,
-        // A new interface comes with its routes, because a program may be waiting for it. host-routes.ts makes later changes.
+        // A new interface is created together with its routes, because a program may use it as soon as it appears.
+        // host-routes.ts changes the routes of an existing interface.
         routes: this.#table.get(port)
           ? undefined
           : destinations?.map((destination) => ({ destination, gateway: linkLocalAddress })),
@@ -211,12 +221,15 @@ export class Containers implements Feature {
       labelled,
     };
     const row = await this.join(joining, signal);
-    // The runtime knows the container's other networks, by which it could bypass its policies.
+    // Ask the runtime for the container's other networks, through which the container could bypass its policies.
     await this.#followers.get(container.runtime)?.refresh(id);
     return { row, warnings: warnings as readonly string[] };
   }
 
-  /** The names of `--name` add to those that the interface has. Without it the container gets its own, and those of its labels. */
+  /**
+   * Returns the interface's DNS names after `weave attach`. Names from `--name` are added to the existing ones. Without
+   * `--name`, the container gets its own name and the names in its labels.
+   */
   #namesFor(container: Container, { names: wanted }: AttachRequest, settings: Settings, port: string) {
     const before = this.#table.get(port) ?? { names: [] };
     if (wanted !== undefined)
@@ -230,7 +243,10 @@ export class Containers implements Feature {
     return { names, warnings: [warning] };
   }
 
-  /** For callers that know the container's id and namespace. A container whose row has a name gets a lease, unless it is a pod. */
+  /**
+   * Attaches a container whose id and network namespace the caller already knows. A container with a name, unless it is
+   * a pod, gets a lease: a later container with the same name and labels gets the same address again.
+   */
   async join(joining: Joining, signal?: AbortSignal): Promise<EndpointRow> {
     const { id, network = defaultNetworkName } = joining;
     const own = this.stored.leaseKeyOfJoining(joining);
@@ -246,7 +262,7 @@ export class Containers implements Feature {
     return row;
   }
 
-  /** Addresses without an interface. `leaseKey`: as in `Joining`. */
+  /** Allocates addresses without creating an interface. For `leaseKey`, see `Joining.leaseKey`. */
   async allocate(
     owner: AddressOwner,
     requested: AddressRequest,
@@ -258,13 +274,16 @@ export class Containers implements Feature {
   }
 
   #makeRoom(owner: AddressOwner, requests: readonly AddressRequest[], leaseKey: string | undefined): Promise<void> {
-    const wanted = requests.flatMap((one) =>
-      one.kind === "exact" ? one.address.address : this.stored.leasedTo(leaseKey),
+    const wanted = requests.flatMap((requested) =>
+      requested.kind === "exact" ? requested.address.address : this.stored.leasedTo(leaseKey),
     );
     return this.#vanished.makeRoom(owner, wanted);
   }
 
-  /** `weave detach`. A container that exists and is not attached is no error. @throws CONTAINER_UNKNOWN, DETACH_REFUSED, EXPOSE_REFUSED, NETWORK_UNKNOWN */
+  /**
+   * Implements `weave detach`. It is not an error if the container exists but is not attached.
+   * @throws CONTAINER_UNKNOWN, DETACH_REFUSED, EXPOSE_REFUSED, NETWORK_UNKNOWN
+   */
   async detach(
     text: string,
     interfaceName: string | undefined,
@@ -288,7 +307,7 @@ export class Containers implements Feature {
       const owned = ipam().allocations.filter(({ owner }) => isMeant(owner));
       const owners = [...this.#table.all().map(ownerBy).filter(isMeant), ...owned.map(({ owner }) => owner)];
       const names = new Set(owners.map((owner) => owner.interface));
-      // The name of an interface may be mistyped, and the container stays attached.
+      // Report an unknown interface name. Otherwise a typo would look like success while the container stays attached.
       if (names.size === 0 && interfaceName !== undefined && this.#table.ofContainer({ containerId: id }).length > 0)
         throw apiError("CONTAINER_UNKNOWN", `${text} has no interface ${interfaceName} here; weave ps lists them`, {
           container: text,
@@ -301,7 +320,10 @@ export class Containers implements Feature {
     });
   }
 
-  /** Its runtime gave it another MAC, which must not be another container's here. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
+  /**
+   * Records that the runtime has changed an interface's MAC. No other container on this host may have that MAC.
+   * @throws CONTAINER_UNKNOWN, MAC_TAKEN
+   */
   takeMac(owner: AddressOwner, mac: string): Promise<void> {
     return this.lifeCycle.run({ kind: "takeMac", owner, mac });
   }
@@ -312,7 +334,7 @@ export class Containers implements Feature {
     await this.#deps.networks.prune();
   }
 
-  /** The rows by name, and then the addresses that are held without one. */
+  /** Lists the attached containers sorted by name, followed by the allocated addresses that have no interface. */
   async list(): Promise<readonly ContainerView[]> {
     const { ipam, store, mac, networks } = this.#deps;
     await this.#vanished.reconcileRows();
@@ -323,10 +345,13 @@ export class Containers implements Feature {
       .all()
       .filter(hasVeth)
       .sort((a, b) => (order(a) < order(b) ? -1 : 1));
-    return [...rows.map((row) => viewOf(row, networks)), ...held.map((one) => viewOfHeld(one, mac, networks))];
+    return [
+      ...rows.map((row) => viewOf(row, networks)),
+      ...held.map((allocation) => viewOfHeld(allocation, mac, networks)),
+    ];
   }
 
-  /** Repeats refused claims and failed removals, and releases the addresses of containers that are gone. */
+  /** Retries refused address claims and failed removals, and releases the addresses of containers that are gone. */
   async #sweep(): Promise<void> {
     this.#adoption.reconcile(this.#table.all());
     await this.#vanished.reconcileRows();

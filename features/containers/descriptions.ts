@@ -3,8 +3,8 @@
  * must outlast a restart: a runtime does not remember `weave attach`, and may have removed the container's image.
  */
 import type { LabelChange } from "../../api/policy-types.ts";
-import type { Container } from "../../host/container.ts";
-import { type ImageLabels, ownLabelsOf } from "../../host/container-labels.ts";
+import type { Container } from "../../host/runtimes/container.ts";
+import { type ImageLabels, ownLabelsOf } from "../../host/runtimes/container-labels.ts";
 import { type Settings, settingsOf, withChanges } from "./settings.ts";
 
 export interface Description {
@@ -12,18 +12,23 @@ export interface Description {
   readonly id: string;
   readonly name: string;
   readonly runtime: Container["runtime"];
-  /** A runtime never changes the labels of a container. */
+  /**
+   * The settings from the container's labels. They are read once, because a runtime never changes a container's labels.
+   */
   readonly fromLabels: Settings;
   readonly fromAttach: Settings;
 }
 
 /** A container as its runtime reports it, also before it runs. */
 export interface Reported extends Pick<Container, "id" | "name" | "runtime" | "labels" | "image"> {
-  /** As `Attachment.isInternal`. Undefined: unknown. */
+  /** See `Attachment.isInternal`. Undefined if the runtime has not said. */
   readonly isInternal?: boolean | undefined;
 }
 
-/** The description `before` with these changes, or a new one. @throws as `ownLabelsOf` and `settingsOf` */
+/**
+ * Applies the changes to the description `before`, or creates a description.
+ * @throws as `ownLabelsOf` and `settingsOf`
+ */
 export async function describe(
   before: Description | undefined,
   container: Reported,
@@ -37,12 +42,18 @@ export async function describe(
   return { id, name, runtime, fromLabels, fromAttach: withChanges(before?.fromAttach ?? {}, changes) };
 }
 
-/** `weave attach` adds labels to those of the runtime, and replaces the other settings. */
+/**
+ * Returns the effective settings. Labels from `weave attach` add to the runtime's labels; its other settings replace
+ * the runtime's.
+ */
 export function settingsIn({ fromLabels, fromAttach }: Description): Settings {
   return { ...withChanges(fromLabels, fromAttach), labels: { ...fromLabels.labels, ...fromAttach.labels } };
 }
 
-/** A container whose runtime has no labels keeps those of its CNI configuration, unless `weave attach` replaces them. */
+/**
+ * Returns the namespace and labels by which policies select the container. If the runtime reports no labels, the
+ * container keeps those of its CNI configuration, unless `weave attach` replaces them.
+ */
 export function labelledIn(description: Description): LabelChange | undefined {
   const { name, fromLabels, fromAttach } = description;
   if (fromLabels.labels === undefined) return changeOfLabels(name, fromAttach);
@@ -50,7 +61,7 @@ export function labelledIn(description: Description): LabelChange | undefined {
   return { name, namespace, labels };
 }
 
-/** Undefined: the settings change no label. */
+/** Returns the change of namespace and labels that the settings ask for, or undefined if they change neither. */
 export function changeOfLabels(name: string, { namespace, labels }: Settings): LabelChange | undefined {
   return namespace === undefined && labels === undefined ? undefined : { name, namespace, labels };
 }

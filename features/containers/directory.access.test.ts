@@ -23,6 +23,7 @@ const said = {
   authorsNetworks: [7, 8],
   readersNetworks: undefined as readonly number[] | undefined,
   cluster: undefined as string | undefined,
+  hasNodeRole: false,
   hostName: "office",
 };
 type Facts = typeof said;
@@ -43,6 +44,7 @@ function reader(first: Facts) {
     members: () => ({ hosts: [{ peer: facts.author, id: "id", name: facts.hostName }] }),
     mayUseNetwork: (_host: string, network: number) => facts.authorsNetworks.includes(network),
     clusterOf: () => facts.cluster,
+    hasNodeRole: () => facts.hasNodeRole,
     confinement: () => facts.readersNetworks?.map((number) => ({ number }) as GrantedNetwork),
     ipam: () => ({ addressOwners }),
   };
@@ -221,6 +223,22 @@ testVariants(
     ["isPod", true, "/red pod"],
     ["kind", "host", "/red pod"],
     ["cluster", undefined, `/ ${all}`],
+  ],
+);
+
+testVariants(
+  "of a host with the node role, only the pods belong to the cluster",
+  ({ isPod, ...facts }: Facts & { isPod: boolean }) => {
+    const host = reader(facts);
+    host.publish([{ ...host.entryOf(facts), isPod }]);
+    return believed(host).replace(/^\w*(\S*),.* /, "$1 ");
+  },
+  { ...said, cluster: "red", hasNodeRole: true, isPod: true },
+  "/red pod",
+  [
+    ["isPod", false, `/ ${all}`],
+    ["kind", "host", `/ ${all}`],
+    ["author", a, "/red pod"],
   ],
 );
 

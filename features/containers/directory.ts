@@ -1,34 +1,48 @@
 /**
- * The directory: the containers, addresses and names of all hosts (decision 0110). It is derived from the hosts' stored records, and from
- * this host's own table. An entry stays until its host replaces it, loses the address or is removed. Whether the host is reachable
- * does not matter.
+ * The directory: the containers, addresses and names of all hosts (decision 0110). It is derived from the hosts' stored
+ * records, and from this host's own table. An entry stays until its host replaces it, loses the address or is removed.
+ * Whether the host is reachable does not matter.
  *
- * This is the one place that checks what a host may say: it must be a member that may use the network, and own the addresses in the
- * ring. Only a node has pods, and it has no DNS names. The labels of its other containers count only on the node itself.
- * A confined host leaves out the networks that it may not use itself. A change costs O(entries of that host), and O(entries) if owners or members have changed.
+ * This is the one place that validates a host's entries. The host must be a member that may use the network, and must
+ * own the addresses according to the ring, the shared record of address ownership. Only a Kubernetes node may have
+ * pods. A dedicated node, whose router the cluster runs, has no DNS names, and the labels of its containers that are
+ * not pods count only on the node itself. If an admin has confined this host to some networks, the other networks are
+ * left out.
+ *
+ * A change of one host's record costs O(entries of that host). A change of address owners or members costs O(all
+ * entries).
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
+import { areSameItems } from "../../base/lists.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { HostRecord } from "./host-record.ts";
 import { itemsOf, itemsOfHostMax, type RecordEntry, recordPages, textOf } from "./record-entry.ts";
 
 export interface DirectoryEntry extends RecordEntry {
-  /** The host that signed it. */
+  /** The host that signed the entry. */
   readonly host: PeerKey;
-  /** That host's id, and the name that an admin signed for it. Both are empty before it is admitted. */
+  /**
+   * The id of the signing host, and the name that an admin signed for it. Both are empty until the host is admitted.
+   */
   readonly hostId: string;
   readonly hostName: string;
-  /** The entry's policy domain: the cluster of which the host is a node, as an admin signed it. Undefined: the mesh. */
+  /**
+   * The Kubernetes cluster whose policies apply to the entry: the cluster of its host, as an admin signed it. Undefined
+   * if the entry belongs to no cluster.
+   */
   readonly cluster: string | undefined;
-  /** Only those that the host owns. */
+  /** The entry's addresses that its host owns in the ring. Addresses that another host owns are left out. */
   readonly addresses: readonly string[];
-  /** Its addresses outside the mesh's range. They are unverified. */
+  /** The entry's addresses outside the mesh's range. Their ownership cannot be verified. */
   readonly outside: readonly string[];
 }
 
-/** A changed entry is removed and added. */
+/**
+ * A change of one host's entries. A modified entry appears in `removed` with its old value, and in `added` with its new
+ * one.
+ */
 export interface DirectoryChange {
   readonly host: PeerKey;
   readonly added: readonly DirectoryEntry[];
@@ -37,23 +51,26 @@ export interface DirectoryChange {
 
 export type DirectoryDeps = Pick<
   FeatureContext,
-  "self" | "values" | "members" | "mayUseNetwork" | "clusterOf" | "confinement"
+  "self" | "values" | "members" | "mayUseNetwork" | "clusterOf" | "hasNodeRole" | "confinement"
 > & {
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "addressOwners">;
 };
 
-/** The part that readers use. */
+/** The read-only interface of the directory. */
 export type DirectoryView = Pick<Directory, "all" | "of" | "at" | "watch">;
 
 export class Directory {
   readonly name = "directory";
   readonly #deps: DirectoryDeps;
   readonly #own: Pick<HostRecord, "entries">;
-  /** The names of each other host's pages. */
+  /** For each other host, the names of the shared values that hold its record. A record is split into such *pages*. */
   readonly #pages = new Map<PeerKey, Set<string>>();
-  /** Each host's entries that count, by the text that it signed. */
+  /** For each host, its valid entries, keyed by the signed text of the entry. */
   readonly #entries = new Map<PeerKey, ReadonlyMap<string, DirectoryEntry>>();
-  /** Containers and hosts. An address has several entries while it is disputed, or changes its container. */
+  /**
+   * The entries of containers and hosts, by address. An address has several entries while two hosts dispute it, or
+   * while it moves to another container.
+   */
   readonly #byAddress = new Map<string, readonly DirectoryEntry[]>();
   readonly #watchers: ((change: DirectoryChange) => void)[] = [];
   #members: ReadonlyMap<PeerKey, { readonly id: string; readonly name: string }> = new Map();
@@ -71,7 +88,7 @@ export class Directory {
     this.update(Array.from(deps.values.all(), ([name]) => name));
   }
 
-  /** O(entries). */
+  /** Returns the entries of all hosts. O(entries). */
   all(): readonly DirectoryEntry[] {
     return [...this.#entries.keys()].flatMap((host) => this.of(host));
   }
@@ -80,7 +97,10 @@ export class Directory {
     return [...(this.#entries.get(host)?.values() ?? [])];
   }
 
-  /** The containers with an address that another host owns, as their host signed them. Only to be shown. O(its entries). */
+  /**
+   * Returns the host's containers that use an address which another host owns. The entries are unverified, so use them
+   * only for display. O(entries of the host).
+   */
   displaced(host: PeerKey): readonly RecordEntry[] {
     const isLost = (address: string) => this.#owners?.isOwner(host, address) === false;
     return this.#signedBy(host).filter(
@@ -88,7 +108,7 @@ export class Directory {
     );
   }
 
-  /** The container or the host that has an address. Undefined: the address is a stranger's. */
+  /** Returns the container or host that has the address, or undefined if no member has announced the address. */
   at(address: string): DirectoryEntry | undefined {
     return this.#byAddress.get(address)?.at(-1);
   }
@@ -109,7 +129,8 @@ export class Directory {
       else this.#pages.set(host, pages);
       hosts.add(host);
     }
-    // The notice of new owners may come later than the record of a container in their space.
+    // Read the current address owners first. A container's record may arrive before the notice that its host now owns
+    // the address.
     if (hosts.size > 0) this.ownersChanged();
     for (const host of hosts) this.#read(host, false);
   }
@@ -130,7 +151,10 @@ export class Directory {
     for (const host of [this.#deps.self, ...this.#pages.keys()]) this.#read(host, true);
   }
 
-  /** `checksAll`: also the entries that the host has not changed. An entry that stays the same keeps its object. */
+  /**
+   * Rereads a host's entries, and notifies the watchers. With `checksAll`, entries that the host has not changed are
+   * validated again too. An unchanged entry keeps its object identity.
+   */
   #read(host: PeerKey, checksAll: boolean): void {
     const before = this.#entries.get(host) ?? new Map<string, DirectoryEntry>();
     const after = new Map<string, DirectoryEntry>();
@@ -154,7 +178,8 @@ export class Directory {
 
   #signedBy(host: PeerKey): readonly RecordEntry[] {
     if (host === this.#deps.self) return this.#own.entries();
-    // In the same order on all hosts, so that they leave out the same entries. The author's `weave status` reports it.
+    // Sort the pages, so that all hosts drop the same entries of a record that exceeds the limit. `weave status` on the
+    // record's host reports the excess.
     const pages = [...(this.#pages.get(host) ?? [])].sort();
     let room = itemsOfHostMax;
     return pages
@@ -165,7 +190,10 @@ export class Directory {
       });
   }
 
-  /** This host's own containers always count, so that its policies protect them. */
+  /**
+   * Whether the directory includes the host's entries on this network. This host's own entries always count, so that
+   * its policies protect them.
+   */
   #counts(host: PeerKey, network: number): boolean {
     const { self, mayUseNetwork, confinement } = this.#deps;
     return host === self || (mayUseNetwork(host, network) && grantsNetwork(confinement(), network));
@@ -173,18 +201,28 @@ export class Directory {
 
   #check(host: PeerKey, signed: RecordEntry): DirectoryEntry | undefined {
     if (!this.#counts(host, signed.network)) return undefined;
-    const verdictOn = (address: string) => String(this.#owners?.isOwner(host, address) ?? "outside");
-    const { true: addresses = [], outside = [] } = Object.groupBy(signed.addresses, verdictOn);
+    const addresses: string[] = [];
+    const outside: string[] = [];
+    for (const address of signed.addresses) {
+      const isOwner = this.#owners?.isOwner(host, address);
+      if (isOwner === undefined) outside.push(address);
+      else if (isOwner) addresses.push(address);
+    }
     const hasLostAll = signed.addresses.length > 0 && addresses.length + outside.length === 0;
     if (hasLostAll && host !== this.#deps.self) return undefined;
     const { id: hostId = "", name: hostName = "" } = this.#members.get(host) ?? {};
-    const clusterOfHost = this.#deps.clusterOf(host);
-    // A cluster's token admits nodes, so it would give its holder any label of the mesh if other hosts believed a node's containers.
+    // A host with the node role is also a Kubernetes node, but it joined the mesh without the cluster's token. So only
+    // its pods belong to the cluster.
+    const isOfMesh = this.#deps.hasNodeRole(host) && !(signed.kind === "container" && signed.isPod);
+    const clusterOfHost = isOfMesh ? undefined : this.#deps.clusterOf(host);
+    // Only the node itself trusts the labels of its containers that are not pods. Otherwise anyone with the cluster's
+    // token could join as a node and claim any label of the mesh.
     const isOwnContainer = host === this.#deps.self && signed.kind === "container" && !signed.isPod;
     const cluster = isOwnContainer ? undefined : clusterOfHost;
     const denied = {
       ...(cluster === undefined ? { asPod: undefined } : { labelled: undefined }),
-      // A cluster chooses the names of its nodes, so an exposed node gets no DNS name either.
+      // The cluster chooses its nodes' names, and must not get DNS names in the mesh that way. So even a node that has
+      // run `weave expose` gets no DNS name.
       ...(clusterOfHost !== undefined && { names: [], isExposed: undefined }),
     };
     return { ...signed, ...denied, host, hostId, hostName, cluster, addresses, outside };
@@ -194,19 +232,25 @@ export class Directory {
     const addressesOf = ({ kind, addresses }: DirectoryEntry) => (kind === "name" ? [] : addresses);
     for (const entry of removed)
       for (const address of addressesOf(entry)) {
-        const others = this.#byAddress.get(address)?.filter((one) => one !== entry) ?? [];
+        const others = this.#byAddress.get(address)?.filter((indexed) => indexed !== entry) ?? [];
         if (others.length === 0) this.#byAddress.delete(address);
         else this.#byAddress.set(address, others);
       }
-    // The limit keeps a host that repeats one address from causing quadratic work.
+    // Keep at most four entries for an address, so that a host that repeats one address cannot cause quadratic work.
     for (const entry of added)
       for (const address of addressesOf(entry))
         this.#byAddress.set(address, [...(this.#byAddress.get(address)?.slice(-3) ?? []), entry]);
   }
 }
 
-function isCheckedAlike(one: DirectoryEntry, other: DirectoryEntry): boolean {
-  const partsOf = ({ hostName, cluster, names, addresses, outside }: DirectoryEntry) =>
-    [hostName, cluster, names.length, addresses, "", outside].join();
-  return one === other || partsOf(one) === partsOf(other);
+/** Whether two validations of the same signed entry had the same result. */
+function isCheckedAlike(known: DirectoryEntry, checked: DirectoryEntry): boolean {
+  if (known === checked) return true;
+  return (
+    known.hostName === checked.hostName &&
+    known.cluster === checked.cluster &&
+    known.names.length === checked.names.length &&
+    areSameItems(known.addresses, checked.addresses) &&
+    areSameItems(known.outside, checked.outside)
+  );
 }

@@ -1,6 +1,6 @@
 /**
- * DNS names of containers. A *whole* name is in lower case, without a dot at the end: `db.weave.internal`, `*.shop.weave.internal`, or
- * a runtime's `xmpp.meet.jitsi`.
+ * DNS names of containers. A *whole* name is fully qualified, in lower case and without a trailing dot:
+ * `db.weave.internal`, `*.shop.weave.internal`, or a name from a runtime such as `xmpp.meet.jitsi`.
  */
 
 import { apiError } from "../../api/error.ts";
@@ -8,7 +8,9 @@ import { hashOf } from "../../base/bytes.ts";
 import { ipOf, parseIp } from "../../base/ip.ts";
 
 const labelLengthMax = 63;
-/** Limits the names that exist because there is a name below them. */
+/**
+ * The most labels in a name. It bounds the empty non-terminals: names that exist only because a name below them does.
+ */
 const labelsMax = 16;
 const label = "[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?";
 const hostName = new RegExp(`^(?:\\*\\.)?${label}(?:\\.${label}){0,${labelsMax - 1}}$`);
@@ -17,7 +19,7 @@ const service = /^_[a-z0-9-]{1,62}\._(?:tcp|udp|sctp)$/;
 /** The limit for a full name (RFC 1035). */
 const nameLengthMax = 253;
 
-/** The text as a whole name; undefined: not a valid name. */
+/** Returns the text in lower case and without a trailing dot, or undefined if it is not a valid DNS name. */
 export function nameOf(text: string): string | undefined {
   if (text.length > nameLengthMax + 1) return undefined;
   const name = text.toLowerCase().replace(/\.$/, "");
@@ -25,8 +27,8 @@ export function nameOf(text: string): string | undefined {
 }
 
 /**
- * The whole name of a container in a domain. If it is not a valid DNS name, the result is its valid part
- * plus a hash of the whole, so that `web-` and `web` remain two names.
+ * Returns the fully qualified name of a container in a domain. If the container's name is not valid in DNS, the result
+ * is its valid part plus a hash of the original name, so that `web-` and `web` remain two names.
  */
 export function nameFor(container: string, domain: string): string {
   const isWhole = container.toLowerCase().endsWith(`.${domain}`);
@@ -41,12 +43,17 @@ export function nameFor(container: string, domain: string): string {
   return `${kept === "" ? "" : `${kept}-`}${hash}.${domain}`;
 }
 
-/** The whole name of a host. Two hosts never have the same one, also if a name ends with the domain. */
+/**
+ * Returns the fully qualified name of a host. The domain is always appended, so two hosts never get the same DNS name.
+ */
 export function nameOfHost(host: string, domain: string): string {
   return nameFor(`${host}.${domain}`, domain);
 }
 
-/** The whole name, if it has a dot and is outside the domain. Never a wildcard. */
+/**
+ * Returns the normalized name if it has a dot, lies outside the domain and is not a wildcard. Otherwise returns
+ * undefined.
+ */
 export function outsideName(text: string, domain: string): string | undefined {
   const name = nameOf(text);
   return name?.includes(".") && !name.startsWith("*") && !`.${name}`.endsWith(`.${domain}`) ? name : undefined;
@@ -56,7 +63,10 @@ export function isService(text: string): boolean {
   return service.test(text);
 }
 
-/** `db` becomes `db.weave.internal`. @throws NAME_INVALID */
+/**
+ * Validates a name that a user gave, and returns it fully qualified: `db` becomes `db.weave.internal`.
+ * @throws NAME_INVALID
+ */
 export function checkedName(text: string, domain: string): string {
   const name = nameOf(text);
   if (text === "*" || name === `*.${domain}`)
@@ -68,13 +78,13 @@ export function checkedName(text: string, domain: string): string {
   throw invalid(text, `the mesh's domain is ${domain}. Use ${name}.${domain}`);
 }
 
-/** @throws NAME_INVALID */
+/** Validates the service (such as `_http._tcp`) and the port of an SRV record. @throws NAME_INVALID */
 export function checkedService(name: string, port: number): readonly [string, number] {
   if (isService(name) && Number.isInteger(port) && port > 0 && port <= 65_535) return [name, port];
   throw invalid(name, "use a service such as _http._tcp, with a port");
 }
 
-/** @throws NAME_INVALID */
+/** Parses an IP address that a user gave for a DNS name. @throws NAME_INVALID */
 export function checkedAddress(text: string): string {
   const address = parseIp(ipOf(text));
   if (address !== undefined) return address;

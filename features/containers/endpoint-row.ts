@@ -3,8 +3,8 @@ import * as v from "valibot";
 import { labels, type Parsed } from "../../api/schema.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import { parseAllowedAddress } from "../../host/allowed-address.ts";
-import { type Attachment, startsClosed, TrackedAttachmentSchema } from "../../host/attachment.ts";
+import { type Attachment, startsClosed, TrackedAttachmentSchema } from "../../host/containers/attachment.ts";
+import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import type { Description } from "./descriptions.ts";
 import { checkedAddress } from "./dns-name.ts";
 
@@ -13,23 +13,26 @@ const texts = v.array(v.string());
 export type Labelled = Parsed<typeof LabelledSchema>;
 const LabelledSchema = v.object({ namespace: v.string(), labels });
 
-/** The rows of one container agree in these. */
+/** Facts about the container as a whole. All rows of one container have the same values. */
 export type ContainerFacts = Parsed<typeof FactsSchema>;
 const FactsSchema = v.object({
-  /** As users know it. */
+  /** The container's name as users know it. */
   name: v.string(),
-  /** Its settings, from its runtime and from `weave attach`. It counts before the stored one, which a restore may have replaced. */
+  /**
+   * The container's settings, from its runtime and from `weave attach`. This copy takes precedence over the one in the
+   * store, which a restore of a backup may have replaced.
+   */
   description: v.optional(v.custom<Description>((value) => v.is(v.object({ id: v.string() }), value))),
-  /** Undefined: policies do not select it. */
+  /** The namespace and labels by which policies select the container. Undefined if no policy can select it. */
   labelled: v.optional(LabelledSchema),
-  /** Its health check fails, or has not passed yet. */
+  /** The container's health check fails, or has not passed yet. */
   isUnhealthy: v.optional(v.boolean()),
 });
 
-/** As `PublishedPort` of host/runtime-container.ts. */
+/** A port that the runtime publishes on the host. It mirrors `PublishedPort` of host/runtimes/runtime-container.ts. */
 const PublishedPortSchema = v.object({
   protocol: v.picklist(["TCP", "UDP", "SCTP"]),
-  /** `0.0.0.0` or `::`: all addresses of that family. */
+  /** The host's address on which the port listens. `0.0.0.0` and `::` mean all addresses of that family. */
   hostAddress: v.string(),
   hostPort: v.number(),
   port: v.number(),
@@ -37,19 +40,26 @@ const PublishedPortSchema = v.object({
 
 export type RowName = Parsed<typeof RowNameSchema>;
 export const RowNameSchema = v.object({
-  /** A whole name (dns-name.ts). */
+  /** A fully qualified DNS name, in lower case and without a trailing dot. */
   name: v.string(),
-  /** The runtime and the settings each replace their own names. Users add and remove single ones. */
+  /**
+   * The source of the name. A report from the runtime replaces all names of the source `runtime`, and new settings replace
+   * all names of the source `settings`. Users add and remove single names.
+   */
   source: v.picklist(["runtime", "settings", "user"]),
-  /** Not the container's own name. Reverse look-ups leave it out. */
+  /** The name is not the container's own name, so reverse DNS lookups leave it out. */
   isAlias: v.optional(v.boolean()),
-  /** Ports by service: `_http._tcp`. */
+  /** The port numbers for SRV records, keyed by service, such as `_http._tcp`. */
   services: v.optional(v.record(v.string(), v.number())),
-  /** Addresses that a user gave. Absent: those of the interface. */
+  /** The addresses that a user gave for this name. If absent, the name resolves to the addresses of the interface. */
   given: v.optional(v.object({ network: v.number(), addresses: texts })),
 });
 
-/** Beside its port's addresses, its phases and its runtime's part, a row has only what the runtime or the user has said about the container. */
+/**
+ * One interface of a container. A row holds the interface's addresses, its phases in the life cycle
+ * (life-cycle/steps.ts) and the runtime's identifiers. Beyond these, it holds only what the runtime or the user has
+ * said about the container.
+ */
 export type EndpointRow = Parsed<typeof RowSchema>;
 export const RowSchema = v.object({
   ...TrackedAttachmentSchema.entries,
@@ -59,11 +69,17 @@ export const RowSchema = v.object({
   isPod: v.optional(v.boolean()),
   /** Docker created the container on a network of another driver, and it is still on that network. */
   isForeign: v.optional(v.boolean()),
-  /** This and the next three are as the container's runtime last reported them. */
+  /**
+   * The container's networks whose driver is not weave. This field and the next three hold what the runtime last
+   * reported.
+   */
   ownNetworks: v.optional(v.array(v.object({ name: v.string(), hasEgress: v.boolean() }))),
-  /** As `PodObject.resolvers`. */
+  /** The container's DNS resolvers; see `PodObject.resolvers`. */
   resolvers: v.optional(texts),
-  /** From `--dns` of the container or of dockerd. The router asks them for a container whose resolver is shut. */
+  /**
+   * The servers from `--dns` of the container or of dockerd. The router forwards queries to them if it has blocked
+   * Docker's resolver in the container.
+   */
   dnsServers: v.optional(texts),
   published: v.optional(v.array(PublishedPortSchema)),
 });
@@ -72,21 +88,30 @@ export function factsOf({ name, description, labelled, isUnhealthy }: ContainerF
   return { name, description, labelled, isUnhealthy };
 }
 
-/** The container's id as users see it. Docker's rows have a made-up `containerId`. */
+/**
+ * Returns the container's id as users see it. In Docker's rows that id differs from `containerId`, which weave makes
+ * up because Docker asks for an interface before it names the container.
+ */
 export function idOf({ description, containerId }: EndpointRow): string {
   return description?.id ?? containerId;
 }
 
-/** In both families, without prefix lengths. */
+/** Returns the interface's IPv4 and IPv6 addresses, without prefix lengths. */
 export function addressesOn({ addresses, ipv6 }: Pick<Attachment, "addresses" | "ipv6">): readonly string[] {
   return [...addresses.map(({ address }) => formatIpv4(address)), ...ipv6.map(checkedAddress)];
 }
 
-/** The single addresses that `allowed` adds: floating ones, and the link-local ones of further MACs. */
+/**
+ * Returns the single addresses that `--allow-address` permits: floating IP addresses, and the link-local addresses of
+ * allowed MACs.
+ */
 export function floatingOn({ allowed = [] }: Pick<Attachment, "allowed">): readonly string[] {
   return allowed
     .flatMap((text) => parseAllowedAddress(text) ?? [])
-    .flatMap((one) => (one.kind === "mac" ? linkLocalOfMac(one.mac) : one.from === one.to ? one.from : []));
+    .flatMap((entry) => {
+      if (entry.kind === "mac") return linkLocalOfMac(entry.mac);
+      return entry.from === entry.to ? entry.from : [];
+    });
 }
 
 /** Replaces the names of one source. */
@@ -95,9 +120,12 @@ export function withNames(
   source: RowName["source"],
   replacement: readonly RowName[],
 ): readonly RowName[] {
-  // In a fixed order, so that the same names give the same row.
+  // Sort by source, so that the same names always give the same row.
   const all = [...names.filter((name) => name.source !== source), ...replacement];
-  return all.toSorted((a, b) => Number(a.source > b.source) - Number(a.source < b.source));
+  return all.toSorted((a, b) => {
+    if (a.source === b.source) return 0;
+    return a.source < b.source ? -1 : 1;
+  });
 }
 
 /** False while an attach has not made the row's veth pair yet. */
@@ -105,7 +133,9 @@ export function hasVeth(row: EndpointRow): boolean {
   return row.phase !== "allocated" && (row.phase !== "enforced" || startsClosed(row));
 }
 
-/** As the row will be after a restart: without undefined fields, and independent of its author's objects. */
+/**
+ * Returns a deep copy of the row as it would be read from its file after a restart, that is, without undefined fields.
+ */
 export function asStored(row: EndpointRow): EndpointRow {
   return JSON.parse(JSON.stringify(row)) as EndpointRow;
 }

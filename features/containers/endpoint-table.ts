@@ -1,20 +1,23 @@
 /**
- * The endpoint table: the only list of this host's containers (decision 0110). It has a row for each interface. Only the endpoint machine
- * writes it (life-cycle/steps.ts). All others get immutable rows and a notice of each change.
+ * The endpoint table: the only list of this host's containers (decision 0110). It has a row for each interface. Only
+ * the endpoint machine writes it (life-cycle/steps.ts). Readers get immutable rows and a notice of each change.
  */
 import { isDeepStrictEqual } from "node:util";
-import { identityOf } from "../../host/attachment.ts";
-import { readRows, removeRow, writeRow } from "../../host/endpoint-files.ts";
+import { identityOf } from "../../host/containers/attachment.ts";
+import { readRows, removeRow, writeRow } from "../../host/containers/endpoint-files.ts";
 import type { EndpointChange, EndpointsView } from "../feature.ts";
 import { asStored, type EndpointRow, RowSchema } from "./endpoint-row.ts";
 
-/** The table for its readers. */
+/** The read-only interface of the endpoint table. */
 export interface Rows extends EndpointsView<EndpointRow> {
-  /** All rows of a container, whichever runtime made them. O(rows) after a change, and then O(1). */
+  /**
+   * Returns all rows of a container, whichever runtime made them. The first call after a change costs O(rows), later
+   * calls O(1).
+   */
   ofContainer(container: Parameters<typeof identityOf>[0]): readonly EndpointRow[];
 }
 
-/** Where the rows outlive the router. */
+/** The files in which the rows survive a restart of the router. */
 export interface RowFiles {
   read(): readonly EndpointRow[];
   write(row: EndpointRow): void;
@@ -31,9 +34,9 @@ export function rowFilesIn(folder: string): RowFiles {
 
 export class EndpointTable implements Rows {
   readonly #files: RowFiles;
-  /** By port. */
+  /** The current rows, keyed by port (the host's end of the veth pair). */
   readonly #rows = new Map<string, EndpointRow>();
-  /** By port, the rows as their files have them. */
+  /** The rows as they were last written to their files, keyed by port. */
   readonly #committed: Map<string, EndpointRow>;
   readonly #watchers: ((change: EndpointChange<EndpointRow>) => void)[] = [];
   #all: readonly EndpointRow[] | undefined;
@@ -41,7 +44,7 @@ export class EndpointTable implements Rows {
     | { readonly of: readonly EndpointRow[]; readonly byContainer: ReadonlyMap<string, readonly EndpointRow[]> }
     | undefined;
 
-  /** `ended`: the ports whose containers have ended while no router ran. Their files are deleted, and not loaded. */
+  /** @param ended the ports whose containers exited while no router ran. Their files are deleted instead of loaded. */
   constructor(files: RowFiles, ended: readonly string[] = []) {
     this.#files = files;
     for (const row of files.read())
@@ -69,7 +72,7 @@ export class EndpointTable implements Rows {
     this.#watchers.push(changed);
   }
 
-  /** Adds or replaces rows, and leaves their files as they are. Watchers get one notice for all. */
+  /** Adds or replaces rows in memory, without writing their files. Watchers get one notice for all rows. */
   put(...rows: readonly EndpointRow[]): void {
     const put = this.#set(rows);
     if (put.length > 0) this.#notify({ put, removed: [] });
@@ -79,7 +82,10 @@ export class EndpointTable implements Rows {
     this.#set(rows);
   }
 
-  /** Writes the files that differ, and then puts the rows. @throws the system's error */
+  /**
+   * Writes the files of the rows that have changed, then updates the table as `put` does.
+   * @throws the file system's error
+   */
   commit(...rows: readonly EndpointRow[]): void {
     for (const row of rows.map(asStored)) {
       if (isDeepStrictEqual(row, this.#committed.get(row.hostInterface))) continue;
@@ -89,7 +95,7 @@ export class EndpointTable implements Rows {
     this.put(...rows);
   }
 
-  /** Watchers get one notice for all. */
+  /** Removes the rows of these ports and their files. Watchers get one notice for all rows. */
   remove(ports: readonly string[]): void {
     const removed = ports.flatMap((port) => this.get(port) ?? []);
     for (const row of removed) this.#files.remove(row);

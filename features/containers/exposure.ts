@@ -1,10 +1,10 @@
 /**
- * Addresses at which the mesh reaches the host: its own after `weave expose` (host-address.ts), further ones of that command, and the
- * gateways of CNI networks. Address management stores them, so the bridge gets them again after a restart or a reboot
- * (bridge-addresses.ts).
+ * Manages the addresses at which the mesh reaches the host: its own address after `weave expose` (host-address.ts),
+ * further addresses given to that command, and the gateway addresses of CNI networks. IPAM stores them, so the bridge
+ * gets them again after a restart or a reboot (bridge-addresses.ts).
  *
- * An exposed address keeps a separate network on this host. A gateway does not: its address waits for the bridge, and is released when
- * the mesh no longer has the network.
+ * An exposed address keeps the bridge of a separate network on this host. A gateway address does not: it stays
+ * allocated while the bridge is absent, and is released when the mesh no longer has the network.
  */
 
 import type { AddressRequest } from "../../api/address-notation.ts";
@@ -24,12 +24,12 @@ import {
 import { event } from "../../base/machine.ts";
 import { isPrivateNetwork } from "../../base/private-networks.ts";
 import type { Millis } from "../../base/time.ts";
-import { closeWithoutAddress } from "../../host/bridge.ts";
+import { closeWithoutAddress } from "../../host/devices/bridge.ts";
+import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
-import { bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
-import { ipv4NameServers } from "../../host/resolved.ts";
-import { ownNetworks, routeCovering, routesOverlapping } from "../../host/route.ts";
 import { oneAtATime } from "../../host/serialize.ts";
+import { ipv4NameServers } from "../../host/system/resolved.ts";
+import { ownNetworks, routeCovering, routesOverlapping } from "../../host/underlay/route.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
@@ -55,7 +55,10 @@ interface ExposureDeps extends BridgeAddressesDeps {
 
 const ownerIn = (network: number, container: string): AddressOwner => ({ container, interface: bridgeOf(network) });
 const holderOf = ({ name }: Network) => `the address of weave expose --network ${name}`;
-/** A launch may wait long for a ring; the claims wait with it. */
+/**
+ * The timeout for claiming an address. It is long because a claim waits for the ring (the record of which host owns
+ * which addresses), which a router may receive long after its launch.
+ */
 const claimTimeoutMs: Millis = 3_600_000;
 
 export class Exposure {
@@ -63,7 +66,7 @@ export class Exposure {
   readonly #deps: ExposureDeps;
   readonly #bridges: BridgeAddresses;
   readonly #serialize = oneAtATime();
-  /** Gateways that are ready, by request; forgotten when the host's settings change. */
+  /** Caches the result of `gateway` for each request. It is cleared when the host's settings change. */
   readonly #gateways = new Map<string, Promise<Gateways>>();
   /** The separate networks in which this host has a gateway. */
   #withGateway = new Set<number>();
@@ -74,7 +77,10 @@ export class Exposure {
     deps.networks.watch(() => this.#reconcile());
   }
 
-  /** Restores the host's addresses and translations. A failure is reported, and retried after the next change in the kernel. */
+  /**
+   * Restores the host's addresses and NAT rules. A failure is reported, and retried after the next change in the
+   * kernel.
+   */
   async begin(): Promise<void> {
     if (!this.#isRouted) await this.#restore().catch(this.#notBegun);
     this.#deps.kernel.watch(async () => {
@@ -84,7 +90,7 @@ export class Exposure {
     });
   }
 
-  /** Shared values changed, so a network may be gone, or have IPv6. */
+  /** Called when gossiped values have changed: a network may have been removed, or may have gained or lost IPv6. */
   update(): void {
     if (this.#bridges.hasOtherFamilies) this.#reconcile().catch(this.#notBegun);
     this.#releaseOrphanedGateways().catch(({ message }: Error) =>
@@ -93,8 +99,9 @@ export class Exposure {
   }
 
   /**
-   * Gives the host addresses as users write them (`net:default` when none); repeats give the same. `from` replaces the
-   * interfaces and networks that may connect to containers through this host; absent: no change.
+   * Implements `weave expose`: gives the host the requested addresses, by default `net:default`. A repeated request
+   * gets the same addresses. `from` replaces the list of interfaces and networks that may connect to containers through
+   * this host. If `from` is absent, that list stays.
    */
   async expose(
     { addresses: texts, network: name, from }: Parsed<typeof ExposeRequest>,
@@ -118,12 +125,16 @@ export class Exposure {
     return { addresses: taken, from: ingress.originsOf(bridgeOf(network.number)) };
   }
 
-  /** Takes exposed addresses away: those given, or all; without `name` in all networks. */
+  /**
+   * Implements `weave hide`: removes the given exposed addresses, or all if `texts` is empty. Without `name`, it
+   * applies to all networks.
+   */
   async hide(texts: readonly string[], name?: string): Promise<readonly Cidr[]> {
     const { networks, ingress, store, request } = this.#deps;
     const bridges = this.#bridges;
     const addressRequests = texts.length === 0 ? undefined : addressRequestsOf(texts);
-    // The mesh may have removed a network that this host still holds, after an admin has confined the host to others.
+    // Search the networks in use here first. After an admin has confined this host to other networks, the mesh may have
+    // removed a network on which the host still has an address.
     const used = networks.usedHere();
     const meant = used.find((held) => held.name === name) ?? networks.get(name ?? defaultNetworkName);
     const hidden = bridges
@@ -147,7 +158,10 @@ export class Exposure {
     return hidden.map(({ cidr }) => cidr);
   }
 
-  /** Call it before root's acceptance of the network ends. @throws EXPOSE_REFUSED if an address here would keep its route to the range */
+  /**
+   * Checks that the host can do without `weave route accept` for this network. Call it before root undoes that command.
+   * @throws EXPOSE_REFUSED if an exposed or gateway address would keep the host's route to the mesh's range in place
+   */
   async assertIndependentOf(accepted: Cidr): Promise<void> {
     const { range } = this.#deps.settings();
     if (!covers(rangeOf(accepted), rangeOf(range))) return;
@@ -164,12 +178,18 @@ export class Exposure {
     );
   }
 
-  /** The exposed addresses, each with the origins of its network. */
+  /**
+   * Returns each exposed address with the sources that `--from` allows on its network. Callers compare two results to
+   * detect a change.
+   */
   declared(): readonly unknown[] {
     return this.#bridges.exposed().map(({ cidr, owner }) => [cidr, this.#deps.ingress.originsOf(owner.interface)]);
   }
 
-  /** The networks on which a plain `weave expose` would open nothing more, each with its origins from `--from`. */
+  /**
+   * Returns the networks on which the host is exposed, each with the sources of `--from`. The default network counts
+   * only if the host's own address is exposed, because that is what `weave expose` without an address does there.
+   */
   exposedNetworks(): readonly { readonly number: number; readonly from: readonly string[] }[] {
     const exposed = this.#bridges.exposed().filter((held) => held.network !== defaultNetwork || isOwn(held));
     return Array.from(new Set(exposed.map(({ network }) => network)), (number) => ({
@@ -178,15 +198,18 @@ export class Exposure {
     }));
   }
 
-  /** The host's address for containers. `masquerade`: their traffic beyond the mesh gets the host's address. */
+  /**
+   * Gives the host an address that containers can use as their gateway, and returns it.
+   * @param masquerade whether the containers' traffic that leaves the mesh gets the host's address as its source
+   */
   async gateway(requested: AddressRequest, masquerade: boolean, name?: string): Promise<Gateways> {
     const network = this.#deps.networks.get(name ?? defaultNetworkName);
-    // The kernel's notice of a change may be a moment late.
+    // Read the sysctl now, because the kernel's notification of a change may arrive a moment late.
     const withIpv6 = await forwardsIpv6(this.#deps.mtu);
     const key = JSON.stringify([requested, masquerade, withIpv6, network.number, network.subnet]);
     const known = this.#gateways.get(key) ?? this.#addGateway(requested, masquerade, network);
     this.#gateways.set(key, known);
-    // The next caller tries again.
+    // Do not cache a failure, so that the next caller tries again.
     known.catch(() => this.#gateways.delete(key));
     return known;
   }
@@ -198,21 +221,34 @@ export class Exposure {
     return { ...subnet, address: parseIpv4(ipv4) as Ipv4 };
   }
 
-  /** The open addresses of the host on the default network, with prefix length. */
-  async addresses(): Promise<readonly string[]> {
-    const own = this.#heldIn(defaultNetwork);
-    return [...own.map(formatCidr), ...(await this.#bridges.ipv6For(this.#deps.networks.hasIpv6() ? own : []))];
+  /** Rewrites the firewall and NAT rules after the host has become a Kubernetes node, or has ceased to be one. */
+  async nodeRoleChanged(): Promise<void> {
+    if (!this.#isRouted) await this.#reconcile();
+  }
+
+  /**
+   * The addresses of a Kubernetes node on the default network, with prefix length. The first of each family is its
+   * pods' gateway.
+   */
+  async nodeAddresses(): Promise<readonly string[]> {
+    const gateway = await this.nodeAddress();
+    // A host that is also a Kubernetes node sends from its own mesh address. Include that address, so that the
+    // cluster's policies recognize these packets as the node's.
+    const own = this.#deps.hasNodeRole(this.#deps.self) ? hostAddressIn(this.#deps.ipam()) : undefined;
+    const held = [gateway, ...this.#heldIn(defaultNetwork)];
+    const ipv6 = await this.#bridges.ipv6For(this.#deps.networks.hasIpv6() ? held : [gateway]);
+    return [...new Set([...[...held, ...(own ? [own] : [])].map(formatCidr), ...ipv6])];
   }
 
   #reconcile(): Promise<void> {
     return this.#serialize(() => {
-      const gateways = this.#bridges.held().filter((one) => isGateway(one) && one.network !== defaultNetwork);
+      const gateways = this.#bridges.held().filter((held) => isGateway(held) && held.network !== defaultNetwork);
       this.#withGateway = new Set(gateways.map(({ network }) => network));
       return this.#bridges.reconcile();
     });
   }
 
-  /** Opens the host's own address if the request means it, or else takes another one. */
+  /** Exposes the host's own address if the request refers to it. Otherwise allocates a further address to expose. */
   async #open(network: Network, requested: AddressRequest, signal: AbortSignal | undefined): Promise<Cidr> {
     const own = hostAddressIn(this.#deps.ipam());
     const meansOwn = requested.kind === "default" || (own !== undefined && means(requested, own, network));
@@ -225,7 +261,10 @@ export class Exposure {
     return address;
   }
 
-  /** It has no abort signal, because several callers wait for one gateway. */
+  /**
+   * Allocates a gateway address and puts it on the bridge. There is no abort signal, because several callers may wait
+   * for one gateway.
+   */
   async #addGateway(requested: AddressRequest, masquerade: boolean, network: Network): Promise<Gateways> {
     const wanted = requestIn(network, requested);
     if (wanted.kind !== "exact")
@@ -239,9 +278,14 @@ export class Exposure {
     return gatewaysAt({ ipv4, ipv6: (await this.#bridges.ipv6For([ipv4]))[0] });
   }
 
-  /** An admin chose the subnet, and the gateway's address comes with a route to it (decision 0160). @throws EXPOSE_REFUSED */
+  /**
+   * Refuses a gateway address whose connected route would divert the host's other traffic into the mesh. The check is
+   * needed because the subnet was chosen by an admin of the mesh, not by this host's root
+   * (mesh/members/README.md#limits-set-by-root).
+   * @throws EXPOSE_REFUSED
+   */
   async #assertDrawsNoTraffic(subnet: Cidr, network: Network): Promise<void> {
-    // The root of a Kubernetes node has configured the range.
+    // On a Kubernetes node no check is needed, because the node's root has configured the range.
     if (this.#deps.ingress.isNode) return;
     if (this.#heldIn(network.number).some((held) => covers(rangeOf(subnetOf(held)), rangeOf(subnet)))) return;
     const command = network.number === defaultNetwork ? "weave expose" : `weave expose --network ${network.name}`;
@@ -253,7 +297,7 @@ export class Exposure {
     const route = await routeCovering(subnet);
     if (route !== undefined && route.to.prefixLength > this.#deps.settings().range.prefixLength)
       throw refusal(`a part of its traffic to ${formatCidr(route.to)} on ${route.device}`);
-    // With the host's own address, the whole range has a route already.
+    // If the host has its own address on the mesh, it routes the whole range to the mesh already.
     if (hostAddressIn(this.#deps.ipam()) !== undefined) return;
     await this.#deps.hostAddress.assertRangeOutsideOwnRoutes();
     const server = await nameServerDrawnBy(subnet);
@@ -265,7 +309,8 @@ export class Exposure {
     if (requested.kind === "exact") await assertUnusedElsewhere(requested.address, this.#deps.settings().range);
     else this.#deps.hostAddress.assertRangeAccepted();
     const [address] = await granted(this.#deps.request, owner, requested, signal);
-    // The host sends from the address of a subnet that the bridge got first.
+    // Put the host's own address on the bridge first, because Linux sends from the first address that the bridge got in
+    // a subnet.
     await this.#deps.hostAddress.reconcile();
     return address as Cidr;
   }
@@ -287,13 +332,16 @@ export class Exposure {
   async #restore(): Promise<void> {
     const { networks, endpoints } = this.#deps;
     this.#bridges.masquerade(endpoints.all().flatMap(({ addresses, masquerade }) => (masquerade ? addresses : [])));
-    for (const network of new Set(this.#bridges.exposed().flatMap((one) => networks.find(one.network) ?? [])))
+    for (const network of new Set(this.#bridges.exposed().flatMap((held) => networks.find(held.network) ?? [])))
       await networks.hold(network.name, holderOf(network)).catch(this.#notBegun);
     for (const network of networks.here()) await this.#claimGateways(network);
     await this.#reconcile();
   }
 
-  /** For a router that lost its state: containers have the bridge's addresses as their gateway. */
+  /**
+   * Claims the bridge's addresses that IPAM does not know. After the router has lost its state, containers still use
+   * them as their gateway.
+   */
   async #claimGateways(network: number): Promise<void> {
     const known = new Set(this.#heldIn(network).map(formatCidr));
     for (const found of await listAddresses(bridgeOf(network))) {
@@ -312,14 +360,17 @@ export class Exposure {
     this.#deps.event(event("warn", "exposure-not-begun", { reason: message }));
 
   #heldIn(network: number): readonly Cidr[] {
-    return this.#bridges.held().flatMap((one) => (one.network === network ? [one.cidr] : []));
+    return this.#bridges.held().flatMap((held) => (held.network === network ? [held.cidr] : []));
   }
 
   #isExposedIn(network: number): boolean {
-    return this.#bridges.exposed().some((one) => one.network === network);
+    return this.#bridges.exposed().some((held) => held.network === network);
   }
 
-  /** In a routed mesh the guard keeps containers from reaching or routing by the host (datapath/kernel/routed-rules.ts). */
+  /**
+   * Whether the mesh is routed. If so, firewall rules keep containers from reaching the host or routing through it
+   * (datapath/kernel/routed-rules.ts).
+   */
   get #isRouted(): boolean {
     return this.#deps.ipam().mode === "routed";
   }
@@ -331,9 +382,9 @@ export class Exposure {
 }
 
 /**
- * An address of another interface's network on the bridge would cut the host off from that network, again after each
- * launch. Routes wider than the mesh are ignored: its range was chosen in spite of them
- * (router/config/first-boot-options.ts).
+ * Refuses an address that lies in the network of another interface. On the bridge, the address would cut the host off
+ * from that network, and would do so again after each launch. Routes that are wider than the mesh's range are ignored,
+ * because the range was chosen in spite of them (router/config/first-boot-options.ts).
  */
 async function assertUnusedElsewhere(wanted: Cidr, range: Cidr): Promise<void> {
   const longerThan = cidrContains(range, wanted.address) ? range.prefixLength - 1 : 0;
@@ -345,7 +396,10 @@ async function assertUnusedElsewhere(wanted: Cidr, range: Cidr): Promise<void> {
   throw apiError("EXPOSE_REFUSED", text, { address: formatCidr(wanted), destination, device });
 }
 
-/** A name server of the host that a route to the subnet would win, because the host has no longer prefix for it. */
+/**
+ * Returns a DNS server of the host whose traffic a route to the subnet would capture, because no route with a longer
+ * prefix covers it.
+ */
 async function nameServerDrawnBy(subnet: Cidr): Promise<Ipv4 | undefined> {
   const servers = ipv4NameServers().filter((server) => cidrContains(subnet, server));
   if (servers.length === 0) return undefined;

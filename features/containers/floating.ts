@@ -1,18 +1,21 @@
 /**
- * Floating addresses: addresses of the mesh's range that containers of several hosts may take in turn (`--allow-address`). The
- * first host that needs one reserves it in the ring, so that no container is assigned it. Each host that needs it *borrows* it,
- * and other hosts then accept its packets (decision 0065). The reservation ends when no host borrows the address.
+ * Floating addresses: addresses of the mesh's range that containers of several hosts may take in turn
+ * (`--allow-address`). The first host that needs such an address reserves it in the ring (the shared record of who owns
+ * which addresses), so that it is not assigned to any container. Each host that needs the address *borrows* it: the
+ * host notes its use in the ring, and other hosts then accept that host's packets from the address (decision 0065).
+ * The reservation ends when no host borrows the address.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
-import { parseAllowedAddress } from "../../host/allowed-address.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import type { Task } from "../../host/periodic.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
 import { atMost, oneAtATime } from "../../host/serialize.ts";
-import { givable } from "../../ipam-crdt/address-checks.ts";
+import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
+import type { Task } from "../../host/system/periodic.ts";
+import { givable, outsideNetworks } from "../../ipam-crdt/address-checks.ts";
 import { floatingOwner, type IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { type Range, within } from "../../ipam-crdt/range.ts";
 import { floatingMax } from "../../ipam-crdt/record.ts";
@@ -32,19 +35,29 @@ export class FloatingAddresses {
   readonly #deps: FeatureContext;
   readonly #serialize = oneAtATime();
   readonly #claims = atMost(claimsAtOnce);
-  /** The borrowed addresses that this host last wrote to the ring; undefined: none since the launch. */
-  #borrowed: string | undefined;
+  /** The borrowed addresses that this host last wrote to the ring. Undefined until the first write after a launch. */
+  #borrowed: readonly Ipv4[] | undefined;
   #failure: string | undefined;
 
   constructor(deps: FeatureContext) {
     this.#deps = deps;
   }
 
-  /** Before the table has the row, so that a refused address is never borrowed. @throws IPAM_ADDRESS_IN_USE and the other errors of a claim */
+  /**
+   * Checks and reserves the container's floating addresses. This runs before the endpoint table has the container's
+   * row, so that a refused address is never borrowed.
+   * @throws IPAM_ADDRESS_IN_USE and the other errors of a claim
+   */
   async admit(container: Container, signal?: AbortSignal): Promise<void> {
     if (!container.allowed?.length) return;
     await this.#serialize(async () => {
       const own = floatingIn(container, this.#deps.ipam());
+      // Check here that each address is in this host's networks. A claim would check that too, but an address that
+      // another host has reserved already is not claimed.
+      for (const address of own) {
+        const outside = outsideNetworks({ networks: this.#deps.confinement() }, { address, prefixLength: 32 });
+        if (outside !== undefined) throw apiError("NETWORK_REFUSED", outside.message);
+      }
       if (new Set([...this.#wanted(), ...own]).size > floatingMax) {
         const text = `this host's containers would have more than ${floatingMax} floating addresses. Allow fewer`;
         throw apiError("API_REQUEST_INVALID", text, { field: "allowedAddresses" });
@@ -53,7 +66,10 @@ export class FloatingAddresses {
     });
   }
 
-  /** Reserves again, because the task may have released an address since `admit`. */
+  /**
+   * Reserves and borrows the container's floating addresses. The periodic task may have released an address since
+   * `admit` reserved it.
+   */
   async prepare(container: Container): Promise<void> {
     if (!container.allowed?.length) return;
     await this.#serialize(async () => {
@@ -74,10 +90,14 @@ export class FloatingAddresses {
     return [...new Set(all)].toSorted((a, b) => a - b);
   }
 
-  /** Also takes over a reservation that ended with its host. */
+  /**
+   * Borrows and reserves the wanted addresses, and releases unused ones. If a reservation has ended because the host
+   * that made it is gone, this host thereby reserves the address again.
+   */
   async #reconcile(): Promise<void> {
     const users = this.#deps.addressUsers();
-    if (users === undefined || (users.floating.size + this.#wanted().length === 0 && this.#borrowed === "")) return;
+    if (users === undefined || (users.floating.size + this.#wanted().length === 0 && this.#borrowed?.length === 0))
+      return;
     await this.#serialize(async () => {
       await this.#borrow();
       await this.#releaseUnused();
@@ -95,22 +115,22 @@ export class FloatingAddresses {
   async #reserve(addresses: readonly Ipv4[], signal?: AbortSignal): Promise<void> {
     const missing = addresses.filter((address) => this.#deps.addressUsers()?.floating.has(address) !== true);
     if (missing.length === 0) return;
-    // A caller of the API may have reserved an address for its container itself.
-    const kept = this.#deps.ipam().allocations.flatMap((one) => (isKept(one.owner) ? one.addresses : []));
+    // Skip the addresses that a client of the API has already reserved for its container.
+    const kept = this.#deps.ipam().allocations.flatMap((held) => (isKept(held.owner) ? held.addresses : []));
     const claim = (address: Ipv4) => () =>
       this.#deps.request(
         { kind: "claim", owner: floatingOwner, address: { address, prefixLength: 32 }, isShared: true },
         undefined,
         signal,
       );
-    const unheld = missing.filter((address) => !kept.some((one) => one.address === address));
+    const unheld = missing.filter((address) => !kept.some((cidr) => cidr.address === address));
     await Promise.all(unheld.map((address) => this.#claims(claim(address))));
   }
 
   async #borrow(): Promise<void> {
     const addresses = this.#wanted();
-    if (addresses.join() !== this.#borrowed) await this.#deps.request({ kind: "borrow", addresses });
-    this.#borrowed = addresses.join();
+    if (!isDeepStrictEqual(addresses, this.#borrowed)) await this.#deps.request({ kind: "borrow", addresses });
+    this.#borrowed = addresses;
   }
 
   async #releaseUnused(): Promise<void> {
@@ -123,7 +143,10 @@ export class FloatingAddresses {
   }
 }
 
-/** The parts of the range that a container may use by one entry of `allowed`, in either family. */
+/**
+ * Returns the parts of the mesh's range that the entries of `--allow-address` cover. IPv6 entries are mapped to their
+ * IPv4 counterparts.
+ */
 function allowedRanges(
   { allowed = [] }: Pick<Container, "allowed">,
   { range, ipv6Prefix }: IpamStatus,
@@ -131,9 +154,11 @@ function allowedRanges(
   const ipv4Of = (text: string) => parseAsIpv4(ipv6Prefix, text);
   return allowed.flatMap((text) => {
     const network = parseAllowedAddress(text);
-    const [start, last] = network && network.kind !== "mac" ? [ipv4Of(network.from), ipv4Of(network.to)] : [];
-    if (range === undefined || start === undefined || last === undefined) return [];
-    // A container that may use all addresses is a DHCP server or a router to other networks.
+    if (range === undefined || network === undefined || network.kind === "mac") return [];
+    const start = ipv4Of(network.from);
+    const last = ipv4Of(network.to);
+    if (start === undefined || last === undefined) return [];
+    // Ignore an entry that allows all addresses. Such a container is a DHCP server, or a router to other networks.
     return start === 0 ? [] : within([{ start, end: last + 1 }], givable(range));
   });
 }
@@ -144,7 +169,10 @@ function floatingIn(container: Container, ipam: IpamStatus): readonly Ipv4[] {
     .filter((address) => !container.addresses.some((own) => own.address === address));
 }
 
-/** For a container that may send from a network of the range: only single addresses float. */
+/**
+ * Warns of each `--allow-address` that covers several addresses of the mesh's range. Only single addresses float; a
+ * subnet needs an approved route.
+ */
 export function routingWarnings(container: Pick<Container, "allowed">, ipam: IpamStatus): readonly string[] {
   return allowedRanges(container, ipam)
     .filter(({ start, end }) => end - start > 1)

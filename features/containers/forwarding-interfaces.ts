@@ -1,20 +1,22 @@
 /**
- * The gateway of containers, of a route or of `weave expose --from` must forward packets that arrive on its other interfaces. `net.ipv4.ip_forward=1` would make it a
- * router between all its networks, also after `weave reset`. So where that setting is 0, a gateway turns on forwarding
- * for single interfaces, and ingress-rules.ts lets them forward only to the mesh. A file under /run records them, because
- * a flush deletes the guard, and the next router must not take the setting for the administrator's.
- * A host that publishes ports does the same for IPv6, which has such a setting since Linux 6.17.
+ * Turns on IP forwarding for single interfaces. A host that is the gateway of containers, of a route or of
+ * `weave expose --from` must forward packets that arrive on its other interfaces. `net.ipv4.ip_forward=1` would make it
+ * a router between all its networks, also after `weave reset`. So where that setting is 0, the host turns on forwarding
+ * for each interface, and the firewall rules of ingress-rules.ts (the *guard*) let these interfaces forward only to the
+ * mesh. A file under /run records the interfaces. The guard cannot serve as that record, because a flush of the ruleset
+ * deletes it, and the next router would then assume that the administrator had turned forwarding on. A host that
+ * publishes ports does the same for IPv6, which has a setting for single interfaces since Linux 6.17.
  */
 
 import { rmSync } from "node:fs";
-import { jsonIn } from "../../base/fields.ts";
 import { familyOf, type IpFamily, ipFamilies, ipOf, linkLocalIpv6, prefixContains } from "../../base/ip.ts";
-import { overlayBridge } from "../../host/bridge.ts";
+import { jsonIn } from "../../base/json/values.ts";
+import { overlayBridge } from "../../host/devices/bridge.ts";
+import { readSysctl, releaseSysctls, writeSysctls } from "../../host/devices/sysctl.ts";
+import { placeFile } from "../../host/files/place-file.ts";
+import { readText } from "../../host/files/text-file.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
-import { placeFile } from "../../host/place-file.ts";
-import { readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
-import { readText } from "../../host/text-file.ts";
 
 /** Names of interfaces, for each family. */
 export type Interfaces = Readonly<Record<IpFamily, readonly string[]>>;
@@ -23,7 +25,10 @@ export const noInterfaces: Interfaces = { IPv4: [], IPv6: [] };
 
 const hostWide = { IPv4: "net/ipv4/ip_forward", IPv6: "net/ipv6/conf/all/forwarding" } as const;
 
-/** The setting that makes one interface forward. IPv6's `forwarding` of an interface changes only its neighbour discovery. */
+/**
+ * Returns the sysctl that makes one interface forward. For IPv6 that is `force_forwarding`, because an interface's
+ * `forwarding` changes only its neighbour discovery.
+ */
 export function forwardingOf(name: string, family: IpFamily): string {
   return family === "IPv4" ? `net/ipv4/conf/${name}/forwarding` : `net/ipv6/conf/${name}/force_forwarding`;
 }
@@ -42,9 +47,9 @@ export async function outsideInterfaces(family: IpFamily): Promise<readonly stri
 }
 
 /**
- * Makes these interfaces forward, and turns forwarding off where an earlier call turned it on. `guard` must replace the guard; it gets
- * the interfaces that forward only for this reason.
- * @param file records these interfaces by index, which a new name does not change
+ * Makes the wanted interfaces forward, and turns forwarding off on other interfaces where an earlier call turned it on.
+ * @param file records these interfaces by index, because an index survives a rename
+ * @param guard must rewrite the firewall rules. It gets the interfaces that forward only because weave turned that on.
  * @throws the errors of `guard`, and the system's error for the file
  */
 export async function forwardFrom(
@@ -71,7 +76,10 @@ export async function forwardFrom(
   await writeSysctls(Object.fromEntries(settings));
 }
 
-/** Turns forwarding off where it is no longer wanted. Returns those of `wanted` that would not forward without weave. */
+/**
+ * Turns forwarding off where it is no longer wanted. Returns the wanted interfaces that would not forward without
+ * weave.
+ */
 async function closeAllBut(
   wanted: readonly string[],
   before: readonly string[],
@@ -86,7 +94,8 @@ async function closeAllBut(
   for (const name of before.filter((earlier) => !opened.includes(earlier))) {
     const setting = forwardingOf(name, family);
     releaseSysctls([setting]);
-    // In IPv4 the host-wide setting works through those of the interfaces.
+    // Leave the setting on if the host forwards IPv4 globally, because `ip_forward` works through the interfaces'
+    // settings.
     const isNeeded = isRouter && family === "IPv4";
     if (!isNeeded && (await readSysctl(setting)) === "1") await writeSysctls({ [setting]: "0" });
     releaseSysctls([setting]);

@@ -1,6 +1,6 @@
 /** The host's addresses among its containers, in real namespaces. */
 import { expect, test } from "vitest";
-import { ensureBridge } from "../../host/bridge.ts";
+import { ensureBridge } from "../../host/devices/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { gatewayState } from "./gateway.ts";

@@ -1,50 +1,54 @@
 /**
- * The host as a neighbour of its containers: addresses of its own on the bridge, by which it reaches containers, they
- * reach it, and, if it is their gateway, the networks beyond it. Two kinds of translation, whose rules are
- * replaced in one transaction:
+ * Gives the host addresses on the bridge. With them the host reaches containers, containers reach the host, and the
+ * host can be their gateway to other networks. There are two kinds of source NAT, whose rules are replaced in one
+ * transaction:
  *
  *   leaving    packets from these subnets that leave the mesh get the address of the outgoing interface
- *   entering   packets from outside to these subnets get the bridge's address, so that the answer comes back
- *              by this host, whatever routes the container has
+ *   entering   packets from outside to these subnets get the bridge's address, so that replies come back
+ *              through this host, whatever routes the container has
  *
  * Traffic within the mesh is never translated, also where it is routed and not switched.
  */
 
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { familyOf, ipOf } from "../../base/ip.ts";
+import { carriesIpv6, readSysctl } from "../../host/devices/sysctl.ts";
 import { type KernelState, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import type { Address } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
 import { masquerade, match, type Rule } from "../../host/nftables/rules.ts";
-import { carriesIpv6, readSysctl } from "../../host/sysctl.ts";
 
-/** An address or a subnet in both families; `ipv6` has its prefix length and is undefined where there is none. */
+/** An address or a subnet in both families. `ipv6` includes the prefix length, and is undefined without IPv6. */
 export interface DualAddress {
   readonly ipv4: Cidr;
   readonly ipv6: string | undefined;
 }
 
-/** By family, without prefix length. */
+/** A gateway's address in each family, without prefix length. */
 export interface Gateways {
   readonly ipv4?: string | undefined;
   readonly ipv6?: string | undefined;
 }
 
 export interface Translation {
-  /** The whole mesh. */
+  /** The address range of the whole mesh. */
   readonly range: DualAddress;
   readonly leaving: readonly DualAddress[];
   readonly entering: readonly DualAddress[];
-  /** On a Kubernetes node, the host's own connections to Services enter too. */
+  /**
+   * Whether the host is a Kubernetes node. Then its own connections to Services are also masqueraded when they enter
+   * the mesh.
+   */
   readonly isNode: boolean;
 }
 
 const table = sectionOf("inet", "gateway");
 
 /**
- * Gives bridges these addresses besides those that they have. The bridges in `gateways` forward IPv4, and ingress.ts lets the host's other
- * interfaces forward the replies. Only a Kubernetes node forwards between all its interfaces, because kube-proxy needs that. IPv6 forwarding is
- * the host's owner's: switched on, it makes the host ignore the routers of its own network (accept_ra).
+ * Returns the kernel state that adds these addresses to bridges. The bridges in `gateways` forward IPv4, and ingress.ts
+ * lets the host's other interfaces forward the replies. Only a Kubernetes node forwards between all its interfaces,
+ * because kube-proxy needs that. IPv6 forwarding is left to the host's administrator, because it makes the host ignore
+ * the router advertisements of its own network (accept_ra).
  */
 export function gatewayState(
   addresses: readonly Address[],
@@ -55,13 +59,16 @@ export function gatewayState(
   for (const bridge of gateways) sysctls[isNode ? "net/ipv4/ip_forward" : `net/ipv4/conf/${bridge}/forwarding`] = "1";
   for (const { device, address } of addresses) {
     sysctls[`net/ipv4/conf/${device}/arp_notify`] = "1";
-    // Hosts that have IPv6 switched off for new interfaces refuse addresses otherwise.
+    // A host that disables IPv6 on new interfaces would otherwise refuse the address.
     if (familyOf(address) === "IPv6") sysctls[`net/ipv6/conf/${device}/disable_ipv6`] = "0";
   }
   return { sysctls, addresses };
 }
 
-/** Setting the MAC, also to the same value, announces the addresses: another host may have had them before. */
+/**
+ * Announces the bridge's addresses to its neighbours, because another host may have had them before. Setting the MAC,
+ * even to the same value, makes the kernel send the announcement.
+ */
 export async function announceAddresses(bridge: string): Promise<void> {
   const link = await getLink(bridge);
   if (link !== undefined) await setLink(bridge, { mac: link.mac });
@@ -76,7 +83,7 @@ export async function forwardsIpv6(mtu: number): Promise<boolean> {
   return carriesIpv6(mtu) && (await readSysctl("net/ipv6/conf/all/forwarding")) === "1";
 }
 
-/** Without a rule there is no section. */
+/** Returns the source NAT rules for the bridge. If no rule is needed, the section is left out of the ruleset. */
 export function translationTable(bridge: string, wanted: Translation): TableSpec {
   return { ...table, chains: stageChains({ snat_gateway: rulesOf(bridge, wanted) }) };
 }
@@ -109,13 +116,15 @@ function rulesOf(bridge: string, { range, leaving, entering, isNode }: Translati
     if (ipv6 !== undefined && range.ipv6 !== undefined)
       rules.push([match("ip6 saddr", "!=", range.ipv6), match("ip6 daddr", "==", ipv6), ...rest]);
   };
-  // Not from the mesh: there any member can choose a source outside the range, and would get this host's address.
-  // A bridged frame has neither an incoming interface here, nor a socket.
+  // Masquerade only packets that are routed in from outside the mesh, or that the host itself sends. Otherwise any
+  // member could forge a source outside the range, and its packets would get this host's address as their source. A
+  // bridged frame matches neither case, because at this hook it has no incoming interface and no socket.
   const isRouted = [match("meta iif", "!=", 0), match("iifname", "!=", bridge)];
   const isOwn = [match("meta skuid", "!=", noUser)];
   for (const subnet of entering) for (const origin of [isRouted, isOwn]) enter(subnet, origin);
-  // The source was chosen for the Service's address, and kube-proxy keeps it unless it has a `clusterCIDR`. The pod's answer would
-  // then return outside the mesh, where the guard drops it.
+  // Masquerade a node's own connections to Services. The kernel chooses their source by the route to the Service's
+  // address, so it is not a mesh address, and kube-proxy keeps that source unless it has a `clusterCIDR`. The pod's
+  // reply would then return outside the mesh, where the host's firewall drops it.
   if (isNode) enter(range, [...isOwn, match("ct status", "==", "dnat")]);
   return rules;
 }

@@ -6,7 +6,7 @@ import { apiError } from "../../api/error.ts";
 import type { AnswerOf, Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
-import { parseAllowedAddress } from "../../host/allowed-address.ts";
+import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Containers } from "./containers.ts";
 import { checkedName, nameOfHost } from "./dns-name.ts";
@@ -16,11 +16,11 @@ import { addressOwner, exposedOwner } from "./owners.ts";
 
 interface ContainersOperations extends FeatureContext {
   readonly containers: Pick<Containers, "attach" | "detach" | "list" | "names">;
-  readonly exposure: Pick<Exposure, "expose" | "hide" | "declared" | "addresses" | "nodeAddress">;
+  readonly exposure: Pick<Exposure, "expose" | "hide" | "declared" | "nodeAddresses">;
   readonly record: Pick<HostRecord, "publish">;
-  /** The DNS server's verdicts. */
+  /** The operations of the DNS feature that the handlers need. */
   readonly dns: {
-    /** Sentences about the names of a container or of this host that do not count. */
+    /** Returns a warning for each name of a container or of this host that the DNS server ignores. */
     warningsOf(owner: string): readonly string[];
     /** Gives addresses a name. @throws NAME_REFUSED */
     addName(owner: string, name: string, addresses: readonly string[]): Promise<unknown>;
@@ -80,8 +80,8 @@ async function expose(
   const { addresses, from } = await exposure.expose(request, signal);
   const texts = addresses.map(({ address }) => formatIpv4(address));
   await (given === undefined ? record.publish(exposedOwner) : dns.addName(exposedOwner, given, texts));
-  const earlier = names.of(exposedOwner).find((one) => one.given?.addresses.includes(texts[0] ?? ""))?.name;
-  // Most containers cannot reach an address outside the mesh, so it does not get the host's name.
+  const earlier = names.of(exposedOwner).find((entry) => entry.given?.addresses.includes(texts[0] ?? ""))?.name;
+  // The host's DNS name does not resolve to an address outside the mesh, because most containers cannot reach it.
   const isInMesh = texts.every((text) => ipam().addressOwners?.isOwner(self, text));
   const signed = isInMesh ? nameOfHost(host(self)?.name ?? "", names.domain) : null;
   return {
@@ -105,6 +105,5 @@ async function hide(
 async function gateway({ awaitRing, ipam, exposure }: ContainersOperations, signal: AbortSignal): Promise<ExposedView> {
   await awaitRing(signal);
   if (ipam().mode === "routed") return { addresses: [] };
-  await exposure.nodeAddress();
-  return { addresses: await exposure.addresses() };
+  return { addresses: await exposure.nodeAddresses() };
 }

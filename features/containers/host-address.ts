@@ -1,6 +1,8 @@
 /**
- * The one address that a host has on the default network of a bridged mesh (decision 0081). Its programs reach containers from it, routes
- * use it as their next hop, and `weave expose` opens it. Until then ingress-rules.ts admits only replies.
+ * The one address that a host has on the default network of a bridged mesh
+ * (features/containers/README.md#the-hosts-address). The host's programs reach containers from this address, routes use
+ * it as their next hop, and `weave expose` opens it for incoming connections. Until then, ingress-rules.ts admits only
+ * replies.
  */
 
 import { apiError } from "../../api/error.ts";
@@ -20,14 +22,14 @@ import { ipOf } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import { isPrivateNetwork } from "../../base/private-networks.ts";
 import type { Millis } from "../../base/time.ts";
-import { overlayBridge } from "../../host/bridge.ts";
+import { overlayBridge } from "../../host/devices/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import type { Task } from "../../host/periodic.ts";
-import { ipv4NameServers } from "../../host/resolved.ts";
-import { routeCovering } from "../../host/route.ts";
 import { coalesced } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
+import { ipv4NameServers } from "../../host/system/resolved.ts";
+import { routeCovering } from "../../host/underlay/route.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -39,18 +41,24 @@ import { hostAddressIn, hostOwner, isHostExposed } from "./owners.ts";
 type HostAddressDeps = FeatureContext & {
   readonly ingress: Pick<Ingress, "apply">;
   readonly networks: Pick<Networks, "separate">;
-  /** The range of this host's own options: root's choice or the default. No other host has had a say in it. */
+  /**
+   * The range from this host's own options: root's choice or the default. Unlike the mesh's range, no other host can
+   * influence it.
+   */
   readonly configuredRange: Cidr;
   /** Whether this host's root has accepted routes to the range. */
   readonly isAccepted: (range: Cidr) => boolean;
 };
 
-/** Marks the address on the bridge. */
+/** The address label (as in `ip address ... label`) that marks the host's own address on the bridge. */
 export const hostLabel = `${overlayBridge}:host`;
-/** The route to the whole range loses against the host's other routes. */
+/** The metric of the route to the mesh's whole range. It is high, so that the host's other routes to the range win. */
 const rangeMetric = 6783;
 const checkEveryMs: Millis = 5_000;
-/** In a full range each attempt asks all other hosts. */
+/**
+ * The pause after a failed attempt to get an address. It is long because, in a full range, each attempt asks all other
+ * hosts.
+ */
 const retryMs: Millis = 30_000;
 const claimsMax = 3;
 const claimMs: Millis = 5_000;
@@ -59,29 +67,35 @@ export class HostAddress {
   readonly name = "host's address";
   readonly warningKind = "addresses";
   readonly tasks: readonly Task[] = [{ everyMs: checkEveryMs, run: () => this.#check() }];
-  /** Subnet routes set it. */
+  /** Whether a subnet route needs this host to have an address. features/subnet-routes sets this field. */
   isNeededByRoutes = false;
   readonly #deps: HostAddressDeps;
   readonly #isAutomatic: boolean;
   #isRunning = false;
-  /** Running calls of `take`. Their callers record that they need the address only afterwards. */
+  /**
+   * The number of running `take` calls. The address is not released meanwhile, because a caller records that it needs
+   * the address only after `take` has returned.
+   */
   #takers = 0;
-  /** The address on the bridge; empty: none; undefined: not declared in this launch. */
+  /**
+   * The address that was last put on the bridge. Empty if the bridge has none; undefined until the first write after a
+   * launch.
+   */
   #declared: string | undefined;
   #failure: { readonly reason: string; readonly at: Millis } | undefined;
 
-  /** `isAutomatic`: false if the host takes the address only for `weave expose` and for routes. */
+  /** @param isAutomatic false if the host takes an address only for `weave expose` and for routes */
   constructor(deps: HostAddressDeps, isAutomatic: boolean) {
     this.#deps = deps;
     this.#isAutomatic = isAutomatic;
   }
 
-  /** The bridge has the address. */
+  /** Whether the host's address is on the bridge. */
   get isInUse(): boolean {
     return Boolean(this.#declared);
   }
 
-  /** Does not wait for a new address, which may have to come from another host. */
+  /** Restores an existing address. Does not wait for a new address, which may have to come from another host. */
   async begin(): Promise<void> {
     this.#isRunning = true;
     const reconciled = this.reconcile();
@@ -92,14 +106,17 @@ export class HostAddress {
     void this.reconcile();
   }
 
-  /** Root has accepted a network or taken that back, so the host may have to take or give up its address at once. */
+  /**
+   * Called when root has run `weave route accept` for a network, or undone it. The host may have to take or release its
+   * address at once.
+   */
   async acceptanceChanged(network: Cidr): Promise<void> {
     const { range } = this.#deps.settings();
     this.#failure = undefined;
     const isTakenBack = covers(rangeOf(network), rangeOf(range)) && !this.#deps.isAccepted(range);
     if (isTakenBack && (await this.routeAroundRange()) !== undefined) await this.#release();
     else await this.releaseIfUnused();
-    // A new address may have to come from another host.
+    // Do not wait, because a new address may have to come from another host.
     void this.reconcile();
   }
 
@@ -113,16 +130,22 @@ export class HostAddress {
   }
 
   /**
-   * Returns the address when the bridge has it. A lone host founds its mesh for it. Any admin can add a route that leads to this call.
+   * Allocates the host's address if necessary, and resolves when the bridge has it. A host without peers founds its own
+   * mesh to get the address. The call fails if the mesh's range contains addresses that the host uses outside the mesh.
+   * That check is needed because any admin, not only this host's root, can cause this call by adding a route.
    * @throws EXPOSE_REFUSED, the errors of an allocation
    */
   async take(): Promise<Cidr> {
-    // The root of a Kubernetes node has configured the range, which may contain the addresses of another pod network.
+    // A Kubernetes node skips the check: its root has configured the range, which may contain the addresses of another
+    // pod network.
     if (this.#isAutomatic && this.#held() === undefined) await this.#assertOutsideUnderlay();
     return this.takeDespiteUnderlay();
   }
 
-  /** As `take`, also if the host uses addresses of the range outside the mesh. Only the host's root may decide that. */
+  /**
+   * Like `take`, but succeeds even if the host uses addresses of the range outside the mesh. Only the host's root may
+   * decide that.
+   */
   async takeDespiteUnderlay(): Promise<Cidr> {
     this.#takers++;
     try {
@@ -137,14 +160,18 @@ export class HostAddress {
       this.assertRangeAccepted();
       await this.#allocate();
     }
-    // Root may have taken its acceptance back, and a new host may have learned the range only during the allocation.
+    // Check the range again: root may have undone `weave route accept`, and a new host may have learned the range only
+    // during the allocation.
     if (!isHostExposed(this.#deps.store)) this.assertRangeAccepted();
     await this.#declare();
     this.#failure = undefined;
     return this.#held() as Cidr;
   }
 
-  /** Takes the address if the host should have one and the mesh has a ring. Reports a failure, and tries again later. */
+  /**
+   * Takes the address if the host should have one, and if the mesh has already divided its range among hosts (the
+   * ring). Reports a failure, and tries again later.
+   */
   readonly reconcile = coalesced(async () => {
     const { clock } = this.#deps;
     const { mode, state } = this.#deps.ipam();
@@ -164,7 +191,7 @@ export class HostAddress {
     }
   });
 
-  /** Gives the address up if nothing needs it, or if root no longer accepts the range. */
+  /** Releases the host's address if nothing needs it, or if root no longer accepts the mesh's range. */
   async releaseIfUnused(): Promise<void> {
     if (this.#held() === undefined || this.#takers > 0) return;
     if (this.#isWanted() && (this.#isRangeAccepted() || isHostExposed(this.#deps.store))) return;
@@ -196,7 +223,9 @@ export class HostAddress {
   }
 
   /**
-   * Each address on a bridge comes with a route, and the founder may have chosen a range with public addresses (decision 0160).
+   * Refuses a range with public addresses unless root has accepted it. The mesh's founder chose the range, and each
+   * address on a bridge comes with a route that would divert traffic into the mesh
+   * (mesh/members/README.md#limits-set-by-root).
    * @throws EXPOSE_REFUSED
    */
   assertRangeAccepted(): void {
@@ -208,14 +237,18 @@ export class HostAddress {
     );
   }
 
-  /** The host's own route that contains the range, unless this host was launched with that range. Clouds route all of 10.0.0.0/8. */
+  /**
+   * Returns a route of the host that covers the mesh's range, such as a cloud's route to 10.0.0.0/8. Returns undefined
+   * if there is none, or if this host was launched with that range.
+   */
   async routeAroundRange(): ReturnType<typeof routeCovering> {
     const { range } = this.#deps.settings();
     return isSameCidr(range, this.#deps.configuredRange) ? undefined : routeCovering(range);
   }
 
   /**
-   * The founder may have chosen a range inside the host's LAN or VPN, where its longer prefix would win (decision 0160).
+   * Refuses a range inside the host's LAN or VPN unless root has accepted it. The mesh's founder chose the range, and
+   * its longer prefix would win over the host's own route (mesh/members/README.md#limits-set-by-root).
    * @throws EXPOSE_REFUSED
    */
   async assertRangeOutsideOwnRoutes(): Promise<void> {
@@ -228,7 +261,10 @@ export class HostAddress {
     );
   }
 
-  /** The route to the range would cut the host off from machines outside the mesh that use the same addresses. */
+  /**
+   * Refuses a range that contains an underlay address of this host, of a peer or of a DNS server. The route to the
+   * range would cut the host off from that address.
+   */
   async #assertOutsideUnderlay(): Promise<void> {
     const { range } = this.#deps.settings();
     const outside = (await listAddresses()).filter(({ device }) => !device.startsWith(overlayBridge));
@@ -243,7 +279,10 @@ export class HostAddress {
     );
   }
 
-  /** A router that lost its state first claims the address that the bridge has. If all claims fail, any address will do. */
+  /**
+   * Allocates the host's address. It first claims the address that the bridge still has, in case the router lost its
+   * state, and then some preferred addresses. If all claims fail, it takes any address.
+   */
   readonly #allocate = coalesced(async () => {
     const { request, self, networks } = this.#deps;
     const subnet = this.#deps.settings().defaultSubnet;
@@ -252,7 +291,8 @@ export class HostAddress {
       .filter(({ address }) => cidrContains(subnet, address));
     const used = new Set(this.#deps.ipam().usedAddresses());
     const free = preferredAddresses(self, subnet).filter(
-      ({ address }) => !used.has(address) && !networks.separate().some((one) => cidrContains(one.subnet, address)),
+      ({ address }) =>
+        !used.has(address) && !networks.separate().some((network) => cidrContains(network.subnet, address)),
     );
     const hasRing = this.#deps.ipam().range !== undefined;
     for (const address of hasRing ? [...former, ...free.slice(0, claimsMax)] : [])
@@ -263,7 +303,10 @@ export class HostAddress {
     if (this.#held() === undefined) await request({ kind: "allocate", owner: hostOwner, subnet });
   });
 
-  /** The guard comes before the address, and goes after it. */
+  /**
+   * Puts the address on the bridge, or removes it. The firewall rules are written before the address is added, and
+   * removed after it.
+   */
   readonly #declare = coalesced(async () => {
     const { ingress, kernel } = this.#deps;
     const address = this.#held();
@@ -277,8 +320,9 @@ export class HostAddress {
 }
 
 /**
- * All hosts prefer one /24, at the end of the subnet's first sixteenth: 10.32.255.0/24. Addresses in each host's own space would keep
- * users from creating networks with round subnets. Each host starts at another place, so that claims rarely meet.
+ * Returns the addresses that a host tries first. All hosts prefer one /24, at the end of the subnet's first sixteenth:
+ * 10.32.255.0/24. A network cannot be created in a subnet with addresses in use, so host addresses scattered over the
+ * whole range would block many round subnets. Each host starts at a different offset, so that claims rarely collide.
  */
 function preferredAddresses(host: PeerKey, { address, prefixLength }: Cidr): readonly Cidr[] {
   if (prefixLength >= 20) return [];
@@ -295,7 +339,8 @@ function stateOf(own: Cidr | undefined, range: Cidr): KernelState {
   const toRange = { table: mainTable, destination: formatCidr(range), device, source, metric: rangeMetric };
   return {
     claims,
-    // Without the second setting, the bridge's other addresses of the subnet would go with this one.
+    // Without `promote_secondaries`, removing this address would also remove the bridge's other addresses in the
+    // subnet.
     sysctls: { [`net/ipv4/conf/${device}/arp_notify`]: "1", [`net/ipv4/conf/${device}/promote_secondaries`]: "1" },
     addresses: [{ device, address: formatCidr(own), label: hostLabel }],
     routes: own.prefixLength === range.prefixLength ? [] : [toRange],

@@ -1,17 +1,20 @@
 /**
- * This host's record, and its publication. The record follows from the endpoint table, the features' annotations, the host's own addresses and
- * the names in the store. It is never read back: if the mesh has other pages of this host, from before a restore or from a copy of it, they are replaced.
+ * Builds this host's record, which tells other hosts about its containers, addresses and DNS names. The record is
+ * divided into pages, which are published by gossip. It is derived from the endpoint table, the features' annotations,
+ * the host's own addresses and the names in the store, and is never read back from the mesh. If the mesh has different
+ * pages for this host, from before a restore or from a clone of the host, they are replaced.
  */
 import { isDeepStrictEqual } from "node:util";
 import { formatIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { addressOfMac } from "../../base/derived-mac.ts";
 import { WeaveError } from "../../base/error.ts";
+import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import { networkOfBridge } from "../../host/network-devices.ts";
-import type { Task } from "../../host/periodic.ts";
+import { networkOfBridge } from "../../host/devices/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import { exposedOwner, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
@@ -31,13 +34,13 @@ import type { StoredNames } from "./stored-names.ts";
 
 type Deps = Pick<FeatureContext, "self" | "values" | "share" | "ipam" | "store" | "confinement" | "event">;
 
-/** The names of containers that do not run. */
+/** The source of the record's entries for stopped containers, which keep their DNS names. */
 interface Stopped {
   entries(): readonly RecordEntry[];
   watch(changed: () => void): void;
 }
 
-/** Why a page is not published, with the entries that it has. */
+/** A page of the record that could not be published, and the error. */
 type Failure = { readonly error: Error; readonly page: readonly RecordEntry[] };
 
 const reconcileEveryMs = 2_000;
@@ -50,21 +53,24 @@ export class HostRecord {
   readonly #table: EndpointsView<EndpointRow>;
   readonly #storedNames: Pick<StoredNames, "entries">;
   readonly #stopped: Stopped;
-  /** By port. */
+  /** The entries that are derived from each row of the endpoint table, keyed by port. */
   readonly #ofRow = new Map<string, readonly RecordEntry[]>();
-  /** By port. */
+  /** The fields that features have added with `annotate`, keyed by port. */
   readonly #annotations = new Map<string, Annotations>();
   readonly #watchers: (() => void)[] = [];
   readonly #serialize = oneAtATime();
   #ofHost: readonly RecordEntry[] = [];
-  /** By number, the pages of this host that the mesh has. */
+  /** The text of each page that the mesh currently has for this host, keyed by page number. */
   readonly #published = new Map<number, string>();
-  /** The record or the mesh's pages have changed since the last publication began. */
+  /** Whether the record or the mesh's copy of it has changed since the last publication began. */
   #isDue = true;
   #failures: readonly Failure[] = [];
   #hasBegun = false;
-  /** The numbers of this host's networks, as last seen; undefined: all. */
-  #granted: string | undefined;
+  /**
+   * The numbers of the networks to which this host was confined at the last check. Undefined if it may use all
+   * networks.
+   */
+  #granted: readonly number[] | undefined;
 
   constructor(
     deps: Deps,
@@ -79,29 +85,33 @@ export class HostRecord {
     this.membersChanged();
     this.update(Array.from(deps.values.all(), ([name]) => name));
     this.#takeRows({ put: table.all(), removed: [] });
-    table.watch((change) => this.#takeRows(change) && this.#publishChange());
+    table.watch((change) => {
+      if (this.#takeRows(change)) this.#publishChange();
+    });
     stopped.watch(() => this.#publishChange());
   }
 
   /**
-   * Merges fields into the entry of a row; `undefined` removes a field. They are forgotten with the row, and ignored if there is none.
-   * They are not stored: after a restart, annotate before `begin`, or the first publication withdraws them.
+   * Merges fields into the entry of a row; `undefined` removes a field. The fields are forgotten with the row, and
+   * ignored if the port has no row. They are not stored on disk. So after a restart, call this method before `begin`,
+   * or the first publication withdraws the fields from the mesh.
    */
   annotate(port: string, annotations: Annotations): void {
-    const [row, before] = [this.#table.get(port), this.#annotations.get(port)];
+    const row = this.#table.get(port);
+    const before = this.#annotations.get(port);
     const after = { ...before, ...annotations };
     if (row === undefined || isDeepStrictEqual(before, after)) return;
     this.#annotations.set(port, after);
     if (this.#takeRows({ put: [row], removed: [] })) this.#publishChange();
   }
 
-  /** A page that is refused does not stop the launch. */
+  /** Publishes the record for the first time. A page that cannot be published does not stop the launch. */
   begin(): Promise<void> {
     this.#hasBegun = true;
     return this.#reconcile();
   }
 
-  /** O(entries). The objects of unchanged entries stay the same. */
+  /** Returns all entries of the record, in O(entries). An unchanged entry keeps its object identity. */
   entries(): readonly RecordEntry[] {
     return [
       ...[...this.#ofRow.values()].flat(),
@@ -111,13 +121,10 @@ export class HostRecord {
     ];
   }
 
-  /** An admin may have changed this host's networks. */
+  /** Publishes the record again if an admin has changed the networks to which this host is confined. */
   membersChanged(): void {
-    const granted = this.#deps
-      .confinement()
-      ?.map(({ number }) => number)
-      .join();
-    if (granted === this.#granted) return;
+    const granted = this.#deps.confinement()?.map(({ number }) => number);
+    if (isDeepStrictEqual(granted, this.#granted)) return;
     this.#granted = granted;
     this.#isDue = true;
     if (this.#hasBegun) void this.#publishPages();
@@ -127,19 +134,24 @@ export class HostRecord {
     this.#watchers.push(changed);
   }
 
-  /** Only the task answers a foreign page, so that two copies of a host do not answer each other without a pause. */
+  /**
+   * Notes which pages the mesh has for this host. A page that this router did not write is replaced only by the
+   * periodic task, so that two clones of a host do not overwrite each other in a tight loop.
+   */
   update(names: Iterable<string>): void {
     for (const name of names) {
       const key = name.startsWith(this.#deps.self) ? recordPages.keyOf(name) : undefined;
       if (key === undefined) continue;
-      const [number, text] = [Number(key.id), new TextDecoder().decode(this.#deps.values.get(name))];
+      const number = Number(key.id);
+      const text = new TextDecoder().decode(this.#deps.values.get(name));
       this.#isDue ||= text !== (this.#published.get(number) ?? "");
       this.#published.set(number, text);
     }
   }
 
   /**
-   * Call it after a change that a user waits for. Resolves when the entries with this id are durable.
+   * Publishes the record now; call it after a change that a user waits for. Resolves when the entries with this id are
+   * durable.
    * @throws as `SharingDeps.share`, but not for the pages of other containers
    */
   async publish(id: string): Promise<void> {
@@ -149,10 +161,13 @@ export class HostRecord {
     if (failure !== undefined) throw failure.error;
   }
 
-  /** A fenced router has a warning of its own. */
+  /**
+   * Reports entries that could not be published. ROUTER_FENCED (another host has this host's identity) is left out,
+   * because the router reports that in a separate warning.
+   */
   warnings(): readonly string[] {
     const errors = this.#failures.map(({ error }) => error);
-    const error = errors.find((one) => !(one instanceof WeaveError && one.code === "ROUTER_FENCED"));
+    const error = errors.find((cause) => !(cause instanceof WeaveError && cause.code === "ROUTER_FENCED"));
     const reasons = [...(error ? [error.message] : []), ...exceededLimitsOf(this.#shared())];
     return reasons.map(
       (reason) => `other hosts do not learn all names and labels of this host's containers: ${reason}`,
@@ -164,7 +179,10 @@ export class HostRecord {
     return this.#publishPages();
   }
 
-  /** False if the entries stay the same, as in most steps of a container's start. */
+  /**
+   * Updates the entries of the changed rows. Returns false if no entry has changed, as in most steps of a container's
+   * start.
+   */
   #takeRows({ put, removed }: EndpointChange<EndpointRow>): boolean {
     for (const { hostInterface } of removed) {
       this.#ofRow.delete(hostInterface);
@@ -202,8 +220,8 @@ export class HostRecord {
       if (!this.#isDue) return;
       this.#isDue = false;
       const pages = pagesOf(this.#shared().flatMap((entry) => fittingPartOf(entry) ?? []));
-      // An entry that moves is in its new page before it leaves the old one: new pages come first, and withdrawn ones last.
-      // If the new page is refused, as on a full disk, the old one stays.
+      // Publish the highest page numbers first and withdrawn pages last, so that an entry that moves is in its new page
+      // before it leaves the old one. If the new page is refused, as on a full disk, the old page stays.
       const numbers = new Set([...[...pages.keys()].sort((a, b) => b - a), ...this.#published.keys()]);
       const failures: Failure[] = [];
       for (const number of numbers) {
@@ -213,7 +231,8 @@ export class HostRecord {
         if (moving !== undefined) failures.push({ ...moving, page });
         else await this.#publishPage(number, page).catch((error: Error) => failures.push({ error, page }));
       }
-      const [reason, before] = [failures, this.#failures].map(([first]) => first?.error.message);
+      const reason = failures[0]?.error.message;
+      const before = this.#failures[0]?.error.message;
       if (reason !== undefined && reason !== before)
         this.#deps.event(event("warn", "record-not-published", { reason }));
       this.#failures = failures;
@@ -228,7 +247,10 @@ export class HostRecord {
     await this.#deps.share(name, text === "" ? undefined : utf8Encode(text));
   }
 
-  /** Other hosts would refuse a whole page for one entry outside this host's networks. */
+  /**
+   * Returns the entries to publish. Entries outside this host's networks are left out, because other hosts would refuse
+   * their whole page.
+   */
   #shared(): readonly RecordEntry[] {
     const granted = this.#deps.confinement();
     const isGranted = ({ network }: RecordEntry) => granted?.some(({ number }) => number === network) ?? true;
@@ -236,10 +258,13 @@ export class HostRecord {
   }
 }
 
-/** By entry, so that `weave status` checks an unchanged entry only once. */
+/** Caches the exceeded limits of each entry, so that `weave status` checks an unchanged entry only once. */
 const refusals = new WeakMap<RecordEntry, readonly string[]>();
 
-/** Covers the changes that the router cannot refuse, such as the names of a stopped container, or a feature's return routes. */
+/**
+ * Returns a message for each limit that the entries exceed. That can happen because some changes cannot be refused in
+ * advance, such as the names of a stopped container or a feature's return routes.
+ */
 function exceededLimitsOf(entries: readonly RecordEntry[]): readonly string[] {
   const reasons = entries.flatMap((entry) =>
     getOrCreate(refusals, entry, () => {
@@ -255,11 +280,11 @@ function exceededLimitsOf(entries: readonly RecordEntry[]): readonly string[] {
   return [...new Set(reasons)];
 }
 
-function haveSameTexts(some: readonly RecordEntry[], others: readonly RecordEntry[]): boolean {
-  return some.map(textOf).join() === others.map(textOf).join();
+function haveSameTexts(first: readonly RecordEntry[], second: readonly RecordEntry[]): boolean {
+  return areSameItems(first.map(textOf), second.map(textOf));
 }
 
-/** The host's addresses on its bridges. */
+/** Returns the record's entries for the host's own addresses on its bridges. */
 function entriesOfHost({ ipam, store }: Deps): readonly RecordEntry[] {
   return ipam().allocations.flatMap(({ owner: { container, interface: bridge }, addresses: held }) => {
     const network = container.startsWith(hostsPrefix) ? networkOfBridge(bridge) : undefined;

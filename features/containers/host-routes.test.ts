@@ -1,7 +1,7 @@
 /** Routes to Services for a container that runs already, with the simulator's model of its namespace. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { mainTable, ownProtocol } from "../../host/netlink/route.ts";
 import { Veths } from "../../test/simulation/features/veths.ts";
 import type { EndpointRow } from "./endpoint-row.ts";

@@ -1,16 +1,16 @@
 /**
- * The routes by which a container of the default network sends packets to its host: those of its label `weave.route`, and those to the
- * Services that clusters offer (features/subnet-routes/offers.ts). With them its packets take its interface on the mesh, where its
- * policies apply.
+ * Maintains the routes by which a container of the default network sends packets via its host: the routes of its label
+ * `weave.route`, and those to the Kubernetes Services that clusters offer (features/subnet-routes/offers.ts). These
+ * routes make the packets leave by the container's interface on the mesh, where its policies apply.
  */
 import { isDeepStrictEqual } from "node:util";
 import { formatCidr } from "../../base/address.ts";
-import { dockerPartOf } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { halvesOfDefault } from "../../host/container-route.ts";
+import { dockerPartOf } from "../../host/containers/attachment.ts";
+import { halvesOfDefault } from "../../host/containers/container-route.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { KernelState, RouteClaim, RoutingState } from "../../host/kernel/state.ts";
 import { mainTable, ownProtocol, type Route } from "../../host/netlink/route.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import { type Entered, interfaceOf, type NamespaceOwner, type Namespaces } from "./namespaces.ts";
@@ -20,12 +20,18 @@ interface Plan {
   readonly offered: readonly string[] | undefined;
 }
 
-/** A route of the container's own to an offered network wins. */
+/** The metric of routes to offered Services. It is high, so that the container's own route to the same network wins. */
 const offerMetric = 6783;
 const defaultRoute = "0.0.0.0/0";
-/** The routing table of a pinned default route, from `routingNumbers`. Return routes (features/publish) have the first six. */
+/**
+ * The routing table that holds a container's pinned default route (see `isPinned`). The number is from
+ * `routingNumbers`, whose first six belong to return routes (features/publish).
+ */
 const pinnedTable = 6791;
-/** Shortly before the main table, so the rules of a VPN in the container come first. */
+/**
+ * The routing rules for the pinned default route. They come just before the main table's rule, so that the rules of a
+ * VPN in the container come earlier and take precedence.
+ */
 const pinningRules = [
   { priority: 32_700, table: mainTable, suppressPrefixLength: 0 },
   { priority: 32_701, table: pinnedTable },
@@ -35,7 +41,7 @@ export class HostRoutes implements NamespaceOwner<Plan> {
   readonly name = "the routes to the host";
   readonly #settings: FeatureContext["settings"];
   readonly #changed: () => Promise<unknown>;
-  /** Undefined: not known yet in this launch. */
+  /** The networks of the Services that clusters offer. Undefined until `offer` is first called after a launch. */
   #offers: readonly string[] | undefined;
 
   constructor(settings: FeatureContext["settings"], namespaces: Pick<Namespaces, "declare">) {
@@ -43,19 +49,25 @@ export class HostRoutes implements NamespaceOwner<Plan> {
     this.#changed = namespaces.declare(this);
   }
 
-  /** Replaces the networks of the offers in use. Running containers get the change in the background. */
+  /** Replaces the list of offered Service networks. Running containers get the new routes in the background. */
   offer(networks: readonly string[]): void {
     if (isDeepStrictEqual(networks, this.#offers)) return;
     this.#offers = networks;
     void this.#changed();
   }
 
-  /** The networks that a new interface of Docker sends to the host, beside those of labels that are not known yet. */
+  /**
+   * Returns the networks that a new Docker interface routes via the host. If the container's labels are not known yet,
+   * the routes of `weave.route` are missing here, and are added later.
+   */
   firstRoutesOf({ network, routes = [] }: EndpointRow): readonly string[] {
     return network === defaultNetwork ? [...new Set([...routes, ...(this.#offered() ?? [])])] : [];
   }
 
-  /** Without the routes of its label, a container's packets could leave by another interface. */
+  /**
+   * The routes of the label `weave.route` are required: without them, the container's packets could leave by another
+   * interface.
+   */
   isRequiredBy({ routes }: EndpointRow): boolean {
     return routes !== undefined;
   }
@@ -73,8 +85,10 @@ export class HostRoutes implements NamespaceOwner<Plan> {
   }
 
   states(plan: Plan | undefined, entered: Entered): readonly KernelState[] {
+    // `interfaceOf` throws if an interface that needs routes is down.
     for (const { port, isInside } of plan?.ports ?? []) if (isInside) interfaceOf(entered, port);
-    // Until Docker has reported the container, it is still adding routes, and fails if it finds one of them.
+    // Skip an interface until Docker has reported its container. Docker is still adding routes then, and fails if one
+    // of them exists.
     const links = [...entered.interfaces.values()].filter(
       ({ attachment: row }) => row.network === defaultNetwork && row.inside,
     );
@@ -88,12 +102,15 @@ export class HostRoutes implements NamespaceOwner<Plan> {
     return [{ ...pinning, sharedRoutes: { routes: [...routes, ...offers], claims } }];
   }
 
-  /** A routed mesh uses no offers. */
+  /** Returns the offered Service networks, or undefined if they are not known yet. A routed mesh has none. */
   #offered(): readonly string[] | undefined {
     return this.#settings().isRouted ? [] : this.#offers;
   }
 
-  /** Leaves out the container's own routes, and those that a routed mesh or a CNI configuration gave the interface. */
+  /**
+   * Returns which routes of the interface the reconciler may remove. This excludes the container's own routes, and
+   * those that a routed mesh or a CNI configuration added.
+   */
   #claimsOf(row: EndpointRow, device: string): readonly RouteClaim[] {
     const { isRouted, range } = this.#settings();
     const except = [
@@ -102,7 +119,8 @@ export class HostRoutes implements NamespaceOwner<Plan> {
       ...(isPinned(row) ? [defaultRoute] : []),
     ];
     const toTheHost = { device, gateway: linkLocalAddress, except };
-    // Docker adds the routes of the answer to `Join` under its own protocol, and the two halves as one default route.
+    // Docker itself adds the routes from our response to `Join`, under its own route protocol. If the response has both
+    // halves of the default route (0.0.0.0/1 and 128.0.0.0/1), Docker adds them as one default route.
     const answered = dockerPartOf(row)?.sandbox?.routes ?? [];
     const only = halvesOfDefault.every((half) => answered.includes(half)) ? [...answered, defaultRoute] : answered;
     return [
@@ -113,14 +131,15 @@ export class HostRoutes implements NamespaceOwner<Plan> {
 }
 
 /**
- * Whether the default route needs a table of its own. Docker replaces the main table's when a running container joins or leaves a
- * network, and it connects no network to a container that has the two halves of a default route.
+ * Whether the container's default route via the mesh is *pinned*, that is, kept in a routing table of its own. The main
+ * table is unsuitable, because Docker replaces its default route when a running container joins or leaves a network.
+ * Two /1 routes are no alternative, because Docker refuses to connect a network to a container that has them.
  */
 export function isPinned({ runtime, routes = [] }: EndpointRow): boolean {
   return runtime?.kind === "docker" && halvesOfDefault.every((half) => routes.includes(half));
 }
 
-/** Those of `destinations` that belong into the container's main table. */
+/** Returns the destinations whose routes belong in the container's main table: all but a pinned default route. */
 export function mainRoutesOf(row: EndpointRow, destinations = row.routes ?? []): readonly string[] {
   return destinations.filter((destination) => !(isPinned(row) && halvesOfDefault.includes(destination)));
 }
@@ -129,7 +148,10 @@ function toHost(destination: string, device: string): Route {
   return { table: mainTable, destination, device, gateway: linkLocalAddress, isOnLink: true };
 }
 
-/** When `device` is gone, the container has no default route. Undefined: the main table's applies again. */
+/**
+ * Pins the default route to `device`. If that device disappears, the container has no default route at all. If `device`
+ * is undefined, the main table's default route applies again.
+ */
 function pinningOf(device: string | undefined): RoutingState {
   const claims = { routingNumbers: [pinnedTable], rules: pinningRules };
   if (device === undefined) return { claims };

@@ -26,6 +26,7 @@ const guard = {
   sites: [],
   approved: [],
   isNode: false,
+  hasNodeRole: false,
   mac: "02:00:00:00:00:01",
 };
 

@@ -1,19 +1,25 @@
 /**
- * The guard of a host that has an address on a bridged mesh, and so can route between the mesh and its other networks (decision
- * 0064). Policies know a container by its address, so no other interface may bring in an address of the mesh. New connections
- * enter only to published ports, or from where the user allows them. From the mesh they reach only an exposed host, and leave only
- * by a route. A gateway also serves its host's own containers (decision 0081). A routed mesh has its own guard
- * (routed-rules.ts).
+ * The firewall rules (the *guard*) of a host that has an address on a bridged mesh, and so can route between the mesh
+ * and its other networks (features/containers/README.md#the-ingress-guard).
+ *
+ * - Policies identify a container by its address, so no other interface may bring in a packet with a source address of
+ *   the mesh.
+ * - New connections enter the mesh only to published ports, or from an *origin*: an interface or network that
+ *   `weave expose --from` allows.
+ * - Connections from the mesh reach the host only if it is exposed, and leave the mesh only by a route.
+ * - A gateway address also serves the host's own containers (features/containers/README.md#the-hosts-address).
+ *
+ * A routed mesh has its own rules (routed-rules.ts).
  */
 
 import { familyOf, type IpFamily, ipFamilies, linkLocalIpv6, parseNetwork } from "../../base/ip.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import { namePrefix } from "../../host/attachment.ts";
-import { linkLocalAddress, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
-import { dnsPort, uncountedQueryRules } from "../../host/dns-ports.ts";
+import { namePrefix } from "../../host/containers/attachment.ts";
+import { linkLocalAddress, overlayBridge, priorityFor, sleeveMark } from "../../host/devices/bridge.ts";
+import { anyBridge } from "../../host/devices/network-devices.ts";
+import { dnsPort, uncountedQueryRules } from "../../host/filter/dns-ports.ts";
 import { sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
-import { anyBridge } from "../../host/network-devices.ts";
 import {
   accept,
   addToMark,
@@ -29,11 +35,11 @@ import {
   resetTcp,
   set,
 } from "../../host/nftables/rules.ts";
-import { errors4, errors6 } from "../../host/spoof-rules.ts";
+import { errors4, errors6 } from "../../host/spoofing/spoof-rules.ts";
 import { uTurnChains } from "./u-turn-rules.ts";
 
 export const ingressTable = sectionOf("inet", "ingress");
-/** Only rules of this family see the port by which a packet came. */
+/** This section is in the family `bridge`, because only bridge rules see the bridge port by which a packet arrived. */
 export const markingTable = sectionOf("bridge", "ingress");
 const openedSets: Readonly<Record<IpFamily, NamedSet>> = {
   IPv4: { name: "opened", key: "ifname" },
@@ -46,14 +52,21 @@ interface BridgeAddress {
 }
 
 export interface IngressGuard {
-  /** The host's own address (host-address.ts) unless it is exposed. */
+  /** The host's own addresses on the mesh (host-address.ts) while it is not exposed; otherwise empty. */
   readonly hidden: readonly string[];
   /** The addresses, of both families, at which the host is exposed. */
   readonly exposed: readonly BridgeAddress[];
-  /** The host's addresses at which the default network's origins reach the DNS server. */
+  /**
+   * The host's addresses at which the sources allowed by `weave expose --from` on the default network reach the DNS
+   * server.
+   */
   readonly dnsAddresses: readonly string[];
-  /** Interfaces that forward only for the mesh (forwarding-interfaces.ts), and the bridges among them. */
+  /**
+   * The interfaces on which weave has turned on forwarding (forwarding-interfaces.ts). They may forward only to the
+   * mesh.
+   */
   readonly opened: Readonly<Record<IpFamily, readonly string[]>>;
+  /** The interfaces in `opened` that are bridges. */
   readonly openedBridges: readonly string[];
   /** The bridges to which the host forwards the ports of `weave publish`. */
   readonly published: Readonly<Record<IpFamily, readonly string[]>>;
@@ -63,33 +76,59 @@ export interface IngressGuard {
   readonly beyond: readonly string[];
   /** Addresses of the range, of both families, that `weave-ipam` gave to the interfaces of other plugins. */
   readonly delegated: readonly string[];
-  /** By the name of a bridge: the interfaces and networks that may connect to its containers (`isOrigin`). */
+  /**
+   * For each bridge, by name: the outside interfaces and networks that may connect to its containers (see `isOrigin`).
+   */
   readonly origins: Readonly<Record<string, readonly string[]>>;
-  /** The addresses, of both families, at which the host is a gateway. Its clients reach its other addresses and networks too. */
+  /**
+   * The addresses, of both families, at which the host is a gateway. Containers that use a gateway also reach the
+   * host's other addresses and networks.
+   */
   readonly gateways: readonly BridgeAddress[];
-  /** The whole mesh reaches a Kubernetes node itself. Every gateway forwards only for its host's own containers. */
+  /**
+   * Whether the host is a dedicated Kubernetes node: one whose router the cluster runs. The whole mesh may reach such a
+   * node. Like any gateway, it forwards only for its own containers.
+   */
   readonly isNode: boolean;
+  /**
+   * Whether the host has the node role: it is a Kubernetes node that keeps its own router. The mesh then reaches the
+   * kubelet and the NodePorts at the host's gateway address on the default network.
+   */
+  readonly hasNodeRole: boolean;
   /** The MAC of the bridges. */
   readonly mac: string;
-  /** The IPv4 destinations of this host's routes, and the part of them that may connect to containers. */
+  /** The IPv4 destinations of the routes for which this host is a gateway. */
   readonly announced: readonly Interval[];
+  /** The part of `announced` whose machines may also connect to containers (`--two-way`). */
   readonly twoWay: readonly Interval[];
-  /** `announced` without `default`. The host's own addresses in it are reachable like their neighbours. */
+  /**
+   * `announced` without the route `default`. The mesh reaches the host's own addresses in these networks like any other
+   * machine there.
+   */
   readonly sites: readonly Interval[];
-  /** `announced` without offers of Services. A node's external and load balancers' addresses may be in it. */
+  /**
+   * `announced` without the Kubernetes Services that the cluster offers to the mesh. The remaining networks may contain
+   * a node's external addresses and those of load balancers.
+   */
   readonly approved: readonly Interval[];
-  /** The host's own public IPv4 addresses, if it has the route `default`. The route's users reach the ports that it publishes there. */
+  /**
+   * The host's public IPv4 addresses, if it is an exit gateway. Containers that use the route `default` reach the ports
+   * that it publishes there.
+   */
   readonly exitAddresses: readonly string[];
 }
 
-/** Whether the text is an address, a network without host bits, or the name of an interface outside the mesh. */
+/**
+ * Whether the text is valid for `--from`: an address, a network without host bits, or the name of an interface outside
+ * the mesh.
+ */
 export function isOrigin(text: string): boolean {
   // In /proc/sys these names stand for all interfaces, so the host would forward between all its networks.
   if (text === "all" || text === "default") return false;
   return isNetwork(text) || (interfaceNamePattern.test(text) && /[a-z]/i.test(text) && !text.startsWith(overlayBridge));
 }
 
-/** The most origins of one network. */
+/** The maximum number of `--from` values for one network. */
 export const originsMax = 64;
 
 export function isNetwork(text: string): boolean {
@@ -105,18 +144,25 @@ const isIpv6 = match("meta nfproto", "==", "ipv6");
 const isReply = match("ct state", "==", ["established", "related"]);
 const isRelated = match("ct state", "==", "related");
 const isTranslated = match("ct status", "==", "dnat");
-/** RFC 3704. Before Linux 5.19 only the hook `prerouting` can check the reverse path. */
+/**
+ * Matches packets that fail the reverse path check (RFC 3704). Before Linux 5.19, the check works only in the hook
+ * `prerouting`.
+ */
 const hasNoReturnRoute = match("fib saddr . iif oif", "==", 0);
 const notExposed = drop("not_exposed");
 const forged = drop("forged_source");
-/** The packet came from a container's port. Linux clears the marks that a container sets. `sleeveMark` lists other programs' bits. */
+/**
+ * This bit of the packet mark says that the packet came from the port of a container on this host. A container cannot
+ * forge it, because Linux clears the marks that a container sets. The comment on `sleeveMark` lists the bits of other
+ * programs.
+ */
 const ownContainerMark = 0x10;
 
 const protocolOf = (address: string) => (familyOf(address) === "IPv4" ? "ip" : "ip6");
 const isFrom = (network: string) => match(`${protocolOf(network)} saddr`, "==", network);
 const isTo = (network: string) => match(`${protocolOf(network)} daddr`, "==", network);
 const isNot = (end: "saddr" | "daddr", network: string) => match(`${protocolOf(network)} ${end}`, "!=", network);
-/** Before destination NAT. */
+/** Matches connections whose original destination, before destination NAT, is among these addresses. */
 const wasTo = (addresses: string | Interval) =>
   typeof addresses === "string" && familyOf(addresses) === "IPv6"
     ? [isIpv6, match("ct original ip6 daddr", "==", addresses)]
@@ -124,21 +170,30 @@ const wasTo = (addresses: string | Interval) =>
 const isFromOrigin = (origin: string) => (isNetwork(origin) ? isFrom(origin) : match("iifname", "==", origin));
 const isToOrigin = (origin: string) => (isNetwork(origin) ? isTo(origin) : match("oifname", "==", origin));
 
-/** The host's addresses on the mesh, by the header that carries them. */
+/** Returns the host's addresses on the mesh, grouped by nftables protocol: `ip` or `ip6`. */
 const ownAddressesOf = ({ hidden, exposed, gateways }: IngressGuard) =>
   Map.groupBy(new Set([...hidden, ...[...exposed, ...gateways].map(({ address }) => address)]), protocolOf);
 
 const bridgesOf = (addresses: readonly BridgeAddress[]) => [...new Set(addresses.map(({ bridge }) => bridge))];
 const isNotOn = (addresses: readonly BridgeAddress[]) =>
   bridgesOf(addresses).map((bridge) => match("iifname", "!=", bridge));
-/** The host is a gateway only for its own containers. */
+/**
+ * Whether the host has a gateway address that only its own containers may reach. On a dedicated node, the whole mesh
+ * reaches it.
+ */
 export const hasPrivateGateway = ({ gateways, isNode }: Pick<IngressGuard, "gateways" | "isNode">): boolean =>
   gateways.length > 0 && !isNode;
 
-/** The host translates connections from the mesh to its published ports, and sends them back into the mesh. */
+/**
+ * Whether the host does hairpin NAT: it translates connections from the mesh to its published ports, and sends them
+ * back into the mesh.
+ */
 const hasHairpins = ({ published, exitAddresses, gateways }: IngressGuard) =>
   published.IPv4.length > 0 && exitAddresses.length + gateways.length > 0;
-/** Replies to the host need neighbour discovery, and the bridge forgets groups whose queries get no answer. */
+/**
+ * Matches the ICMPv6 messages that the host must accept even if it is not exposed. Replies to the host need neighbour
+ * discovery, and the bridge forgets a multicast group whose queries get no answer.
+ */
 const isDiscovery = match("icmpv6 type", "==", ["nd-neighbor-solicit", "nd-neighbor-advert", "mld-listener-query"]);
 
 const isOwnContainer = match("meta mark &", "==", ownContainerMark);
@@ -147,7 +202,41 @@ function gatewayClientRules({ gateways }: IngressGuard, isClient: Rule): readonl
   return bridgesOf(gateways).map((bridge) => [match("iifname", "==", bridge), ...isClient, accept]);
 }
 
-/** To the rest of the mesh, the host is as closed as without its gateways. */
+const kubeletPort = 10_250;
+/** The default of the API server's `--service-node-port-range`. */
+const nodePorts = { from: 30_000, to: 32_767 };
+
+/** The addresses by which the cluster knows a host with the node role. */
+const nodeRoleAddresses = ({ hasNodeRole, gateways }: IngressGuard) =>
+  gateways.flatMap(({ bridge, address }) => (hasNodeRole && bridge === overlayBridge ? address : []));
+/**
+ * Matches connections to a NodePort. It checks the port range, because Docker also translates connections to this
+ * address for its published ports.
+ */
+const wasToNodePort = (address: string): Rule => [
+  fromDefault,
+  isTranslated,
+  ...wasTo(address),
+  match("meta l4proto", "==", ["tcp", "udp", "sctp"]),
+  match("ct original proto-dst", "==", nodePorts),
+];
+
+/**
+ * Opens the kubelet and the NodePorts at the node's address. If the host is exposed, all ports are opened there, so
+ * that pods with `hostNetwork` are reachable. That is safe because the host's programs are open to the mesh anyway.
+ */
+function nodeRoleRules(guard: IngressGuard): readonly Rule[] {
+  const isExposed = guard.exposed.some(({ bridge }) => bridge === overlayBridge);
+  return nodeRoleAddresses(guard).flatMap((address) => [
+    [fromDefault, isTo(address), ...(isExposed ? [] : [match("tcp dport", "==", kubeletPort)]), accept],
+    [...wasToNodePort(address), accept],
+  ]);
+}
+
+/**
+ * Drops packets to the gateway addresses unless they come from this host's containers, so that a gateway does not open
+ * the host to the mesh.
+ */
 function privateGatewayRules({ gateways, exposed }: IngressGuard): readonly Rule[] {
   const isForeign = [fromMesh, match("meta mark &", "!=", ownContainerMark)];
   return [
@@ -158,7 +247,10 @@ function privateGatewayRules({ gateways, exposed }: IngressGuard): readonly Rule
   ];
 }
 
-/** Before connection tracking: the answer to a forged packet would count as that of a connection, and enter the mesh. */
+/**
+ * Drops packets from outside that fail the reverse path check. This must happen before connection tracking: otherwise
+ * the reply to a forged packet would count as part of a connection, and enter the mesh.
+ */
 function arrivingRules(guard: IngressGuard): readonly Rule[] {
   const named = Object.values(guard.origins).flat().filter(isNetwork);
   const toLocal = match("fib daddr type", "==", "local");
@@ -167,7 +259,7 @@ function arrivingRules(guard: IngressGuard): readonly Rule[] {
     ...guard.ranges.flatMap((range) =>
       guard.delegated.length === 0
         ? [[isFrom(range), hasNoReturnRoute, forged]]
-        : // With br_netfilter, the frames of other plugins' bridges pass here too, and need no route.
+        : // With br_netfilter, frames on the bridges of other CNI plugins pass here too, and need no route.
           [
             [isFrom(range), toLocal, hasNoReturnRoute, forged],
             [isFrom(range), hasNoReturnRoute, notrack],
@@ -182,8 +274,9 @@ function arrivingRules(guard: IngressGuard): readonly Rule[] {
 }
 
 /**
- * A bridged frame in the host's name would be tracked as the host's own connection, and the input rules accept the replies to those. The
- * datapath process admits such a source from a host for which an admin has approved it.
+ * Drops frames from the mesh whose source is one of this host's addresses. Such a frame would be tracked as the host's
+ * own connection, and the input rules accept replies to those. The source check in the datapath process is not enough,
+ * because it lets such a frame through if an admin has approved that source for the sending host.
  */
 function ownSourceRules(guard: IngressGuard): readonly Rule[] {
   const own = [...ownAddressesOf(guard).values(), linkLocalOfMac(guard.mac)].flat();
@@ -194,12 +287,16 @@ function ownSourceRules(guard: IngressGuard): readonly Rule[] {
   ]);
 }
 
-/** Marks for the later chains. They are set after VPNs have overwritten the mark, and before destination NAT. */
+/**
+ * Sets packet marks for the later chains. These rules run after those of a VPN, which may overwrite the mark, and
+ * before destination NAT.
+ */
 function markingRules(guard: IngressGuard): readonly Rule[] {
   const ofOwnContainer = [fromMesh, match("meta priority", "==", priorityFor(ownContainerMark))];
   return [
     ...(guard.gateways.length > 0 ? [[...ofOwnContainer, addToMark(ownContainerMark)]] : []),
-    // The packet came by its plugin's interface.
+    // Mark a packet from an address that `weave-ipam` gave to another CNI plugin, if it arrived by that plugin's
+    // interface.
     ...Array.from(Map.groupBy(guard.delegated, protocolOf), ([protocol, addresses]) => [
       isOutside,
       match(`${protocol} saddr`, "==", addresses),
@@ -210,13 +307,14 @@ function markingRules(guard: IngressGuard): readonly Rule[] {
 }
 
 function forwardedRules(guard: IngressGuard): readonly Rule[] {
-  const delegatedIn = (range: string) => guard.delegated.filter((one) => protocolOf(one) === protocolOf(range));
+  const delegatedIn = (range: string) => guard.delegated.filter((address) => protocolOf(address) === protocolOf(range));
   return [
-    // The source is a public address afterwards, which only the sleeve carries.
+    // After hairpin NAT the source is a public address. Only weave's UDP tunnel (the sleeve) carries such packets, so
+    // mark the packet for that tunnel.
     ...(hasHairpins(guard) ? [[fromMesh, match("oifname", "==", anyBridge), isTranslated, addToMark(sleeveMark)]] : []),
     [fromMesh, match("oifname", "==", anyBridge), accept],
     [fromMesh, goto("leaving")],
-    // With br_netfilter, bridged frames pass this hook too.
+    // Accept frames that only cross another bridge of the host. With br_netfilter they pass this hook too.
     ...guard.openedBridges.map((name) => [match("iifname", "==", name), match("oifname", "==", name), accept]),
     ...ipFamilies
       .filter((family) => guard.opened[family].length > 0)
@@ -243,15 +341,17 @@ function forwardedRules(guard: IngressGuard): readonly Rule[] {
     ...Object.entries(guard.origins).flatMap(([bridge, origins]) =>
       origins.map((origin) => [match("oifname", "==", bridge), isFromOrigin(origin), accept]),
     ),
-    // route-guard.ts has checked their reverse path.
+    // Machines behind a two-way route may connect to containers. route-guard.ts has already checked the reverse path of
+    // their packets.
     ...guard.twoWay.map((network) => [match("oifname", "==", overlayBridge), match("ip saddr", "==", network), accept]),
     [notExposed],
   ];
 }
 
 /**
- * Connection tracking relates an ICMP error to the connection that it quotes, whoever sent it. An error from the mesh must not end a
- * connection that has no end there, or lower its MTU.
+ * Drops ICMP errors from the mesh about connections that have no end in the mesh. Connection tracking relates an error
+ * to the connection that it quotes, whoever sent it, so a member could otherwise end such a connection or lower its
+ * MTU.
  */
 function errorRules({ ranges, beyond }: IngressGuard): readonly Rule[] {
   const endsIn = (network: string) =>
@@ -262,26 +362,30 @@ function errorRules({ ranges, beyond }: IngressGuard): readonly Rule[] {
 }
 
 /**
- * Docker turns forwarding on for all interfaces, and publishes its ports on all addresses. A tracked connection is no permission by
- * itself, because frames that only cross the bridge are tracked too (decision 0140). A reply needs the reason for which `forwardedRules`
- * would have admitted its request.
+ * Decides which packets may leave the mesh through this host. The rules are needed because Docker turns forwarding on
+ * for all interfaces, and publishes its ports on all addresses. Being part of a tracked connection is not enough,
+ * because frames that only cross the bridge are tracked too (features/sources/README.md#source-checks). So a reply
+ * passes only if `forwardedRules` would have admitted its request into the mesh.
  */
 function leavingRules(guard: IngressGuard): readonly Rule[] {
   const fromRange = guard.ranges.filter((range) => protocolOf(range) === "ip").map(isFrom);
   return [
     [isRelated, jump("errors")],
-    // A client in the mesh needs one of the later rules for each packet, so `weave hide` ends its connections.
+    // Accept only the reply direction here. Each packet of a client in the mesh must match a later rule, so that
+    // `weave hide` ends its connections.
     [match("ct direction", "==", "reply"), isTranslated, accept],
     ...masqueradedReplyRules(guard),
     ...guard.hidden.map((address) => [...wasTo(address), notExposed]),
     ...gatewayClientRules(guard, [isOwnContainer]),
-    // Not the ports that are published only at 127.0.0.1 or in the LAN, and not ClusterIPs, which each pod's own node translates.
+    // Accept translated connections only if they were addressed to the host's mesh address. That excludes ports
+    // published only at 127.0.0.1 or in the LAN, and ClusterIPs, which each pod's own node translates.
     ...[...guard.exposed, ...(guard.isNode ? guard.gateways : [])].map(({ bridge, address }) => [
       match("iifname", "==", bridge),
       isTranslated,
       ...wasTo(address),
       accept,
     ]),
+    ...nodeRoleAddresses(guard).map((address) => [...wasToNodePort(address), accept]),
     ...guard.sites.map((network) => [fromDefault, isTranslated, ...wasTo(network), accept]),
     ...guard.exitAddresses.map((address) => [fromDefault, ...fromRange, ...wasTo(address), accept]),
     ...guard.announced.map((network) => [fromDefault, ...fromRange, match("ip daddr", "==", network), accept]),
@@ -295,9 +399,10 @@ function leavingRules(guard: IngressGuard): readonly Rule[] {
 }
 
 /**
- * A member can forge a bridged frame in an origin's name. The host masquerades only requests that it has routed in from outside
- * (gateway.ts), so a reply to the host's own address shows that the request was real. Where the host does not masquerade, containers
- * reply by their gateway or by a route, which `leavingRules` admits without connection tracking.
+ * Accepts replies to the sources that `--from` allows, but only if the host has masqueraded the request. A member can
+ * forge a bridged frame with such a source. The host masquerades only requests that it has routed in from outside
+ * (gateway.ts), so a reply to the host's own address proves that the request was real. Where the host does not
+ * masquerade, containers reply via their gateway or a route, which `leavingRules` admits without connection tracking.
  */
 function masqueradedReplyRules(guard: IngressGuard): readonly Rule[] {
   const toOrigins = (protocol: string) =>
@@ -316,40 +421,53 @@ function masqueradedReplyRules(guard: IngressGuard): readonly Rule[] {
   );
 }
 
-/** Machines that may connect to the containers of one network do not reach the host's addresses on the others. */
+/**
+ * Lets machines that may connect to the containers of one network reach the host's addresses on that network, but not
+ * those on other networks.
+ */
 function originRules({ origins, twoWay, exposed, gateways }: IngressGuard, range: string): readonly Rule[] {
   const isOfFamily = (network: string) => protocolOf(network) === protocolOf(range);
   const admitting = (bridge: string, source: Rule): Rule => {
-    const others = [...exposed, ...gateways].filter((one) => one.bridge !== bridge && isOfFamily(one.address));
-    return [isOutside, ...source, isTo(range), ...others.map(({ address }) => isNot("daddr", address)), accept];
+    const elsewhere = [...exposed, ...gateways].filter((held) => held.bridge !== bridge && isOfFamily(held.address));
+    return [isOutside, ...source, isTo(range), ...elsewhere.map(({ address }) => isNot("daddr", address)), accept];
   };
   const sites = protocolOf(range) === "ip" ? twoWay : [];
   return [
     ...Object.entries(origins).flatMap(([bridge, named]) =>
-      named.filter((one) => !isNetwork(one) || isOfFamily(one)).map((one) => admitting(bridge, [isFromOrigin(one)])),
+      named
+        .filter((origin) => !isNetwork(origin) || isOfFamily(origin))
+        .map((origin) => admitting(bridge, [isFromOrigin(origin)])),
     ),
     ...sites.map((network) => admitting(overlayBridge, [match("ip saddr", "==", network)])),
   ];
 }
 
-/** Linux accepts a packet for any of its addresses on any interface (RFC 1122, 3.3.4.2). */
+/**
+ * Filters packets that are addressed to the host itself. The rules check the interface, because Linux accepts a packet
+ * for any of its addresses on any interface (RFC 1122, 3.3.4.2).
+ */
 function deliveredRules(guard: IngressGuard): readonly Rule[] {
   const isNotToMesh = (range: string) =>
-    [range, ...guard.hidden].filter((one) => protocolOf(one) === protocolOf(range)).map((one) => isNot("daddr", one));
+    [range, ...guard.hidden]
+      .filter((address) => protocolOf(address) === protocolOf(range))
+      .map((address) => isNot("daddr", address));
   return [
-    // No later rule drops these (decision 0136). VXLAN has no replies, so it would meet most of them.
+    // Accept outside traffic to non-mesh addresses early, because no later rule drops it (decision 0136). VXLAN packets
+    // are never replies, so they would otherwise traverse most rules.
     ...guard.ranges.map((range) => [isOutside, ...isNotToMesh(range), accept]),
     [fromMesh, isRelated, jump("errors")],
-    // The kernel also acts on an error that connection tracking relates to nothing, whichever socket or destination it quotes.
+    // Drop ICMP errors that belong to no tracked connection. The kernel would still act on them, whichever socket or
+    // destination they quote.
     ...[match("icmp type", "==", errors4), match("icmpv6 type", "==", errors6)].map((isError) => [
       fromMesh,
       match("ct state", "==", "invalid"),
       isError,
       forged,
     ]),
-    // Only replies to the host's own connections. Broadcasts that the bridge passes on are tracked although the host drops its copy,
-    // so a member can make any exchange of broadcasts look established.
-    // Connection tracking ignores the link of a link-local address, so a request from one may have been forged on any link.
+    // Accept replies, but only to the host's own unicast connections. Broadcasts that the bridge passes on are tracked
+    // although the host drops its copy, so a member can make any exchange of broadcasts look established. IPv6
+    // link-local addresses are excluded too: connection tracking ignores their link, so the request may have been
+    // forged on any link.
     ...[isIpv4, isNot("daddr", linkLocalIpv6)].map((isUnambiguous) => [
       match("ct direction", "==", "reply"),
       isUnambiguous,
@@ -357,11 +475,12 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
       accept,
     ]),
     [match("iifname", "==", "lo"), accept],
-    // spoof-rules.ts has dropped all but DNS.
+    // Accept packets to the host's link-local address. spoof-rules.ts has already dropped all of them except DNS.
     [isTo(linkLocalAddress), accept],
     ...guard.sites.map((network) => [fromDefault, ...wasTo(network), accept]),
     ...Array.from(new Set(guard.published.IPv6), (bridge) => [match("iifname", "==", bridge), isDiscovery, accept]),
     [fromMesh, ...isNotOn([...guard.exposed, ...guard.gateways]), notExposed],
+    ...nodeRoleRules(guard),
     ...(hasPrivateGateway(guard) ? privateGatewayRules(guard) : []),
     ...guard.hidden.map((address) => [isTo(address), notExposed]),
     [isTranslated, accept],
@@ -373,7 +492,10 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
   ];
 }
 
-/** Names have IPv6 addresses too. A program that tries one by the host's default route must get to the IPv4 address at once. */
+/**
+ * Resets the host's TCP connections to the mesh's IPv6 range if they would leave by another interface. Container names
+ * have IPv6 addresses too, and a program that tries one via the default route must fall back to IPv4 at once.
+ */
 function sentRules({ ranges, delegated }: IngressGuard): readonly Rule[] {
   const elsewhere = [toOutside, match("oifname", "!=", "lo"), match("meta l4proto", "==", "tcp")];
   const ipv6 = delegated.length > 0 ? [] : ranges.filter((range) => protocolOf(range) === "ip6");
@@ -381,8 +503,9 @@ function sentRules({ ranges, delegated }: IngressGuard): readonly Rule[] {
 }
 
 /**
- * Tailscale tries every address of a host as an endpoint, and prefers private ones. Its tunnel would then run through the mesh, which runs
- * through that tunnel. Its datagrams have this mark.
+ * Keeps Tailscale's datagrams, which have this mark, out of the mesh. Tailscale tries every address of a host as an
+ * endpoint, and prefers private ones. Its tunnel would then run through the mesh, which itself runs through that
+ * tunnel.
  */
 const tailscaleLoopRule: Rule = [
   match("oifname", "==", anyBridge),
@@ -391,7 +514,10 @@ const tailscaleLoopRule: Rule = [
   drop("loop"),
 ];
 
-/** Origins have a route to the mesh's range, but none to the DNS server's link-local address. */
+/**
+ * Redirects DNS queries that the sources allowed by `--from` send to the host's mesh address. These machines have a
+ * route to the mesh's range, but none to the DNS server's link-local address.
+ */
 function dnsRules({ origins, dnsAddresses }: IngressGuard): readonly Rule[] {
   return (origins[overlayBridge] ?? [])
     .filter((origin) => !isNetwork(origin) || protocolOf(origin) === "ip")
@@ -404,9 +530,10 @@ function dnsRules({ origins, dnsAddresses }: IngressGuard): readonly Rule[] {
 
 export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
   const own = [...guard.exposed, ...guard.gateways].map(({ address }) => address);
-  const served = guard.isNode ? [...own, ...guard.approved] : guard.exitAddresses;
+  const hasKubeProxy = guard.isNode || guard.hasNodeRole;
+  const served = [...(hasKubeProxy ? [...own, ...guard.approved] : []), ...(guard.isNode ? [] : guard.exitAddresses)];
   const uTurns =
-    guard.isNode || hasHairpins(guard) ? uTurnChains(guard.mac, served.map(wasTo), hasHairpins(guard)) : undefined;
+    hasKubeProxy || hasHairpins(guard) ? uTurnChains(guard.mac, served.map(wasTo), hasHairpins(guard)) : undefined;
   const chains = [
     { name: "errors", rules: errorRules(guard) },
     { name: "leaving", rules: leavingRules(guard) },
@@ -420,8 +547,10 @@ export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
     }),
     ...(uTurns?.packets ?? []),
   ];
-  // With br_netfilter the hook `prerouting` has run already, and the mark counts. Otherwise the priority does.
-  // The stage `frame_to_host` has already dropped the frames whose priority marks them as misaddressed (spoof-rules.ts).
+  // Tag frames from this host's containers in both the mark and the priority. With br_netfilter, the inet hook
+  // `prerouting` has already run, so later rules use the mark. Without it, `markingRules` sets the mark from the
+  // priority. Overwriting the priority is safe: spoof-rules.ts uses it to flag misaddressed frames, but the stage
+  // `frame_to_host` has already dropped those.
   const mark = [addToMark(ownContainerMark), assign("meta priority", priorityFor(ownContainerMark))];
   const marking = stageChains({ frame_marks: [[match("iifname", "==", `${namePrefix}*`), ...mark]] });
   return [

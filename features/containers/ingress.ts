@@ -1,17 +1,20 @@
-/** Keeps the guard of features/containers/ingress-rules.ts in step with the host's addresses on the mesh, its routes, and `weave expose --from`. */
+/**
+ * Keeps the firewall rules of ingress-rules.ts in step with the host's addresses on the mesh, its routes, and
+ * `weave expose --from`.
+ */
 
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import { jsonIn } from "../../base/fields.ts";
 import { ipFamilies } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { overlayBridge } from "../../host/bridge.ts";
+import { jsonIn } from "../../base/json/values.ts";
+import { overlayBridge } from "../../host/devices/bridge.ts";
+import { bridgeOf, networkOfBridge } from "../../host/devices/network-devices.ts";
 import { mainTableRule } from "../../host/kernel/routing-rules.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { listLinks } from "../../host/netlink/link.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import { bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
 import { hasChain } from "../../host/nftables/listing.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
@@ -39,16 +42,19 @@ import { allowUTurns } from "./u-turn-port.ts";
 
 type IngressDeps = FeatureContext & {
   readonly networks: Pick<Networks, "here">;
-  /** Weave is the pod network of this Kubernetes node. */
+  /** Whether the host is a dedicated Kubernetes node, with weave as its pod network. */
   readonly isNode: boolean;
-  /** `RunPaths.forwarding` */
+  /** The file that records the interfaces on which weave has turned on forwarding (`RunPaths.forwarding`). */
   readonly forwardingFile: string;
 };
 
 export type Destinations = Pick<IngressGuard, "announced" | "twoWay" | "sites" | "approved" | "exitAddresses">;
 
 const keyPrefix = "expose/from/";
-/** After the rules of gateway-routes.ts, which keep containers with `--route` in their subnets. */
+/**
+ * The priority of the routing rules that lead to the bridges. They come after the rules of gateway-routes.ts, which
+ * keep containers with `--route` in their subnets.
+ */
 const bridgesPriority = 6792;
 const protection = "the ingress guard of the mesh";
 
@@ -57,9 +63,9 @@ export class Ingress {
   readonly warningKind = "configuration";
   readonly isNode: boolean;
   readonly #deps: IngressDeps;
-  /** `weave launch --expose-from`, for the default network. */
+  /** The interfaces and networks of `weave launch --expose-from`. They apply to the default network. */
   readonly #origins: readonly string[];
-  /** The networks to which this host forwards. Subnet routes set it. */
+  /** Returns the networks to which this host forwards. features/subnet-routes replaces this function. */
   routes = async (): Promise<Destinations> => ({
     announced: [],
     twoWay: [],
@@ -67,14 +73,20 @@ export class Ingress {
     approved: [],
     exitAddresses: [],
   });
-  /** Called when `originsOf` has changed. Subnet routes set it. */
+  /** Called when the result of `originsOf` has changed. features/subnet-routes replaces this function. */
   originsChanged = (): void => {};
-  /** The bridges to which this host forwards the ports of `weave publish`. That feature sets it. */
+  /** The bridges to which this host forwards the ports of `weave publish`. features/publish sets this field. */
   published: Interfaces = noInterfaces;
-  /** As of the last `apply`. `isExit`: the host has a public address and the route `default`. `bridges`: it is its own containers' gateway there. */
+  /**
+   * The host's gateway roles as of the last `apply`. `isExit` is true if the host has a public address and the route
+   * `default`. `bridges` lists the bridges on which the host is its own containers' gateway.
+   */
   gatewayFor: { readonly isExit: boolean; readonly bridges: readonly string[] } = { isExit: false, bridges: [] };
   readonly #servesDns: boolean;
-  /** The guard depends on the host's other interfaces. */
+  /**
+   * Whether the host forwards for the mesh. The rules then depend on its other interfaces, and are rewritten when those
+   * change.
+   */
   #isForwarding = false;
 
   constructor(deps: IngressDeps, origins: readonly string[], servesDns: boolean) {
@@ -91,7 +103,10 @@ export class Ingress {
     return this.apply();
   }
 
-  /** Call it before a bridge gets an address, and after it lost one. @throws HOST_NFTABLES_REFUSED */
+  /**
+   * Rewrites the firewall rules. Call it before a bridge gets an address, and after a bridge has lost one.
+   * @throws HOST_NFTABLES_REFUSED
+   */
   readonly apply = coalesced(async () => {
     const ipam = this.#deps.ipam();
     const own = ipam.allocations.filter(
@@ -99,8 +114,8 @@ export class Ingress {
     );
     if (own.length === 0 || ipam.mode === "routed") return this.#removeUnlessAddressed();
     const { range = this.#deps.settings().range, ipv6Prefix } = ipam;
-    const delegated = ipam.allocations.flatMap((one) =>
-      one.owner.container.startsWith(cniPrefix) ? one.addresses : [],
+    const delegated = ipam.allocations.flatMap((allocation) =>
+      allocation.owner.container.startsWith(cniPrefix) ? allocation.addresses : [],
     );
     const hidden = isHostExposed(this.#deps.store)
       ? []
@@ -121,10 +136,10 @@ export class Ingress {
       .filter(({ address }) => !cidrContains(range, address));
     const beyond = outsideRange.map(subnetOf).map(formatCidr);
     await this.#declare({
-      // Only `weave publish` gives a host that is not exposed an IPv6 address.
+      // A host that is not exposed has an IPv6 address only for `weave publish`. Otherwise list only its IPv4 address.
       hidden: this.published.IPv6.length > 0 ? onBridges(hidden).map(({ address }) => address) : textsOf(hidden),
       published: this.published,
-      exposed: onBridges(own.filter((one) => !hidden.includes(one) && !gateways.includes(one))),
+      exposed: onBridges(own.filter((allocation) => !hidden.includes(allocation) && !gateways.includes(allocation))),
       dnsAddresses: this.#servesDns ? textsOf(own.filter(({ owner }) => owner.interface === overlayBridge)) : [],
       ranges: rangesOf({ range, ipv6Prefix }),
       beyond,
@@ -132,13 +147,17 @@ export class Ingress {
       origins: Object.fromEntries(own.map(({ owner }) => [owner.interface, this.originsOf(owner.interface)])),
       gateways: onBridges(gateways),
       isNode: this.isNode,
+      hasNodeRole: this.#deps.hasNodeRole(this.#deps.self),
       mac: this.#deps.mac,
       ...(await this.routes()),
     });
     await this.#keepFromVpns([...rangesOf({ range, ipv6Prefix }), ...beyond]);
   });
 
-  /** The bridges' routes are in the main table, which a VPN's rule may hide. */
+  /**
+   * Adds routing rules that look up these networks in the main table, which has the bridges' routes. A VPN's rule might
+   * otherwise capture them.
+   */
   #keepFromVpns(networks: readonly string[]): Promise<void> {
     const routingRules = networks.map((to) => ({ ...mainTableRule(bridgesPriority, to), isOnlyBeforeCatchAll: true }));
     return this.#deps.kernel.set("routes to the bridges", { claims: { ruleTables: [mainTable] }, routingRules });
@@ -146,7 +165,8 @@ export class Ingress {
 
   async #declare(guard: Omit<IngressGuard, "opened" | "openedBridges">): Promise<void> {
     const origins = Object.values(guard.origins).flat();
-    // A network, a client, or a server that a gateway's containers call may be behind any interface.
+    // Forward on all interfaces if the other end may be behind any of them: a routed network, a client of a published
+    // port, or a server that local containers call.
     const needsAll =
       hasPrivateGateway(guard) || guard.announced.length + guard.published.IPv4.length > 0 || origins.some(isNetwork);
     this.#isForwarding = needsAll || origins.length > 0;
@@ -171,8 +191,10 @@ export class Ingress {
       },
     );
     this.gatewayFor = { isExit: guard.exitAddresses.length > 0, bridges: guard.gateways.map(({ bridge }) => bridge) };
-    // A node's TAP device always allows them (router/network.ts).
-    if (!this.isNode) await allowUTurns(this.gatewayFor.isExit && guard.published.IPv4.length > 0);
+    // Switch hairpin mode on the TAP device, except on a dedicated Kubernetes node, where it is always on
+    // (router/network/network.ts).
+    if (!this.isNode)
+      await allowUTurns(guard.hasNodeRole || (this.gatewayFor.isExit && guard.published.IPv4.length > 0));
   }
 
   warnings(): readonly string[] {
@@ -185,20 +207,26 @@ export class Ingress {
     return [...new Set([...(bridge === overlayBridge ? this.#origins : []), ...this.storedOriginsOf(bridge)])];
   }
 
-  /** The origins from `weave expose --from`, without those of the router's options. */
+  /** Returns the interfaces and networks from `weave expose --from`, without those of `weave launch --expose-from`. */
   storedOriginsOf(bridge: string): readonly string[] {
     const stored = jsonIn(this.#deps.store.get(keyPrefix + bridge));
     return Array.isArray(stored) ? stored.map(String).filter(isOrigin) : [];
   }
 
-  /** Replaces the stored origins of a bridge; `apply` puts them in force. */
+  /**
+   * Stores the interfaces and networks that may connect to a bridge's containers. They take effect with the next
+   * `apply`.
+   */
   setOrigins(bridge: string, origins: readonly string[]): void {
     const value = origins.length === 0 ? undefined : utf8Encode(JSON.stringify(origins));
     this.#deps.store.write([{ key: keyPrefix + bridge, value }]);
     this.originsChanged();
   }
 
-  /** A router that lost its state does not know the addresses that the bridges still have. */
+  /**
+   * Removes the firewall rules, unless a bridge still has an address. Asking IPAM is not enough, because IPAM does not
+   * know the bridges' addresses after the router has lost its state.
+   */
   async #removeUnlessAddressed(): Promise<void> {
     const networks = (await hasChain(ingressTable, "input_access")) ? this.#deps.networks.here() : [];
     for (const network of networks) if ((await listAddresses(bridgeOf(network))).length > 0) return;
@@ -207,7 +235,7 @@ export class Ingress {
   }
 }
 
-/** @throws API_REQUEST_INVALID */
+/** Refuses invalid values of `--from`, and more than `originsMax` of them. @throws API_REQUEST_INVALID */
 export function assertOrigins(origins: readonly string[]): void {
   const wrong = origins.find((text) => !isOrigin(text));
   if (wrong === undefined && origins.length <= originsMax) return;

@@ -1,11 +1,13 @@
 /**
- * Writes what the features want inside containers' network namespaces: routes, routing rules, sysctls and nftables tables (decision 0168).
- * A namespace is entered when a plan for it has changed, and once after each launch. It belongs to its container, so it is not watched.
+ * Writes the state that features declare inside containers' network namespaces: routes, routing rules, sysctls and
+ * nftables tables (features/containers/README.md#state-inside-a-container). Each feature describes what it needs in a
+ * namespace by a *plan*. The router enters a namespace when a plan for it has changed, and once after each launch. It
+ * does not watch a namespace for changes, because the namespace belongs to its container.
  */
 import { isDeepStrictEqual } from "node:util";
 import { getOrCreate } from "../../base/maps.ts";
-import type { InterfaceIn } from "../../host/attached-interface.ts";
-import { sandboxOf } from "../../host/attachment.ts";
+import type { InterfaceIn } from "../../host/containers/attached-interface.ts";
+import { sandboxOf } from "../../host/containers/attachment.ts";
 import { hostError } from "../../host/error.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
@@ -18,47 +20,62 @@ import type { Outcome } from "./life-cycle/effects.ts";
 
 /** A feature's part of the state in each container's namespace. */
 export interface NamespaceOwner<Plan = unknown> {
-  /** Completes "cannot set … in the container web". */
+  /** Names the state in error messages, in the form "cannot set NAME in the container web". */
   readonly name: string;
-  /** If true and the kernel refuses the state, the row's request fails, and a closed port stays closed. */
+  /** Whether the row must have this state. If the kernel then refuses it, the request fails and no port opens. */
   isRequiredBy?(row: EndpointRow): boolean;
-  /** A fallback of `states` is only a makeshift, so the first state is tried again. */
+  /** If true, the preferred state of `states` is retried after the kernel has accepted only a fallback. */
   readonly retriesAfterFallback?: boolean;
-  /** Plain data from which the state follows, for the rows of one namespace. Undefined: the owner wants nothing there. It must be cheap. */
+  /**
+   * Returns plain data that determines the state for the rows of one namespace, or undefined if the feature needs
+   * nothing there. The state is rewritten when the plan changes. This function must be cheap.
+   */
   plan(rows: readonly EndpointRow[]): Plan | undefined;
-  /** While this is false, an owner without a plan does not know its wishes yet, and the state of an earlier router stays. */
+  /**
+   * Returns false while the feature does not know its plans yet. An undefined plan then leaves the state of an earlier
+   * router in place.
+   */
   isReady?(): boolean;
-  /** The state for a plan, and then fallbacks in case the kernel refuses. Without a plan the state has only claims, and so removes. */
+  /**
+   * Returns the preferred state for a plan, followed by fallbacks in case the kernel refuses it. Without a plan, return
+   * a state that has only `claims`, which say which kernel objects the feature manages. Those objects are then removed.
+   */
   states(plan: Plan | undefined, entered: Entered): readonly KernelState[] | Promise<readonly KernelState[]>;
-  /** An owner with this function reports its failures itself. */
+  /** Called after each attempt to write the state. A feature that defines it must report failures itself. */
   written?(plan: Plan | undefined, rows: readonly EndpointRow[], result: WriteResult): void | Promise<void>;
 }
 
-/** A namespace as it is now. */
+/** A namespace that the router has entered, with its current interfaces. */
 export interface Entered extends Namespace {
-  /** By port, the interfaces that are there and are up. */
+  /** The weave interfaces that are in the namespace and up, keyed by port. */
   readonly interfaces: ReadonlyMap<string, InterfaceIn<EndpointRow>>;
 }
 
 export interface WriteResult {
-  /** One of the states is in force. */
+  /** Whether the kernel has accepted the preferred state or a fallback. */
   readonly isWritten: boolean;
-  /** Why the first state is not in force. */
+  /** Why the preferred state could not be written. */
   readonly refusal?: string | undefined;
 }
 
 interface Visit {
-  /** Those whose interfaces are in the namespace, or will be. */
+  /** The rows whose interfaces are in the namespace, or will be moved there. */
   readonly rows: readonly EndpointRow[];
-  /** Undefined: the namespace exists, but the router has no path to it. */
+  /** Undefined if the namespace exists, but the router has no path by which to enter it. */
   readonly entered: Entered | undefined;
 }
 
 const hiddenText = "the router sees no process and no file of the container's network namespace. Restart the container";
 
-/** In place of a plan: the namespace may have anything of this owner. */
+/**
+ * Stored in place of a plan when the router does not know which state of a feature a namespace has. It forces a
+ * rewrite.
+ */
 const unknown = Symbol();
-/** For changes that concern many containers, so that a container that starts does not wait for all of them. */
+/**
+ * The maximum number of namespaces that are updated concurrently when a change affects many containers. Without a
+ * limit, a starting container would have to wait for all these updates.
+ */
 const visitsAtOnce = 4;
 
 export class Namespaces implements Feature {
@@ -67,21 +84,21 @@ export class Namespaces implements Feature {
   readonly #kernel: ContainerKernel;
   readonly #configure: (port: string) => Promise<void>;
   readonly #owners: NamespaceOwner[] = [];
-  /** By port, each owner's plan that is in force. */
+  /** For each port, the plan of each feature that was last written into its namespace. */
   readonly #written = new Map<string, Map<NamespaceOwner, unknown>>();
   readonly #limited = atMost(visitsAtOnce);
-  /** By port, the visits that wait for `#limited`. */
+  /** The updates of namespaces that wait for a free slot in `#limited`, keyed by port. */
   readonly #queued = new Map<string, Promise<void>>();
-  /** The last listing of the host's namespaces. */
+  /** The paths of the host's network namespaces by their identity, as of the last listing. */
   #listed: ReadonlyMap<NetnsIdentity, string> = new Map();
   readonly #list = coalesced(async () => {
     this.#listed = await this.#kernel.namespacesByIdentity();
   });
-  /** The table's rows by their sandbox, and by the identity of their namespace. */
+  /** An index of the rows in `of`, keyed both by Docker's sandbox key and by the identity of their namespace. */
   #index: { readonly of: readonly EndpointRow[]; readonly rows: ReadonlyMap<string, EndpointRow[]> } | undefined;
   #state: "new" | "running" | "closed" = "new";
 
-  /** `configure` has `reconcile` called in the container's queue, and again after a failure. */
+  /** @param configure must call `reconcile` for the port in the container's queue, and call it again after a failure */
   constructor(rows: Rows, kernel: ContainerKernel, configure: (port: string) => Promise<void>) {
     this.#rows = rows;
     this.#kernel = kernel;
@@ -90,8 +107,9 @@ export class Namespaces implements Feature {
   }
 
   /**
-   * Call it before the features begin. Returns the function to call when the owner's plans may have changed although no row has.
-   * That function resolves when each container with a change has been tried. Do not wait for it in a hook, which runs in a container's queue.
+   * Registers a feature's state; call it before the features begin. Returns a function to call when the feature's plans
+   * may have changed although no row has. That function resolves after one attempt for each affected container. Do not
+   * await it in a hook, because hooks run in a container's queue.
    */
   declare<Plan>(owner: NamespaceOwner<Plan>): () => Promise<unknown> {
     this.#owners.push(owner);
@@ -99,7 +117,7 @@ export class Namespaces implements Feature {
     return () => this.#visitOutdated([owner]);
   }
 
-  /** Call it after the owners have begun. */
+  /** Starts to write into namespaces. Call it after all features that declare state have begun. */
   begin(): void {
     this.#state = "running";
     void this.#visitOutdated(this.#owners);
@@ -109,21 +127,28 @@ export class Namespaces implements Feature {
     this.#state = "closed";
   }
 
-  /** The port's namespace may lose, or may have lost, state that was written. */
+  /**
+   * Schedules a rewrite of all state in the port's namespace. Call it when the namespace may have lost state, or is
+   * about to.
+   */
   doubt(port: string): void {
     const written = this.#written.get(port) ?? new Map();
     for (const [owner, plan] of written) if (plan !== undefined) written.set(owner, unknown);
     void this.#configure(port);
   }
 
-  /** Call it in the container's queue. @throws HOST_NETLINK_REFUSED if the state of a required owner is not in force */
+  /**
+   * Writes the outdated state of all features into the port's namespace. Call it in the container's queue.
+   * @throws HOST_NETLINK_REFUSED if a required state (`isRequiredBy`) cannot be written
+   */
   async reconcile(port: string): Promise<Outcome> {
     const row = this.#rows.get(port);
     const group = row === undefined || this.#state === "closed" ? [] : this.#sharingWith(row);
     if (row === undefined || !this.#owners.some((owner) => this.#isOutdated(owner, group))) return { isDone: true };
     const visit = await this.#enter(row, group);
     if (visit === undefined) {
-      // Docker adds the first routes itself, so they must be removed even if the plan ends before the next visit.
+      // The namespace cannot be entered, so mark its state as unknown, which forces a later rewrite. Docker adds the
+      // first routes itself, and they must be removed even if the feature has no plan any more by then.
       for (const owner of this.#owners) if (owner.plan(group) !== undefined) this.#note([row], owner, unknown);
       return { isDone: true };
     }
@@ -137,7 +162,7 @@ export class Namespaces implements Feature {
     return { isDone: failures.length === 0, problem: failures.find(({ owner }) => !owner.written)?.text };
   }
 
-  /** Returns why the owner's state is not in force. */
+  /** Writes one feature's state into a namespace. Returns the reason if that failed, and otherwise undefined. */
   async #write(owner: NamespaceOwner, { rows, entered }: Visit): Promise<string | undefined> {
     const plan = owner.plan(rows);
     const hidden = { isWritten: plan === undefined, refusal: plan === undefined ? undefined : hiddenText };
@@ -164,7 +189,10 @@ export class Namespaces implements Feature {
     return { isWritten: refusal === undefined, refusal };
   }
 
-  /** Undefined: the row's container has ended, or Docker has not created its namespace yet. */
+  /**
+   * Finds the row's namespace and its interfaces. Returns undefined if the container has exited, or Docker has not
+   * created its namespace yet.
+   */
   async #enter(row: EndpointRow, group: readonly EndpointRow[]): Promise<Visit | undefined> {
     const namespace = await this.#find(row);
     if (namespace === undefined) {
@@ -172,8 +200,9 @@ export class Namespaces implements Feature {
       return exists ? { rows: group, entered: undefined } : undefined;
     }
     const found = await this.#kernel.interfacesIn(namespace.netns, group);
-    // A new namespace may have the identity of one that has just ended, and whose rows are still there.
-    const rows = group.filter((other) => !other.inside || found.some(({ attachment }) => attachment === other));
+    // Leave out rows whose interface is not here. A new namespace may reuse the identity of a deleted one whose rows
+    // are still in the table.
+    const rows = group.filter((sharing) => !sharing.inside || found.some(({ attachment }) => attachment === sharing));
     const interfaces = new Map(found.filter(({ isUp }) => isUp).map((link) => [link.attachment.hostInterface, link]));
     return rows.includes(row) ? { rows, entered: { ...namespace, interfaces } } : undefined;
   }
@@ -189,7 +218,8 @@ export class Namespaces implements Feature {
     };
     const known = (await verified(netns)) ?? (await verified(this.#listed.get(identity)));
     if (known !== undefined) return known;
-    // The path was that of a process or of a plugin's open file, and has ended.
+    // The recorded path of the namespace is gone, because it belonged to a process or to a plugin's open file. Search
+    // all namespaces for the one with the row's identity.
     await this.#list();
     return verified(this.#listed.get(identity));
   }
@@ -198,21 +228,22 @@ export class Namespaces implements Feature {
     const left = [...removed, ...put.filter((row) => namespaceKeysOf(row).length === 0)];
     for (const { hostInterface } of left) this.#written.delete(hostInterface);
     if (this.#state !== "running") return;
-    // The plans are compared when the request that changed the rows has ended.
+    // `#configure` waits in the container's queue, so the plans are compared after the request that changed the rows
+    // has finished.
     const concerned = [
       ...put.filter((row) => namespaceKeysOf(row).length > 0),
-      // For a removed row this ends the retries.
+      // Include the removed row itself, so that the pending retries for its port end.
       ...removed.flatMap((row) => [row, ...this.#sharingWith(row)]),
     ];
     for (const { hostInterface } of concerned) void this.#configure(hostInterface);
   }
 
-  /** O(rows). */
+  /** Updates each namespace in which the state of one of these features is outdated. O(rows). */
   #visitOutdated(owners: readonly NamespaceOwner[]): Promise<unknown> {
     const rows = this.#state === "running" ? this.#rows.all() : [];
     const outdated = rows.filter((row) => owners.some((owner) => this.#isOutdated(owner, this.#sharingWith(row))));
     const visit = async (port: string) => {
-      // After `getOrCreate` has stored this call's promise.
+      // Yield once, so that `getOrCreate` has stored this call's promise before the next line deletes it.
       await Promise.resolve();
       this.#queued.delete(port);
       return this.#configure(port);
@@ -235,21 +266,23 @@ export class Namespaces implements Feature {
       if (this.#rows.get(port) !== undefined) getOrCreate(this.#written, port, () => new Map()).set(owner, plan);
   }
 
-  /** The table's rows with the same namespace, ordered by port. Empty if the row has none yet. */
+  /** Returns all rows that share this row's namespace, ordered by port. Empty if the row has no namespace yet. */
   #sharingWith(row: EndpointRow): readonly EndpointRow[] {
     const all = this.#rows.all();
     if (this.#index?.of !== all) {
       const rows = new Map<string, EndpointRow[]>();
-      for (const other of all) for (const name of namespaceKeysOf(other)) getOrCreate(rows, name, () => []).push(other);
+      for (const listed of all)
+        for (const name of namespaceKeysOf(listed)) getOrCreate(rows, name, () => []).push(listed);
       this.#index = { of: all, rows };
     }
     const direct = (of: EndpointRow) => namespaceKeysOf(of).flatMap((name) => this.#index?.rows.get(name) ?? []);
-    // In two steps: a row of `weave attach` has no sandbox, and a new one of Docker has no identity yet.
+    // Look up the related rows, and then the rows related to those. A row of `weave attach` has no sandbox key and a
+    // new Docker row has no namespace identity yet, so only a third row with both keys links the two.
     return [...new Set(direct(row).flatMap(direct))].sort((a, b) => (a.hostInterface < b.hostInterface ? -1 : 1));
   }
 }
 
-/** The interface of a port, for an owner that cannot do without it. @throws if it is down */
+/** Returns the container's interface that belongs to a port. @throws if the interface is down or missing */
 export function interfaceOf({ interfaces }: Entered, port: string): InterfaceIn<EndpointRow> {
   const found = interfaces.get(port);
   if (found === undefined)
@@ -257,7 +290,7 @@ export function interfaceOf({ interfaces }: Entered, port: string): InterfaceIn<
   return found;
 }
 
-/** The names by which a row knows its namespace. */
+/** Returns the known identifiers of a row's namespace: Docker's sandbox key, and the namespace's identity. */
 function namespaceKeysOf(row: EndpointRow): readonly string[] {
   return [sandboxOf(row), row.inside?.identity].filter((key) => key !== undefined);
 }

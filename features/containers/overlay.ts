@@ -4,7 +4,7 @@ import type { AddressRequest } from "../../api/address-notation.ts";
 import type { ReadyView } from "../../api/status.ts";
 import type { Cidr } from "../../base/address.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { carriesIpv6 } from "../../host/sysctl.ts";
+import { carriesIpv6 } from "../../host/devices/sysctl.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -35,31 +35,38 @@ export function overlayOfRouter(parts: OverlayParts) {
     networks,
     /** The default MTU of containers' interfaces. */
     mtu,
-    /** The bridge's. */
+    /** The MAC of this host's bridges. */
     mac: parts.mac,
     /** The default subnet for addresses. */
     subnet: (): Cidr => parts.settings().defaultSubnet,
     /** The range of all addresses of the mesh. */
     range: (): Cidr => parts.settings().range,
-    /** Undefined until the mesh has one. */
+    /** Returns the mesh's IPv6 prefix, or undefined until the mesh has one. */
     ipv6Prefix: () => parts.ipam().ipv6Prefix,
     /**
-     * Creates a separate network unless it exists, and returns its subnet. For the default network, which is also `undefined`, `subnet`
-     * is the part of the range to use.
+     * Creates a separate network unless it exists, and returns its subnet. If `name` is undefined or names the default
+     * network, nothing is created, and `subnet` selects the part of the mesh's range to use.
      * @throws NETWORK_INVALID, NETWORK_REFUSED
      */
     async ensureNetwork(name = defaultNetworkName, subnet: Cidr | undefined, signal: AbortSignal): Promise<Cidr> {
       if (name === defaultNetworkName) return subnet ?? networks.get(name).subnet;
       return (await networks.create(name, subnet, signal)).subnet;
     },
-    /** Containers on different hosts share no segment. */
+    hasNodeRole: () => parts.hasNodeRole(parts.self),
+    /** Whether the mesh is routed, so that containers on different hosts share no Ethernet segment. */
     isRouted: () => parts.ipam().mode === "routed",
-    /** The networks of a pod's annotation, as `Attachment.podRoutes`. @throws POLICY_POD_UNKNOWN, and as `podRoutesOf` */
+    /**
+     * Returns the networks in a pod's annotation `weave.route`, for `Attachment.podRoutes`.
+     * @throws POLICY_POD_UNKNOWN, and as `podRoutesOf`
+     */
     podRoutes: async (pod: string, signal: AbortSignal) =>
       podRoutesOf(await parts.policy.routeOf(pod, signal), parts.ipam().mode === "routed"),
-    /** An address of the host itself. `masquerade`: containers' traffic beyond the mesh gets the host's address. */
+    /** Gives the host a gateway address for containers, and returns it; see `Exposure.gateway`. */
     gateway: exposure.gateway.bind(exposure),
-    /** Addresses without an interface. Repeats give the same. `leaseKey`: as in `Joining`. */
+    /**
+     * Allocates an address without creating an interface. A repeated request gets the same address. For `leaseKey`, see
+     * `Joining`.
+     */
     async allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal, leaseKey?: string) {
       const [first] = await containers.allocate(owner, requested, signal, leaseKey);
       await ingress.apply();
@@ -72,7 +79,10 @@ export function overlayOfRouter(parts: OverlayParts) {
       await ingress.apply();
     },
     held: () => parts.ipam().allocations,
-    /** Opens other programs' firewalls for containers' frames now, instead of within seconds. */
+    /**
+     * Makes other programs' firewalls on this host let containers' frames through. It acts at once, whereas the
+     * periodic check may be seconds away.
+     */
     assureForwarding: parts.assureForwarding,
     ready: () => parts.ready(),
   };

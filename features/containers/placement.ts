@@ -1,48 +1,54 @@
-/** Where an interface goes: its name, its addresses in both families, and its gateway. */
+/** Chooses a container interface's name, its addresses in both families, and its gateway. */
 import type { AddressRequest } from "../../api/address-notation.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { type AttachRequest, containerInterface } from "../../host/attach.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import { type AttachRequest, containerInterface } from "../../host/containers/attach.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import type { Network } from "../networks/network.ts";
 
-/** Each network has a name of its own, so that a container can be on several. */
+/**
+ * Returns the default interface name for a network. The names differ between networks, so that a container can be on
+ * several.
+ */
 export function interfaceFor({ number }: Network): string {
   return containerInterface + (number === defaultNetwork ? "" : number.toString(16).padStart(4, "0"));
 }
 
-/** In a separate network, `net:default` means that network's subnet. */
+/** Adapts an address request to a network: in a separate network, `net:default` means that network's subnet. */
 export function requestIn({ number, subnet }: Network, requested: AddressRequest): AddressRequest {
   return number !== defaultNetwork && requested.kind === "default" ? { kind: "subnet", subnet } : requested;
 }
 
 /**
- * The host finds a container's bridge by the subnet of its address. Only this host's networks count, because any member can
- * declare others.
+ * Refuses an address in the subnet of another separate network, because the host finds a container's bridge by the
+ * subnet of its address. Only the networks in use on this host count, because any member can declare further networks.
  * @throws NETWORK_REFUSED
  */
 export function assertOutsideOthers(own: Network, requested: AddressRequest, separate: readonly Network[]): void {
   if (requested.kind === "default") return;
   const asked = requested.kind === "exact" ? { ...requested.address, prefixLength: 32 } : requested.subnet;
-  const other = separate.find(({ subnet }) => covers(rangeOf(subnet), rangeOf(asked)));
-  if (other === undefined || (covers(rangeOf(own.subnet), rangeOf(asked)) && own.number !== defaultNetwork)) return;
-  const text = `${formatCidr(asked)} belongs to network ${other.name}. Use --network ${other.name}, or an address outside ${formatCidr(other.subnet)}`;
-  throw apiError("NETWORK_REFUSED", text, { network: other.name });
+  const covering = separate.find(({ subnet }) => covers(rangeOf(subnet), rangeOf(asked)));
+  if (covering === undefined || (covers(rangeOf(own.subnet), rangeOf(asked)) && own.number !== defaultNetwork)) return;
+  const text = `${formatCidr(asked)} belongs to network ${covering.name}. Use --network ${covering.name}, or an address outside ${formatCidr(covering.subnet)}`;
+  throw apiError("NETWORK_REFUSED", text, { network: covering.name });
 }
 
-/** @throws NETWORK_REFUSED */
+/** Refuses to attach an existing interface to a different network. @throws NETWORK_REFUSED */
 export function assertSameNetwork(existing: Attachment, { name, number }: Network): void {
   if (existing.network === number) return;
   const text = `cannot attach ${existing.containerId} to network ${name}: its interface ${existing.interface} is on another network. Name that one with --network, or use another --interface`;
   throw apiError("NETWORK_REFUSED", text, { network: name });
 }
 
-/** In a mesh that routes, a container is alone on its segment, and IPv6 is not routed. */
+/**
+ * Returns the addresses and the gateway with which an interface is configured. In a routed mesh, a container is alone
+ * on its segment, so it gets /32 addresses and a gateway, and no IPv6.
+ */
 export function placeOf(
   { mode, range, ipv6Prefix }: IpamStatus,
   addresses: readonly Cidr[],

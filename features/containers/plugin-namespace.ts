@@ -1,10 +1,12 @@
-/** The container's network namespace as this router can enter it. */
+/** Finds a path by which this router can enter the network namespace that a plugin names. */
 import type { CniRequest } from "../../api/containers.ts";
 import { hostError } from "../../host/error.ts";
 import { netnsIdentity, netnsIdentityIfAny, ownNetnsIdentity } from "../../host/netns.ts";
 
 /**
- * Uses the plugin's open file if it is the same namespace here, because we may not see the runtime's files; else the runtime's path.
+ * Returns a path by which the router can enter the container's network namespace. The router may not see the runtime's
+ * files, so it prefers the path of the namespace file that the plugin holds open, provided that this path leads the
+ * router to the same namespace. Otherwise it returns the runtime's path.
  * @throws HOST_NAMESPACE_INVALID, HOST_CONTAINER_IN_HOST_NETWORK
  */
 export async function namespaceOf(

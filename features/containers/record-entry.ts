@@ -1,50 +1,66 @@
 /**
- * The entries of a host's record: what the host tells all others about its containers and itself. The record is a list of pages, so
- * that a change among thousands of entries sends a few dozen of them again. Pure.
+ * The entries of a host's record: what the host tells all others about its containers and itself. The record is divided
+ * into pages, so that a change among thousands of entries sends only a few dozen of them again. Pure.
  */
 
 import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
 import type { Labels } from "../../api/policy-types.ts";
-import { type Parsed, wholeNumber } from "../../api/schema.ts";
+import type { Parsed } from "../../api/schema.ts";
 import { hashOf, utf8Encode } from "../../base/bytes.ts";
-import { shown } from "../../base/fields.ts";
 import { parseIp } from "../../base/ip.ts";
-import { mapOf } from "../../base/json-schema.ts";
+import { mapOf, wholeNumber } from "../../base/json/schema.ts";
+import { shown } from "../../base/json/values.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isPrintable, printable } from "../../base/printable.ts";
-import { unicastMac } from "../../host/allowed-address.ts";
-import { containerIdPattern, isClosed } from "../../host/attachment.ts";
+import { containerIdPattern, isClosed } from "../../host/containers/attachment.ts";
+import { unicastMac } from "../../host/spoofing/allowed-address.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { isService, nameOf } from "./dns-name.ts";
 import { addressesOn, type EndpointRow, floatingOn, idOf, type Labelled, type RowName } from "./endpoint-row.ts";
 
 export interface RecordEntry extends Parsed<typeof Entry> {
-  /** The container's labels are not known yet. Other hosts would take it for one without labels, so they do not get the entry. */
+  /**
+   * Set while the container's labels are not known. The entry is not published then, because other hosts would treat
+   * the container as unlabelled.
+   */
   readonly isWithheld?: boolean | undefined;
 }
 
 /** The fields of a row's entry that features supply (`HostRecord.annotate`). */
 export type Annotations = Partial<Pick<RecordEntry, "asPod" | "returnRoutes" | "closedPorts">>;
 
-/** docs/reference/limits.md lists these limits for users. */
+/** The limits for a name's length in bytes, and for addresses and services. docs/reference/limits.md lists them too. */
 const nameBytesMax = 253;
 export const addressesMax = 256;
 export const servicesMax = 64;
-/** For each other list of an entry. An alias with a dot gives two names, and a published port has a return route in each IP family. */
+/**
+ * The limit for each list of an entry that has no limit of its own. It is high because an alias with a dot gives two
+ * names, and a published port has a return route in each IP family.
+ */
 export const itemsMax = 2_048;
-/** For a page, and so for an entry. A shared value may have 128 KiB. */
+/** The maximum size of a page, and so of one entry. It stays below the 128 KiB that a gossiped value may have. */
 const bytesMax = 120 * 1_024;
 const entriesOfPageMax = 1_024;
-/** For the entries, addresses and MACs of one host together. Readers check all of them after each change of the ring's owners. */
+/**
+ * The limit for the entries, addresses and MACs of one host together. It is needed because other hosts check all of
+ * them again whenever an address range passes to another host.
+ */
 export const itemsOfHostMax = 32_768;
-/** A page has about as many entries or bytes. An entry with more bytes has a page to itself. */
+/**
+ * The average size that a page should have, in entries and in bytes. An entry with more bytes gets a page to itself.
+ */
 const pageTarget = { entries: 16, bytes: 16_384 };
-/** The numbers of the pages with a single entry. They are reused, because a withdrawn page still counts against the host's records. */
+/**
+ * The range of page numbers for pages with a single entry. The numbers are reused, because a withdrawn page still
+ * counts against the host's limit of records.
+ */
 const singlePages = { first: 1_000_000, count: 512 };
 
-/** The message for a list or a map that exceeds its limit. It follows the container's name. */
+/**
+ * Builds the message for a list or a map that exceeds its limit. The caller puts the container's name in front of it.
+ */
 function tooMany(what: string, remedy: string) {
   return ({ received, requirement }: { readonly received: string; readonly requirement: number }) =>
     `has ${received} ${what}, and the limit is ${requirement}. ${remedy}`;
@@ -82,30 +98,42 @@ const fewerAllowed = "Give --allow-address fewer values";
 const entrySchema = (listOf: ListSchema) =>
   v.object({
     /**
-     * `container`: one interface of a container. `host`: addresses of the host itself. `name`: a name for addresses that a user gave; it
-     * does not say whose they are. `stopped`: the names of a container that does not run, without addresses.
+     * What the entry describes:
+     * - `container`: one interface of a container
+     * - `host`: addresses of the host itself
+     * - `name`: a DNS name for addresses that a user gave; it does not say who owns them
+     * - `stopped`: the DNS names of a container that does not run, without addresses
      */
     kind: v.picklist(["container", "host", "name", "stopped"]),
     /** The container's id; `weave:expose` for the host itself, and `weave:extern` for anything else. */
     id: v.pipe(v.string(), v.regex(containerIdPattern)),
     /** The container's name, as users know it. */
     name: v.optional(PrintableName),
-    /** The network's number. Only containers on this network find the names. */
+    /** The network's number. Only containers on this network can resolve the entry's names. */
     network: wholeNumber(0, 0xffff),
-    /** As `Attachment.priority`. */
+    /**
+     * Docker's `--gw-priority` for this interface. The container searches separate networks with a higher priority
+     * first.
+     */
     priority: v.optional(v.number()),
     /** IPv4 and IPv6, without prefix lengths. */
     addresses: v.pipe(
       v.array(Address),
       v.maxLength(addressesMax, tooMany("addresses on one interface or DNS name", "Remove some")),
     ),
-    /** The MACs that the container may send from, except the one that follows from its address. LAN ports refuse them. */
+    /**
+     * The MACs that the container may send from, except the MAC derived from its address. Ports that bridge a physical
+     * LAN to the mesh refuse frames from these MACs.
+     */
     macs: v.optional(listOf(v.pipe(v.string(), v.regex(unicastMac)), tooMany("MAC addresses", fewerAllowed))),
     names: listOf(Name, tooMany("DNS names on one network", "Remove aliases, or use a wildcard name such as *.apps")),
     labelled: v.optional(LabelledSchema),
-    /** As `EndpointRow.isPod`. It is the host's own claim, and makes nothing a member of a cluster. */
+    /**
+     * Whether the container is a Kubernetes pod (`EndpointRow.isPod`). This is only the host's claim, and does not make
+     * it part of a cluster.
+     */
     isPod: v.optional(v.boolean()),
-    /** In place of `labelled`, from the node of a cluster. */
+    /** A pod's namespace, labels and named ports. A cluster's node sends this field instead of `labelled`. */
     asPod: v.optional(
       v.object({
         ...LabelledSchema.entries,
@@ -114,27 +142,39 @@ const entrySchema = (listOf: ListSchema) =>
       }),
     ),
     isUnhealthy: v.optional(v.boolean()),
-    /** The ports that it answers through a publishing host, as `returnRouteId` of features/publish names them. */
+    /**
+     * The published ports whose replies the container routes back through a publishing host, named by `returnRouteId`
+     * of features/publish.
+     */
     returnRoutes: v.optional(
       listOf(PrintableName, tooMany("return routes for published ports", "Publish ranges in place of single ports")),
     ),
-    /** Its published ports at which no program listens, such as `80/tcp`. They are only shown. */
+    /** The container's published ports at which no program listens, such as `80/tcp`. They are only for display. */
     closedPorts: v.optional(listOf(PrintableName, tooMany("closed ports that are published", "Publish fewer ports"))),
-    /** This and the next two let other hosts explain a container's policies. No rule of theirs depends on them. */
+    /**
+     * This field and the next two only let other hosts explain a container's policies. No firewall rule depends on
+     * them.
+     */
     floating: v.optional(listOf(Address, tooMany("floating addresses", fewerAllowed))),
     ownNetworks: v.optional(
       listOf(v.object({ name: PrintableName, hasEgress: v.boolean() }), tooMany("other networks", "Disconnect some")),
     ),
     resolvers: v.optional(listOf(Address, tooMany("DNS servers", "Give --dns fewer values"))),
-    /** Containers may connect to the host. Readers then give the addresses the host's signed name. */
+    /**
+     * Whether containers may connect to the host. If so, DNS resolves the host's name, as an admin signed it, to these
+     * addresses.
+     */
     isExposed: v.optional(v.boolean()),
-    /** The host has these addresses as the gateway of its containers of CNI or podman. */
+    /** Whether these are the addresses at which the host is the gateway of its CNI or podman containers. */
     isGateway: v.optional(v.boolean()),
   });
 
-/** For readers, which leave out the invalid and surplus items of a list: an invalid name must not cost a container its labels. */
+/**
+ * The schema for reading other hosts' entries. It drops invalid and surplus list items, so that one invalid name does
+ * not cost a container its labels.
+ */
 const Entry = entrySchema((item) => validItems(item, itemsMax));
-/** For the author. It accepts only the entries of which readers leave out nothing. */
+/** The schema for this host's own entries. It accepts an entry only if other hosts would drop nothing from it. */
 const WholeEntry = entrySchema((item, message) => v.pipe(v.array(item), v.maxLength(itemsMax, message)));
 
 export const recordPages = new SharedValue({
@@ -144,7 +184,7 @@ export const recordPages = new SharedValue({
   isWithin: (page, networks) => page.every(({ network }) => networks.some(({ number }) => number === network)),
 });
 
-/** A container's name for lists and messages. Its DNS names do not depend on it. */
+/** Returns a printable form of a container's name, for lists and messages. Its DNS names do not depend on this form. */
 export function displayName(name: string): string {
   return printable(name, nameBytesMax);
 }
@@ -155,7 +195,7 @@ export function assertPublishable(entry: RecordEntry): void {
   if (refusal !== undefined) throw refusal;
 }
 
-/** The error of `assertPublishable`. O(size of the entry). */
+/** Returns the error that `assertPublishable` would throw, or undefined if the entry is valid. O(size of the entry). */
 export function refusalOf(entry: RecordEntry): Error | undefined {
   const name = displayName(entry.name ?? entry.names[0]?.name ?? entry.id);
   const wrongLabel = entry.labelled && labelProblemOf(entry.labelled);
@@ -164,7 +204,10 @@ export function refusalOf(entry: RecordEntry): Error | undefined {
   return problem === undefined ? undefined : apiError("RECORD_ENTRY_REFUSED", `${name} ${problem}`, { object: name });
 }
 
-/** The schema refuses the same labels, but cannot explain their syntax. */
+/**
+ * Explains an invalid namespace or label. The schema refuses the same values, but its message does not describe their
+ * syntax.
+ */
 function labelProblemOf({ namespace, labels }: Labelled): string | undefined {
   if (!isNamespace(namespace))
     return `${JSON.stringify(namespace)} is not a valid namespace. Use up to 63 lowercase letters, digits and hyphens`;
@@ -186,8 +229,9 @@ function sizeProblemOf(entry: RecordEntry): string | undefined {
 }
 
 /**
- * As much of an entry as a page has room for. The labels go last, because other hosts' policies depend on them.
- * `refusalOf` reports each entry that this function changes.
+ * Returns as much of an entry as fits into a page. It drops the return routes and closed ports first, then the DNS
+ * names. The labels are kept longest, because other hosts' policies depend on them. `refusalOf` reports each entry that
+ * this function changes.
  */
 export function fittingPartOf(entry: RecordEntry): RecordEntry | undefined {
   if (bytesOf(entry) <= bytesMax) return entry;
@@ -195,12 +239,18 @@ export function fittingPartOf(entry: RecordEntry): RecordEntry | undefined {
   return [withoutRoutes, { ...withoutRoutes, names: [] }].find((part) => bytesOf(part) <= bytesMax);
 }
 
-/** How much an entry counts against `itemsOfHostMax`. The DNS server indexes each pair of a name and an address. */
+/**
+ * Returns how much an entry counts against `itemsOfHostMax`. Each pair of a name and an address counts, because the DNS
+ * server indexes each pair.
+ */
 export function itemsOf({ addresses, names, macs = [] }: RecordEntry): number {
   return 1 + addresses.length + macs.length + Math.floor((names.length * addresses.length) / 16);
 }
 
-/** `isDerived`: whether a MAC follows from an address. */
+/**
+ * Returns the record's entries for a row: one for the interface, and one for each name whose addresses a user gave.
+ * @param isDerived tells whether a MAC is derived from an address. Such MACs are not published.
+ */
 export function entriesOf(
   row: EndpointRow,
   isDerived = (_mac: string) => false,
@@ -208,13 +258,14 @@ export function entriesOf(
 ): readonly RecordEntry[] {
   const { name, network, priority, labelled, isPod } = row;
   const id = idOf(row);
-  // A new replica must get no clients while its port is closed.
+  // A running container with a closed port counts as unhealthy, so that DNS sends no clients to it yet.
   const isUnhealthy = row.isUnhealthy || (row.inside && isClosed(row)) || undefined;
-  // The container has not started yet, or has stopped while no router ran.
+  // Publish no names while the interface is outside the container. That means that the container has not started yet,
+  // or has stopped while no router ran.
   const names = row.inside ? row.names : [];
   const own = Map.groupBy(
     names.filter(({ given }) => given === undefined),
-    (one) => one.name,
+    (rowName) => rowName.name,
   );
   const addresses = addressesOn(row);
   const macs = [row.mac, ...(row.allowed ?? [])]
@@ -240,7 +291,7 @@ export function entriesOf(
       closedPorts: annotations.closedPorts,
       ...(labelled && policyFactsOf(row)),
     },
-    ...names.flatMap((one) => entryOfGiven(id, one) ?? []).map((entry) => ({ ...entry, isUnhealthy })),
+    ...names.flatMap((rowName) => entryOfGiven(id, rowName) ?? []).map((entry) => ({ ...entry, isUnhealthy })),
   ];
 }
 
@@ -251,14 +302,17 @@ function policyFactsOf(row: EndpointRow): Pick<RecordEntry, "floating" | "ownNet
   return { floating: some(floatingOn(row)), ownNetworks: some(ownNetworks), resolvers: some(row.resolvers) };
 }
 
-/** Undefined for a name that has the addresses of its interface. */
+/**
+ * Returns the entry for a name whose addresses a user gave. Undefined if the name resolves to the addresses of its
+ * interface.
+ */
 export function entryOfGiven(id: string, name: RowName): RecordEntry | undefined {
   return name.given && { kind: "name", id, ...name.given, names: [merged([name])] };
 }
 
-/** Several sources may give a container the same name. */
+/** Merges the copies of one DNS name that several sources gave a container. */
 function merged(same: readonly RowName[]): RecordEntry["names"][number] {
-  const services = Object.fromEntries(same.flatMap((one) => Object.entries(one.services ?? {})));
+  const services = Object.fromEntries(same.flatMap((name) => Object.entries(name.services ?? {})));
   return {
     name: (same[0] as RowName).name,
     ...(same.every(({ isAlias }) => isAlias) && { isAlias: true }),
@@ -268,7 +322,7 @@ function merged(same: readonly RowName[]): RecordEntry["names"][number] {
 
 const texts = new WeakMap<RecordEntry, string>();
 
-/** The entry as JSON. Entries with the same text are the same. */
+/** Returns the entry as JSON, cached for each object. Entries with the same text are equal. */
 export function textOf(entry: RecordEntry): string {
   return getOrCreate(texts, entry, () => JSON.stringify(entry));
 }
@@ -279,7 +333,10 @@ function bytesOf(entry: RecordEntry): number {
   return getOrCreate(sizes, entry, () => utf8Encode(textOf(entry)).length);
 }
 
-/** The pages by their numbers. The result does not depend on the order of the entries, so a restart changes no page. */
+/**
+ * Divides the entries into pages, keyed by page number. The result does not depend on the order of the entries, so a
+ * restart changes no page.
+ */
 export function pagesOf(entries: readonly RecordEntry[]): ReadonlyMap<number, readonly RecordEntry[]> {
   const isLarge = (entry: RecordEntry) => bytesOf(entry) > pageTarget.bytes;
   const singles = entries.filter(isLarge);
@@ -303,7 +360,10 @@ export function pagesOf(entries: readonly RecordEntry[]): ReadonlyMap<number, re
   return pages;
 }
 
-/** Divides entries by linear hashing (Litwin, 1980): one more bucket takes its entries from one other bucket. */
+/**
+ * Divides entries into buckets by linear hashing (Litwin, 1980), so that adding a bucket moves entries out of only one
+ * other bucket.
+ */
 function bucketsOf(entries: readonly RecordEntry[]): readonly (readonly RecordEntry[])[] {
   const bytes = entries.reduce((sum, entry) => sum + bytesOf(entry), 0);
   const count = Math.ceil(Math.max(entries.length / pageTarget.entries, bytes / pageTarget.bytes));

@@ -1,6 +1,7 @@
 /**
- * Containers that send from a MAC or an address that they were not given, which anti-spoofing drops (host/spoof.ts): a
- * floating address, another MAC, or an attack. The kernel is asked when status is, and every `logEveryMs` for the log.
+ * Reports containers that send from a MAC or an address that they were not given, which anti-spoofing drops
+ * (host/spoofing/spoof.ts). The cause is a floating address, a changed MAC, or an attack. The router reads the kernel's
+ * list of refused senders for each status request, and every `logEveryMs` for the log.
  */
 
 import { formatCidr } from "../../base/address.ts";
@@ -8,27 +9,27 @@ import { familyOf, ipOf } from "../../base/ip.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { isAllowed } from "../../host/allowed-address.ts";
-import { containerInterface } from "../../host/attach.ts";
-import { type Attachment, startsClosed } from "../../host/attachment.ts";
-import { sameAddress } from "../../host/inside.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
-import type { Task } from "../../host/periodic.ts";
-import { type RefusedSender, readRefusedSenders } from "../../host/spoof.ts";
+import { containerInterface } from "../../host/containers/attach.ts";
+import { type Attachment, startsClosed } from "../../host/containers/attachment.ts";
+import { sameAddress } from "../../host/containers/inside.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import { isAllowed } from "../../host/spoofing/allowed-address.ts";
+import { type RefusedSender, readRefusedSenders } from "../../host/spoofing/spoof.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
 
-/** Shorter than the kernel remembers them. */
+/** How often refused senders are logged. This is shorter than the time for which the kernel remembers them. */
 const logEveryMs: Millis = 60_000;
 
 export interface Refusal {
   readonly container: string;
   readonly interface: string;
-  /** The source addresses that were refused. */
+  /** The source MAC of the refused packets. `address` is their source IP address. */
   readonly mac: string;
   readonly address: string;
-  /** Its MAC is refused, so nothing that it sends arrives. */
+  /** Whether the container's MAC is refused, so that none of its packets arrive. */
   readonly isCutOff: boolean;
   /** A sentence for the user, with the remedy. */
   readonly text: string;
@@ -41,12 +42,12 @@ export function refusalsAmong(
 ): readonly Refusal[] {
   return refused.flatMap(({ port, mac, address }) => {
     const attachment = rows.find(({ hostInterface }) => hostInterface === port);
-    // Gone meanwhile, or an interface that has no address yet.
+    // Ignore a container that has gone meanwhile, and an interface that has no address yet.
     if (attachment === undefined || address === "0.0.0.0" || address === "::") return [];
     const { name: shown, interface: name, allowed = [] } = attachment;
     const container = idOf(attachment);
     const isCutOff = mac !== attachment.mac && !isAllowed(allowed, mac);
-    // Allowed since.
+    // Ignore a source that has been allowed since the kernel recorded it.
     if (!isCutOff && (mac !== attachment.mac || isAllowed(allowed, address))) return [];
     const isOfOtherInterface =
       !isCutOff &&
@@ -76,7 +77,10 @@ function isOwn({ mac, addresses, ipv6 }: Attachment, address: string): boolean {
   return [linkLocalOfMac(mac), ...addresses.map(formatCidr), ...ipv6].some((own) => sameAddress(ipOf(own), address));
 }
 
-/** Each setting replaces the earlier list, so the remedy repeats it. */
+/**
+ * Tells the user how to allow the source. The advice repeats the addresses that are allowed already, because the
+ * setting replaces the whole list.
+ */
 function remedy(
   { containerId, runtime, interface: name, network, networkName, allowed = [] }: Sender,
   wanted: string,
@@ -96,7 +100,7 @@ type Deps = Pick<FeatureContext, "event"> & {
   readonly networks: Pick<Networks, "find">;
 };
 
-/** Logs each container and address once. */
+/** Turns the kernel's list of refused senders into messages, and logs each pair of container and address once. */
 export class RefusedSenders {
   readonly name = "refused senders";
   readonly tasks: readonly Task[] = [{ everyMs: logEveryMs, run: () => this.#logRefusals() }];
@@ -107,7 +111,7 @@ export class RefusedSenders {
     this.#deps = deps;
   }
 
-  /** Only logs the refusals. */
+  /** Calls `refusals` only for its side effect, the logging. */
   async #logRefusals(): Promise<void> {
     this.refusals(await readRefusedSenders());
   }

@@ -1,14 +1,15 @@
 /**
- * Keeps the endpoint table and the stored names in step with one runtime. An event only names a container, which is then inspected, so
- * events may come late, twice or in any order. A sweep finds the changes that have no event, such as those of stopped containers.
+ * Keeps the endpoint table and the stored names in step with one container runtime. An event only names a container,
+ * which is then inspected, so events may come late, twice or in any order. A *sweep*, which lists all of the runtime's
+ * containers, finds the changes that have no event, such as those of stopped containers.
  */
 import { isDeepStrictEqual } from "node:util";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { dockerPartOf, isClosed } from "../../host/attachment.ts";
-import type { Subscription } from "../../host/docker.ts";
-import type { Task } from "../../host/periodic.ts";
+import { dockerPartOf, isClosed } from "../../host/containers/attachment.ts";
+import type { Subscription } from "../../host/runtimes/docker.ts";
 import { atMost, coalesced } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { ContainerNames } from "./container-names.ts";
 import type { ContainerSpec, NetworkSpec, RuntimeAdapter } from "./container-spec.ts";
@@ -28,25 +29,38 @@ export interface FollowerDeps extends Pick<FeatureContext, "clock" | "event"> {
   readonly names: ContainerNames;
 }
 
-/** `weave launch` waits for Docker's network. Without a runtime a check costs one system call. */
+/**
+ * How often the follower tries to subscribe to its runtime. This is short because `weave launch` waits for Docker's
+ * network. Without a runtime, an attempt costs one system call.
+ */
 const subscribeEveryMs: Millis = 1_000;
 const sweepEveryMs: Millis = 20_000;
 
 export class RuntimeFollower {
   readonly tasks: readonly Task[] = [
-    // At once, because closed ports and DNS queries wait in the containers.
+    // Start at once, because running containers may have closed ports and DNS queries that wait for the runtime's
+    // report.
     { everyMs: subscribeEveryMs, startsAtOnce: true, run: () => this.#keepSubscription() },
     { everyMs: sweepEveryMs, startsAtOnce: true, run: () => this.#sweep() },
   ];
   readonly adapter: RuntimeAdapter;
-  /** Called when a sweep has its list. `done` resolves when each changed container has been inspected and reported once. */
+  /**
+   * Called when a sweep has listed the containers. `done` resolves when each changed container has been inspected and
+   * reported once.
+   */
   onSweep = (_done: Promise<unknown>): void => {};
-  /** Called after a running container's spec has been applied. If it fails, the container is inspected again. */
+  /**
+   * Called after the runtime's description (spec) of a running container has been applied. If the callback fails, the
+   * container is inspected again.
+   */
   onRunning = async (_spec: ContainerSpec): Promise<void> => {};
   readonly #deps: FollowerDeps;
-  /** By id, `ContainerSummary.revision` at the last sweep. */
+  /** The `ContainerSummary.revision` of each container at the last sweep, keyed by id. */
   #revisions = new Map<string, unknown>();
-  /** Events may have been missed since the last sweep, and a revision does not show a container's health. */
+  /**
+   * Whether events may have been lost since the last sweep. Containers with health checks must then be inspected,
+   * because a revision does not show health.
+   */
   #hasMissedEvents = true;
   #subscription: Subscription | undefined;
   #subscribeAt: Millis = 0;
@@ -68,33 +82,40 @@ export class RuntimeFollower {
     return this.#problem === undefined ? [] : [this.#problem];
   }
 
-  /** Resolves after one attempt to inspect the container and to apply the answer. It never fails: the endpoint machine tries again. */
+  /**
+   * Inspects the container and applies the result. Resolves after the first attempt, and never rejects, because the
+   * endpoint machine retries.
+   */
   refresh(id: string): Promise<void> {
     return this.#deps.lifeCycle.run({ kind: "refresh", runtime: this.adapter.runtime, id });
   }
 
-  /** One attempt, for the endpoint machine. */
+  /**
+   * Makes one attempt to inspect the container and apply the result. Only the endpoint machine calls this; others use
+   * `refresh`.
+   */
   async attempt(id: string): Promise<Outcome> {
     if (this.#hasEnded || !this.adapter.isUp) {
-      // The sweep inspects the container when the runtime is back.
+      // Forget the revision, so that the sweep inspects the container when the runtime is back.
       this.#revisions.delete(id);
       return { isDone: true };
     }
     const { lifeCycle, stored } = this.#deps;
-    // Read before the inspection, whose answer waits for a start that is under way.
+    // Read the rows before the inspection, which may block until a container's start has added new rows.
     const earlier = this.#rowsOf(id).filter(dockerPartOf);
     let spec: ContainerSpec | undefined;
     try {
       spec = await this.adapter.inspect(id);
       if (this.#hasEnded) return { isDone: true };
       void this.#keepSubscription();
-      // Docker has deleted these endpoints while no router ran.
+      // Rows that the spec no longer lists belong to endpoints that Docker deleted while no router ran.
       const deleted = earlier.filter((row) => spec === undefined || networkOf(row, spec) === undefined);
       if (deleted.length > 0)
         await lifeCycle.run({ kind: "sweep", owners: deleted.map(ownerBy), releasesAddresses: true });
       if (spec === undefined) stored.removed(id);
       else await this.#apply(spec);
-      // podman also connects containers that it starts later.
+      // Retry until all interfaces are in the container and their ports are open, because podman may connect a
+      // container some time before it starts the container.
       return { isDone: this.#rowsOf(id, spec).every((row) => row.inside && !isClosed(row)) };
     } catch (error) {
       const rows = this.#rowsOf(id, spec);
@@ -111,14 +132,15 @@ export class RuntimeFollower {
     const { netns, ownNetworks } = spec;
     const byPort = (rows: readonly EndpointRow[], observed: (row: EndpointRow) => Observed) =>
       Object.fromEntries(rows.map((row) => [row.hostInterface, observed(row)]));
-    // An interface that Docker has made since its answer gets its labels from its own call `Join`.
+    // Skip an interface that Docker has created since the inspection. It gets its labels during its own `Join` call.
     const own = this.#rowsOf(spec.id, spec).filter((row) => !dockerPartOf(row) || networkOf(row, spec));
     const attached = table.all().filter((row) => row.containerId === spec.id && row.runtime?.kind !== spec.runtime);
     try {
       if (netns === undefined) return;
       const ports = byPort(own, (row) => this.#observed(row, spec));
       if (own.length > 0) await lifeCycle.run({ kind: "report", ports, container: spec, netns });
-      // These keep the names and settings that `weave attach` or a CNI configuration gave them.
+      // Interfaces from `weave attach` or CNI keep their names and settings. They only learn the container's other
+      // networks.
       if (attached.length > 0)
         await lifeCycle.run({ kind: "report", ports: byPort(attached, () => ({ ownNetworks })) });
       await this.onRunning(spec);
@@ -129,7 +151,8 @@ export class RuntimeFollower {
 
   #observed(row: EndpointRow, spec: ContainerSpec): Observed {
     const { ownNetworks, published, resolvers, dnsServers } = spec;
-    // podman passes a container's names to its plugin, and does not change them while the container runs.
+    // Only Docker's rows have a network here. podman passes a container's names to its plugin, and never changes them
+    // while it runs.
     const network = networkOf(row, spec);
     return {
       isUnhealthy: !spec.isHealthy || undefined,
@@ -142,7 +165,11 @@ export class RuntimeFollower {
     };
   }
 
-  /** A container has its names until its removal (decision 0116). @throws STORE_FULL, NAME_INVALID */
+  /**
+   * Stores a container's DNS names, which it keeps until its removal, also while stopped
+   * (features/dns/README.md#the-owner-of-a-name).
+   * @throws STORE_FULL, NAME_INVALID
+   */
   #keepNames({ id, runtime, networks }: ContainerSpec): void {
     const { stored, names } = this.#deps;
     const description = stored.get(id)?.description;
@@ -153,7 +180,10 @@ export class RuntimeFollower {
     stored.keepNames({ id, runtime, networks: kept.toSorted((a, b) => a.network - b.network) });
   }
 
-  /** The rows that this runtime made for a container. Only `spec` identifies those of Docker that have no labels yet. */
+  /**
+   * Returns the rows that this runtime made for a container. A Docker row does not know its container until it has the
+   * labels, so until then it is found only by the endpoints that `spec` lists.
+   */
   #rowsOf(id: string, spec?: ContainerSpec): readonly EndpointRow[] {
     const own = this.#deps.table.all().filter(({ runtime }) => runtime?.kind === this.adapter.runtime);
     return own.filter((row) => idOf(row) === id || (spec !== undefined && networkOf(row, spec) !== undefined));
@@ -181,14 +211,18 @@ export class RuntimeFollower {
     this.#subscription = undefined;
   }
 
-  /** Never fails. It does not wait for the inspections, because one container that hangs must not delay the next sweep. */
+  /**
+   * Lists the runtime's containers, and refreshes those that have changed. It never rejects. It does not wait for the
+   * inspections, because one container that hangs must not delay the next sweep.
+   */
   readonly #sweep = coalesced(async () => {
     const { runtime } = this.adapter;
     const withRows = this.#deps.table
       .all()
       .filter((row) => row.description?.runtime === runtime || (row.runtime?.kind === runtime && !dockerPartOf(row)));
     const known = new Set([...withRows.map(idOf), ...this.#deps.stored.idsOf(runtime)]);
-    // podman must not run on a host whose containers have never used it.
+    // Skip the listing if no container of this runtime is known, so that the router never runs podman on a host where
+    // no podman container has used weave.
     if (this.#hasEnded || !this.adapter.isUp || (known.size === 0 && !this.adapter.needsEvents())) {
       this.#problem = undefined;
       return;
@@ -207,18 +241,22 @@ export class RuntimeFollower {
     }
   });
 
-  /** The running containers come first, because their ports and queries wait. Removed ones come last. */
+  /**
+   * Returns the ids of changed containers. Running containers come first, because their closed ports and their DNS
+   * queries wait for the inspection. Removed containers come last.
+   */
   async #changedIds(known: ReadonlySet<string>, hasMissedEvents: boolean): Promise<readonly string[]> {
     const listed = await this.adapter.list(known);
     const before = this.#revisions;
     this.#revisions = new Map(listed.map(({ id, revision }) => [id, revision]));
-    const changed = listed
-      .filter(
-        ({ id, needsEvents, revision }) =>
-          (hasMissedEvents && needsEvents) || !isDeepStrictEqual(revision, before.get(id)),
-      )
-      .toSorted((a, b) => Number(b.isRunning) - Number(a.isRunning));
-    return [...changed.map(({ id }) => id), ...[...known].filter((id) => !this.#revisions.has(id))];
+    const changed = listed.filter(
+      ({ id, needsEvents, revision }) =>
+        (hasMissedEvents && needsEvents) || !isDeepStrictEqual(revision, before.get(id)),
+    );
+    const running = changed.filter(({ isRunning }) => isRunning).map(({ id }) => id);
+    const stopped = changed.filter(({ isRunning }) => !isRunning).map(({ id }) => id);
+    const removed = [...known].filter((id) => !this.#revisions.has(id));
+    return [...running, ...stopped, ...removed];
   }
 
   #refreshAll(ids: readonly string[]): Promise<unknown> {
@@ -227,7 +265,10 @@ export class RuntimeFollower {
   }
 }
 
-/** The network of Docker's spec that has the row's interface. */
+/**
+ * Returns the network in the spec whose Docker endpoint is the row's interface. Undefined if Docker did not create the
+ * row.
+ */
 function networkOf(row: EndpointRow, { networks }: ContainerSpec): NetworkSpec | undefined {
   const docker = dockerPartOf(row);
   return docker && networks.find(({ endpoint }) => endpoint === docker.endpoint);

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
-import { withoutInherited } from "../../host/container-labels.ts";
+import { withoutInherited } from "../../host/runtimes/container-labels.ts";
 import { settingsOf } from "./settings.ts";
 
 const compose = { "com.docker.compose.project": "my_shop", "com.docker.compose.service": "db" };

@@ -2,27 +2,33 @@
 import { apiError } from "../../api/error.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
-import { parseAllowedAddress } from "../../host/allowed-address.ts";
-import { composeProject, weavePrefix } from "../../host/container-labels.ts";
+import { composeProject, weavePrefix } from "../../host/runtimes/container-labels.ts";
+import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import { type Allowlist, egressLabel, parseAllowlist } from "./allowlist.ts";
 import { destinationsOf } from "./container-routes.ts";
 
-/** An absent field is not set. */
+/** A container's settings. An absent field means that the setting is not given. */
 export interface Settings {
-  /** For policies. */
+  /** The namespace by which policies select the container. */
   readonly namespace?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** DNS names beside those of the runtime. */
+  /** DNS names in addition to those from the runtime. */
   readonly names?: readonly string[] | undefined;
-  /** `192.168.5.0/24` or `default`. */
+  /** The networks that the container routes via its host, such as `192.168.5.0/24` or `default`. */
   readonly routes?: readonly string[] | undefined;
-  /** As `Attachment.allowed`. */
+  /** Further source addresses and MACs that the container may use; see `Attachment.allowed`. */
   readonly allowed?: readonly string[] | undefined;
-  /** From the label `weave.egress`. `weave attach` has no flag for it. */
+  /** The destinations in the label `weave.egress`. `weave attach` has no flag for them. */
   readonly allowlist?: Allowlist | undefined;
-  /** Labels that the container has from its image, or that its user repeated from there. They are only for warnings. */
+  /**
+   * The labels that policies ignore because the image has them too, even if the user also set them on the container.
+   * They are kept only for warnings.
+   */
   readonly ignored?: Readonly<Record<string, string>> | undefined;
-  /** The keys of the labels that policies do not see, because Kubernetes would refuse their values. They are only for warnings. */
+  /**
+   * The keys of the labels that policies do not see, because Kubernetes would refuse their values. They are only for
+   * warnings.
+   */
   readonly unselectable?: readonly string[] | undefined;
 }
 
@@ -30,7 +36,9 @@ const namespaceLengthMax = 63;
 const settingLabels = ["namespace", "name", "route", "allow-address", "egress"].map((flag) => weavePrefix + flag);
 
 /**
- * `labels`: the container's own. Those that Kubernetes' syntax cannot hold are hidden from policies. `all` includes those of its image.
+ * Reads the settings from a container's labels. Labels that are invalid in Kubernetes' syntax are hidden from policies.
+ * @param labels the container's own labels
+ * @param all the container's labels including those of its image
  * @throws API_REQUEST_INVALID, ROUTE_INVALID if a label that starts with `weave.` is wrong
  */
 export function settingsOf(labels: Readonly<Record<string, string>>, all = labels): Settings {
@@ -70,19 +78,23 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
   };
 }
 
-/** A project's name may contain `_`, and may be longer than a namespace's. */
+/**
+ * Turns the name of a Compose project into a valid namespace. A project's name may contain `_`, and may be longer than
+ * a namespace.
+ */
 function namespaceOfProject(project: string | undefined): string | undefined {
   const name = project
     ?.toLowerCase()
     .replace(/[^a-z0-9]/g, "-")
     .replace(/^-+|-+$/g, "");
   if (name === undefined || name.length <= namespaceLengthMax) return name || undefined;
-  // Without the hash, two projects whose names differ only at the end would share their policies.
+  // Append a hash of the full name. Otherwise two projects whose long names differ only in the part that is cut off
+  // would share their policies.
   const suffix = `-${hashOf(name).toString(16).padStart(8, "0")}`;
   return name.slice(0, namespaceLengthMax - suffix.length) + suffix;
 }
 
-/** The fields of `later` replace those of `earlier`. */
+/** Merges two sets of settings. The fields of `later` replace those of `earlier`. */
 export function withChanges(earlier: Settings, later: Settings): Settings {
   return { ...earlier, ...Object.fromEntries(Object.entries(later).filter(([, value]) => value !== undefined)) };
 }

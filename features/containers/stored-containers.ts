@@ -1,15 +1,17 @@
 /**
- * This host stores a container until an hour after its removal: its description, its names, and its right to its last
- * addresses (decision 0113). The allocator has these addresses under the container's *lease key*, a digest of its name and labels.
+ * Stores each container of this host until an hour after its removal: its description, its DNS names, and its lease on
+ * its last addresses (ipam-crdt/README.md#leases). The allocator records these addresses under the container's *lease
+ * key*, a hash of its name and labels.
  */
+
 import { createHash } from "node:crypto";
 import { apiError } from "../../api/error.ts";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
-import { jsonIn } from "../../base/fields.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
+import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
+import { isSameJson, jsonIn } from "../../base/json/values.ts";
 import type { Millis } from "../../base/time.ts";
-import { identityOf, isClosed, isRuntimeId, startsClosed } from "../../host/attachment.ts";
-import type { ImageLabels } from "../../host/container-labels.ts";
+import { identityOf, isClosed, isRuntimeId, startsClosed } from "../../host/containers/attachment.ts";
+import type { ImageLabels } from "../../host/runtimes/container-labels.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
 import { allowlistOf } from "./allowlist.ts";
@@ -23,18 +25,20 @@ import { displayName } from "./record-entry.ts";
 import type { Settings } from "./settings.ts";
 
 export interface StoredContainer {
-  /** Both are absent until it has run. */
+  /** `name` and `leaseKey` are absent until the container has run. */
   readonly name?: string | undefined;
   readonly leaseKey?: string | undefined;
-  /** They end with its removal. */
+  /** The DNS names that the container keeps while it is stopped. They are dropped when it is removed. */
   readonly kept?: KeptNames | undefined;
-  /** Only for a runtime's id, because other ids do not mean the same container later. */
+  /**
+   * Stored only if the container's id comes from a runtime, because other ids may later refer to a different container.
+   */
   readonly description?: Description | undefined;
-  /** The Unix time at which its removal was noticed. */
+  /** When the router noticed the container's removal, in milliseconds since the Unix epoch. */
   readonly removedAtMs?: number | undefined;
 }
 
-/** The DNS names that stay a container's while it does not run (decision 0116). */
+/** The DNS names that a container keeps while it does not run (features/dns/README.md#the-owner-of-a-name). */
 export interface KeptNames extends Pick<Description, "id" | "runtime"> {
   readonly networks: readonly Pick<RecordEntry, "network" | "names">[];
 }
@@ -43,12 +47,15 @@ type Deps = Pick<FeatureContext, "store" | "ipam" | "request" | "clock">;
 
 const keyPrefix = "containers/";
 export const keptAfterRemovalMs: Millis = 3_600_000;
-/** Each is a request, and the router accepts 1,024 at a time. */
+/**
+ * The most leases that one `reconcile` ends. Each needs an IPAM request, and the router accepts 1,024 requests at a
+ * time.
+ */
 const endedAtOnce = 256;
 
 /**
- * Returns the lease key, a hash of name and labels. Containers with equal keys match the same policies, so they can reuse an
- * address without quarantine.
+ * Returns the lease key, a hash of name and labels. Containers with equal keys match the same policies, so they can
+ * reuse an address without quarantine.
  */
 export function leaseKeyOf({ name, labelled }: ContainerFacts): string {
   const labels = Object.entries(labelled?.labels ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1));
@@ -57,22 +64,24 @@ export function leaseKeyOf({ name, labelled }: ContainerFacts): string {
     .digest("base64url");
 }
 
-/** The lease key as the allocator knows it. */
+/** Returns the lease key in the form that the allocator stores: prefixed with the network's number. */
 export const leaseKeyOn = (network: number, leaseKey: string): string => `${network}/${leaseKey}`;
 const withoutNetwork = (leaseKey: string) => leaseKey.slice(leaseKey.indexOf("/") + 1);
 
 export class StoredContainers {
-  /** Asks the runtimes' adapters, which are created later. */
+  /**
+   * Looks up an image's labels. `Containers` replaces this function, because the runtimes' adapters are created later.
+   */
   imageLabels: ImageLabels = async () => undefined;
   readonly #deps: Deps;
   readonly #table: Rows;
   readonly #unixMs: () => number;
-  /** By `identityOf`. */
+  /** The stored containers, keyed by `identityOf`. */
   readonly #all = new Map<string, StoredContainer>();
-  /** By port, since when `assertMayUseAddresses` refuses it. */
+  /** For each port that `assertMayUseAddresses` has refused, the time of the first refusal. */
   readonly #refusedSince = new Map<string, Millis>();
   readonly #entries = new WeakMap<KeptNames, readonly RecordEntry[]>();
-  /** As `runningIn`. */
+  /** The container id and network of each running interface, as `runningIn` returns them. */
   #running: ReadonlySet<string>;
   readonly #watchers: (() => void)[] = [];
 
@@ -96,51 +105,68 @@ export class StoredContainers {
     return this.#all.get(identityOf({ containerId: id }));
   }
 
-  /** In the last minute an address went to a container with another lease key. */
+  /**
+   * Whether `assertMayUseAddresses` has refused a container in about the last minute, because its address was leased to
+   * another container.
+   */
   get hasRefused(): boolean {
     return this.#refusedSince.size > 0;
   }
 
-  /** Those that run or are stopped. */
+  /** Returns the stored containers that have not been removed, whether running or stopped. */
   existing(): readonly StoredContainer[] {
     return [...this.#all.values()].filter(({ removedAtMs }) => removedAtMs === undefined);
   }
 
-  /** Whether a starting container has the label `weave.egress`. While its labels are unknown, it may be any stored container. */
+  /**
+   * Whether a starting container may have the label `weave.egress`. While its labels are unknown, this is true if any
+   * stored container has the label.
+   */
   mayHaveAllowlist(row: Pick<EndpointRow, "description">): boolean {
     return row.description ? allowlistOf(row) !== undefined : this.existing().some(allowlistOf);
   }
 
-  /** The container's description with these changes, or a new one. Does not store it. @throws as `describe` */
+  /**
+   * Returns the container's stored description with `changes` applied, or builds a new description. Does not store it.
+   * @throws as `describe`
+   */
   describe(container: Reported, changes?: Settings): Promise<Description> {
     const [running] = this.#table.ofContainer({ containerId: container.id });
     return describe(running?.description ?? this.get(container.id)?.description, container, this.imageLabels, changes);
   }
 
-  /** Whether an address of the network with this number waits for the container that has leased it. */
+  /** Whether the network with this number has a leased address that no running container uses. */
   hasIdleLease(network: number): boolean {
     const inside = this.#table.all().filter((row) => row.inside !== undefined);
     const used = new Set(inside.flatMap(({ addresses }) => addresses.map(({ address }) => address)));
     return [...this.#deps.ipam().leases].some(
-      ([address, one]) => one.startsWith(leaseKeyOn(network, "")) && !used.has(address),
+      ([address, leaseKey]) => leaseKey.startsWith(leaseKeyOn(network, "")) && !used.has(address),
     );
   }
 
-  /** Whether a container that starts may have a lease: its own, or that of a predecessor. */
+  /** Whether a starting container may have a lease: its own, or that of an earlier container with the same name. */
   mayHaveLease({ id, name }: Pick<Reported, "id" | "name">): boolean {
-    return this.get(id)?.leaseKey !== undefined || [...this.#all.values()].some((one) => one.name === name);
+    return this.get(id)?.leaseKey !== undefined || [...this.#all.values()].some((stored) => stored.name === name);
   }
 
-  /** For a container that starts. Undefined: it is new and its labels are wrong or unknown, which its start reports later. */
+  /**
+   * Returns the lease key of a starting container. Undefined if the container is new and its labels are invalid or
+   * unknown; its start reports that error later.
+   */
   async leaseKeyFor(container: Reported): Promise<string | undefined> {
     const known = this.get(container.id)?.leaseKey;
     if (known !== undefined) return known;
     const facts = { name: displayName(container.name) };
-    const description = await this.describe(container).catch(() => undefined);
+    const description = await this.describe(container).catch(
+      fallBackTo(undefined, "wrong-labels-are-reported-at-the-start"),
+    );
     return description && leaseKeyOf({ ...facts, ...withLabels(facts, labelledIn(description)) });
   }
 
-  /** For a container that gets an interface. Undefined: it is a pod, or its row has no name yet. */
+  /**
+   * Returns the lease key of a container that is being attached. Undefined if it is a pod, or if the request gives no
+   * name.
+   */
   leaseKeyOfJoining({
     id,
     spec: { name, pod } = {},
@@ -151,14 +177,15 @@ export class StoredContainers {
     return leaseKeyOf({ ...facts, ...withLabels(facts, labelled) });
   }
 
-  /** The addresses that are leased to a value of `leaseKeyOn`. */
+  /** Returns the addresses that are leased under this key. The key must come from `leaseKeyOn`. */
   leasedTo(leaseKey: string | undefined): readonly Ipv4[] {
     return [...this.#deps.ipam().leases].flatMap(([address, present]) => (present === leaseKey ? address : []));
   }
 
   /**
-   * Call it before a container gets its labels. A closed port got its address before they were known, and other hosts may still give
-   * that address the permissions of another container.
+   * Refuses a container whose address is leased to a container with other labels. Call it before the labels are
+   * applied. The check is needed because a container whose port is still closed got its address before its labels were
+   * known, and other hosts may still give that address the permissions of the previous container.
    * @throws NETWORK_REFUSED until the address's quarantine has ended
    */
   assertMayUseAddresses(described: EndpointRow): void {
@@ -177,9 +204,13 @@ export class StoredContainers {
     throw apiError("NETWORK_REFUSED", text, { container: described.name });
   }
 
-  /** Stores the container of a row whose labels are known, and leases its addresses to it. Writes only a change. @throws STORE_FULL */
+  /**
+   * Stores the container of a row whose labels are known, and leases its addresses to it. Writes to the store only if
+   * something has changed.
+   * @throws STORE_FULL
+   */
   async keep(row: EndpointRow): Promise<void> {
-    // Kubernetes has the labels of a pod, and never starts it again.
+    // Pods are not stored, because Kubernetes keeps their labels and never restarts a pod that has ended.
     if (row.pod !== undefined) return;
     const description = isRuntimeId(row.description?.id ?? "") ? row.description : undefined;
     const stored = {
@@ -190,20 +221,25 @@ export class StoredContainers {
     };
     this.#write([[identityOf(row), stored]]);
     const { leases } = this.#deps.ipam();
-    for (const [leaseKey, rows] of Map.groupBy(this.#rowsWith(row), (one) =>
-      leaseKeyOn(one.network, stored.leaseKey),
+    for (const [leaseKey, rows] of Map.groupBy(this.#rowsWith(row), (sibling) =>
+      leaseKeyOn(sibling.network, stored.leaseKey),
     )) {
-      const addresses = rows.flatMap((one) => one.addresses.map(({ address }) => address));
+      const addresses = rows.flatMap((sibling) => sibling.addresses.map(({ address }) => address));
       if (addresses.some((address) => leases.get(address) !== leaseKey))
         await this.#deps.request({ kind: "lease", leaseKey, addresses });
     }
   }
 
-  /** Replaces the names of a container. Writes only a change. @throws STORE_FULL */
+  /**
+   * Replaces the DNS names that a container keeps while stopped. Writes to the store only if they differ.
+   * @throws STORE_FULL
+   */
   keepNames(names: KeptNames): void {
-    const [stored, kept] = [this.get(names.id), names.networks.length === 0 ? undefined : names];
+    const stored = this.get(names.id);
+    const kept = names.networks.length === 0 ? undefined : names;
     if (stored === undefined && kept === undefined) return;
-    // `weave detach` counts as a removal, although the container may get a network of its runtime later.
+    // Clear `removedAtMs`: `weave detach` counts as a removal, but the runtime may connect the container to a network
+    // later.
     const changes = { kept, ...(kept && { removedAtMs: undefined }) };
     this.#write([[identityOf({ containerId: names.id }), { ...stored, ...changes }]]);
   }
@@ -214,7 +250,10 @@ export class StoredContainers {
     return all.filter((container) => container.runtime === runtime).map(({ id }) => id);
   }
 
-  /** For the host's record: the kept names on each network where the container's row does not have its names yet. O(containers). */
+  /**
+   * Returns the host record's entries for the stored names, on each network where the container has no running
+   * interface. O(containers).
+   */
   entries(): readonly RecordEntry[] {
     const all = [...this.#all.values()].flatMap(({ kept }) => (kept ? this.#entriesOf(kept) : []));
     return all.filter(({ id, network }) => !this.#running.has(`${id} ${network}`));
@@ -223,7 +262,7 @@ export class StoredContainers {
   #entriesOf(kept: KeptNames): readonly RecordEntry[] {
     const entries =
       this.#entries.get(kept) ??
-      kept.networks.map((one): RecordEntry => ({ kind: "stopped", id: kept.id, addresses: [], ...one }));
+      kept.networks.map((onNetwork): RecordEntry => ({ kind: "stopped", id: kept.id, addresses: [], ...onNetwork }));
     this.#entries.set(kept, entries);
     return entries;
   }
@@ -233,12 +272,17 @@ export class StoredContainers {
     this.#watchers.push(changed);
   }
 
-  /** The row, which may be newer than the table, and the container's other rows. */
+  /**
+   * Returns the given row, which may be newer than the endpoint table, and the container's other rows from the table.
+   */
   #rowsWith(row: EndpointRow): readonly EndpointRow[] {
     return [row, ...this.#table.ofContainer(row).filter(({ hostInterface }) => hostInterface !== row.hostInterface)];
   }
 
-  /** Its runtime has removed the container, or `weave detach` its last interface. Its settings end now, and its lease later. */
+  /**
+   * Records that the runtime has removed the container, or that `weave detach` has removed its last interface. Its
+   * settings end now, and its lease an hour later.
+   */
   removed(id: string): void {
     const stored = this.get(id);
     if (stored === undefined || stored.removedAtMs !== undefined) return;
@@ -246,15 +290,18 @@ export class StoredContainers {
     try {
       this.#write([[identityOf({ containerId: id }), removed]]);
     } catch {
-      // A full disk must not fail the removal that would make room.
+      // Ignore the error: on a full disk, removing a container may be what makes room.
       ignoreError("removal-is-noticed-later");
     }
   }
 
-  /** Notices the removal of containers that no runtime keeps, and ends what has expired. */
+  /**
+   * Marks containers as removed if they have no interface and no runtime keeps them. Also deletes expired containers
+   * and ends their leases.
+   */
   async reconcile(): Promise<void> {
     const rows = this.#table.all();
-    // The store may be an older copy.
+    // Store the running containers again, because the store may have been restored from an older backup.
     for (const { hostInterface: port } of rows) {
       const row = this.#table.get(port);
       if (row?.description && this.#rowsWith(row).every(({ phase }) => phase === "open")) await this.keep(row);
@@ -272,7 +319,9 @@ export class StoredContainers {
       ...expired.map(([identity]) => [identity, undefined] as const),
     ]);
     const leaseKeys = new Set(Array.from(this.#all.values(), ({ leaseKey }) => leaseKey));
-    const ended = new Set([...this.#deps.ipam().leases.values()].filter((one) => !leaseKeys.has(withoutNetwork(one))));
+    const ended = new Set(
+      [...this.#deps.ipam().leases.values()].filter((leaseKey) => !leaseKeys.has(withoutNetwork(leaseKey))),
+    );
     await Promise.all(
       [...ended]
         .slice(0, endedAtOnce)
@@ -281,28 +330,35 @@ export class StoredContainers {
   }
 
   #write(entries: readonly (readonly [identity: string, stored: StoredContainer | undefined])[]): void {
-    const changed = entries.filter(
-      ([identity, one]) => JSON.stringify(one) !== JSON.stringify(this.#all.get(identity)),
-    );
+    const changed = entries.filter(([identity, stored]) => !isSameJson(stored, this.#all.get(identity)));
     if (changed.length === 0) return;
     this.#deps.store.write(
-      changed.map(([identity, one]) => ({ key: keyPrefix + identity, value: one && Buffer.from(JSON.stringify(one)) })),
+      changed.map(([identity, stored]) => ({
+        key: keyPrefix + identity,
+        value: stored && Buffer.from(JSON.stringify(stored)),
+      })),
     );
-    const haveNamesChanged = changed.some(([identity, one]) => one?.kept !== this.#all.get(identity)?.kept);
-    for (const [identity, one] of changed)
-      if (one === undefined) this.#all.delete(identity);
-      else this.#all.set(identity, one);
+    const haveNamesChanged = changed.some(([identity, stored]) => stored?.kept !== this.#all.get(identity)?.kept);
+    for (const [identity, stored] of changed)
+      if (stored === undefined) this.#all.delete(identity);
+      else this.#all.set(identity, stored);
     if (haveNamesChanged) for (const notify of this.#watchers) notify();
   }
 }
 
-/** The id and the network of each interface that is in its container, whose row then has the names. */
+/**
+ * Returns "ID NETWORK" for each running interface of Docker or podman. The row of such an interface supplies the
+ * container's DNS names, so the stored names are not published for that network.
+ */
 function runningIn(table: Rows): ReadonlySet<string> {
   const inside = table.all().filter((row) => startsClosed(row) && row.inside && row.description);
   return new Set(inside.map((row) => `${idOf(row)} ${row.network}`));
 }
 
-/** Only Docker and podman keep a container that has no interface. runtime-follower.ts learns of its removal. */
+/**
+ * Whether the container belongs to Docker or podman. Only they keep containers without an interface, and
+ * runtime-follower.ts notices their removal.
+ */
 function isFollowed({ description, kept }: StoredContainer): boolean {
   const runtime = (description ?? kept)?.runtime;
   return runtime === "docker" || runtime === "podman";

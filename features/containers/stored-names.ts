@@ -1,7 +1,10 @@
-/** Names that users gave to addresses without a container: by `weave dns add`, and by `weave expose --name`. They are in the store. */
+/**
+ * Names that users gave to addresses without a container: by `weave dns add`, and by `weave expose --name`. They are in
+ * the store.
+ */
 import * as v from "valibot";
 import { utf8Encode } from "../../base/bytes.ts";
-import { jsonIn } from "../../base/fields.ts";
+import { jsonIn } from "../../base/json/values.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type RowName, RowNameSchema } from "./endpoint-row.ts";
 import { entryOfGiven, type RecordEntry } from "./record-entry.ts";
@@ -11,7 +14,7 @@ const keyOf = (owner: string, { name, given }: RowName) => `${keyPrefix}${owner}
 
 export class StoredNames {
   readonly #store: FeatureContext["store"];
-  /** By their keys in the store. */
+  /** The names with their record entries, keyed as in the store. */
   readonly #names = new Map<string, { readonly name: RowName; readonly entry: RecordEntry }>();
 
   constructor(store: FeatureContext["store"]) {
@@ -30,9 +33,13 @@ export class StoredNames {
     return [...this.#names.values()].flatMap(({ name, entry }) => (entry.id === owner ? name : []));
   }
 
-  /** Writes only the names that are not the objects of `of`. @throws STORE_FULL */
+  /**
+   * Replaces the owner's names. A name object that `of` returned counts as unchanged, and is not written again.
+   * @throws STORE_FULL
+   */
   replace(owner: string, names: readonly RowName[]): void {
-    const [before, after] = [new Set(this.of(owner)), new Set(names)];
+    const before = new Set(this.of(owner));
+    const after = new Set(names);
     const removed = Array.from(before.difference(after), (name) => keyOf(owner, name));
     const added = [...after.difference(before)];
     this.#store.write([

@@ -1,6 +1,7 @@
 /**
- * Notices containers that ended without a detach, and has the endpoint machine sweep them. Their rows go within seconds, and their
- * addresses after `goneAfterMs` or when another container wants them, unless another owner keeps them (`isKept`).
+ * Notices containers that ended without a detach, and has the endpoint machine sweep them. Their rows are removed
+ * within seconds. Their addresses are released after `goneAfterMs`, or earlier if another container wants them.
+ * Addresses that need no interface (`isKept`) stay.
  */
 import type { Ipv4 } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
@@ -18,16 +19,25 @@ type Deps = Pick<FeatureContext, "ipam" | "clock"> & {
   readonly containerKernel: Pick<ContainerKernel, "workingLinks" | "locatePort">;
 };
 
-/** Docker asks for an address before the container has the interface. */
+/**
+ * How long an address may lack an interface before it is released. The delay is needed because Docker allocates an
+ * address before the interface.
+ */
 export const goneAfterMs: Millis = 60_000;
-/** Each release is a request, and the router accepts 1,024 at a time. */
+/**
+ * How many addresses are released concurrently. Each needs an IPAM request, and the router accepts 1,024 requests at a
+ * time.
+ */
 const releasesAtOnce = 256;
 
 export class VanishedContainers {
   readonly #deps: Deps;
-  /** By port. */
+  /** For each port that has addresses but no interface in a container, the time at which that was first noticed. */
   #missingSince: ReadonlyMap<string, Millis> = new Map();
-  /** The holders of addresses at the launch. Docker releases later ones itself. */
+  /**
+   * The owners that held addresses at the router's launch. Among Docker's addresses, `makeRoom` releases only theirs,
+   * because Docker itself releases the addresses that it has allocated since.
+   */
   readonly #older: ReadonlySet<string>;
 
   constructor(deps: Deps) {
@@ -43,16 +53,20 @@ export class VanishedContainers {
     const working = await kernel.workingLinks();
     const owners: AddressOwner[] = [];
     for (const row of rows) {
-      // The sweep checks again. This check keeps it out of the queues of containers that are starting.
+      // The sweep repeats this check. Checking here too keeps the sweep out of the queues of containers that are
+      // starting.
       const location = working.has(row.hostInterface) ? "in a container" : await kernel.locatePort(row.hostInterface);
       const hasLeft = location === "gone" || (location === "in the host" && row.inside !== undefined);
       if (hasLeft || row.phase === "leaving") owners.push(ownerBy(row));
     }
-    // One request for all, because a change of the rules takes time for each container.
+    // Sweep all containers in one request, because a separate change of the nftables rules for each would be slow.
     if (owners.length > 0) await lifeCycle.run({ kind: "sweep", owners, releasesAddresses: false });
   }
 
-  /** Releases the addresses that have had no interface in a container for `goneAfterMs`, and removes interfaces that wait as long. */
+  /**
+   * Releases the addresses that have had no interface in a container for `goneAfterMs`. Also removes interfaces that
+   * have waited in the host for that long.
+   */
   async reconcileAddresses(): Promise<void> {
     const { table, ipam, clock } = this.#deps;
     const now = clock.now();
@@ -66,7 +80,8 @@ export class VanishedContainers {
     this.#missingSince = since;
     const due = [...missing].filter(([port]) => now - (since.get(port) ?? now) >= goneAfterMs);
     const limited = atMost(releasesAtOnce);
-    // Interfaces share one change of the rules. Addresses without one are released side by side.
+    // Owners with a row are swept in one request, so that they share one change of the rules. The other addresses are
+    // released concurrently.
     const { withRow = [], others = [] } = Object.groupBy(due, ([port]) => (table.get(port) ? "withRow" : "others"));
     await Promise.all([
       this.#releaseIfGone(...withRow.map(([, owner]) => owner)),

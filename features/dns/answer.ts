@@ -1,7 +1,7 @@
 /**
- * Answers a query from the names of the mesh, or decides to forward it. The mesh alone answers for names of its domain
- * and for addresses of its range. A container may also have a name outside the domain. Everything else is forwarded, and so is a name without a dot that the mesh
- * does not have.
+ * Answers a DNS query from the mesh's names, or decides to forward it. The mesh is authoritative for names in its
+ * domain and for reverse look-ups in its address range. A container may also have a name outside the domain. All other
+ * queries are forwarded, and so is a query for a name without a dot that the mesh does not have.
  */
 
 import type { Answer, Question, SrvAnswer, StringAnswer } from "dns-packet";
@@ -10,23 +10,26 @@ import { type Random, shuffled } from "../../base/random.ts";
 import { type NameRecord, type Names, recordsMax } from "./name-index.ts";
 
 export interface Zone {
-  /** In lower case, without a dot at the end. */
+  /** The mesh's DNS domain, in lower case and without a trailing dot. */
   readonly domain: string;
-  /** Seconds for which others may cache a response, also a negative one. */
+  /** The time in seconds for which clients may cache a response, including a negative response. */
   readonly ttl: number;
 }
 
 export interface OwnAnswer {
-  /** False: NXDOMAIN. */
+  /** Whether the queried name exists. If it does not, the response code is NXDOMAIN. */
   readonly isName: boolean;
   readonly answers: readonly Answer[];
-  /** The addresses of the names in the answers. */
+  /** The additional section: the address records of the names that the answers point to. */
   readonly additionals: readonly Answer[];
-  /** Other servers may have the name. */
+  /** Whether an upstream server may know the name, so that the query is forwarded before this answer is used. */
   readonly mayBeElsewhere?: boolean;
 }
 
-/** Undefined: forward the query. Records are shuffled, to spread clients that take the first one. */
+/**
+ * Answers a query from the mesh's names, or returns undefined if the query must be forwarded. The records are
+ * shuffled, to balance the load of clients that always use the first record.
+ */
 export function answerTo(
   { name: asked, type }: Question,
   index: Names,
@@ -35,13 +38,14 @@ export function answerTo(
 ): OwnAnswer | undefined {
   const name = asked.toLowerCase();
   const address = reversedAddress(name);
-  // systemd-resolved would send the query back, as one of the host, which sees other names than this client.
+  // Reverse queries for the mesh's range are never forwarded: systemd-resolved would send the query back to this
+  // server with the host as the client, and the host sees other names than the original client.
   if (address !== undefined && index.isOwn(address)) {
     const names = index.at(address);
     const answers = names.map((data): Answer => ({ type: "PTR", name: asked, ttl: zone.ttl, data }));
     return { isName: names.length > 0, answers: type === "PTR" ? answers : [], additionals: [] };
   }
-  // A resolver without a search list sends the short name as typed.
+  // Append the mesh's domain to a name without a dot, because a resolver without a search list sends it as typed.
   const isForAddress = type === "A" || type === "AAAA";
   const isShort = !name.includes(".") && name !== "" && isForAddress;
   const whole = isShort ? `${name}.${zone.domain}` : name;
@@ -58,13 +62,13 @@ export function answerTo(
   return { isName: true, answers: isStart ? [authorityOf(zone)] : found(records), additionals: [] };
 }
 
-/** For a name that has these addresses, and nothing else. */
+/** Builds the answer for a name that has exactly these addresses and no other records. */
 export function answerWith({ name, type }: Question, addresses: readonly string[], zone: Zone): OwnAnswer {
   const answers = addressRecords(name, [{ addresses }], zone).filter((answer) => answer.type === type);
   return { isName: true, answers, additionals: [] };
 }
 
-/** A resolver with a search list adds the domain to a name. */
+/** Removes the mesh's domain from the end of a name. A resolver with a search list appends that domain. */
 export function withoutDomain(name: string, { domain }: Pick<Zone, "domain">): string {
   return name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name;
 }
@@ -83,10 +87,14 @@ export function authorityOf({ domain, ttl }: Zone): Answer {
   return { type: "SOA", name: domain, ttl, data };
 }
 
-/** `_http._tcp.web.weave.internal`: the port, and the addresses of `web.weave.internal` with it. */
+/**
+ * Answers an SRV query. For `_http._tcp.web.weave.internal` the answer has the service's port, and the additional
+ * section has the addresses of `web.weave.internal`.
+ */
 function serviceAnswer(asked: string, whole: string, index: Names, zone: Zone, random: Random): OwnAnswer {
   const [first = "", second = "", ...rest] = whole.split(".");
-  const [service, target] = [`${first}.${second}`, rest.join(".")];
+  const service = `${first}.${second}`;
+  const target = rest.join(".");
   const records = index.named(target)?.filter(({ services }) => services?.[service] !== undefined) ?? [];
   if (records.length === 0) return { isName: index.named(whole) !== undefined, answers: [], additionals: [] };
   const ports = new Set(records.map(({ services }) => services?.[service] as number));
@@ -109,7 +117,10 @@ function addressRecords(
   return [...addresses].map((data) => ({ type: familyOf(data) === "IPv6" ? "AAAA" : "A", name, ttl, data }));
 }
 
-/** `1.0.32.10.in-addr.arpa` is 10.32.0.1; and the same of `ip6.arpa`, which has digits. */
+/**
+ * Parses the name of a reverse query below `in-addr.arpa` or `ip6.arpa`: `1.0.32.10.in-addr.arpa` gives 10.32.0.1.
+ * Returns undefined for any other name.
+ */
 export function reversedAddress(name: string): Ip | undefined {
   const labels = name.split(".").toReversed();
   if (labels[0] !== "arpa") return undefined;

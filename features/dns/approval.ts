@@ -1,12 +1,13 @@
 /**
- * Which names a host may publish (decision 0062). Every member may name the addresses that it owns. A wildcard, an address outside
- * the mesh, or a name outside the mesh's domain on the default network or of a confined host, needs an admin: the host is one, or an admin has
- * written the shared value `name/KEY/NAME`.
+ * Decides which DNS names a host may publish (features/dns/README.md#names-that-need-an-admin). Every member may name
+ * the addresses that it owns. These cases need an admin: a wildcard, an address outside the mesh, and a name outside
+ * the mesh's domain that is on the default network or comes from a confined host. The publishing host must then be an
+ * admin itself, or an admin must have written the shared value `name/KEY/NAME`.
  */
 import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { DirectoryEntry } from "../containers/directory.ts";
 import { nameOf, nameOfHost, outsideName } from "../containers/dns-name.ts";
 import { exposedOwner, hostsPrefix } from "../containers/owners.ts";
@@ -16,23 +17,24 @@ import type { Level, NameRecord } from "./name-index.ts";
 /** Facts about the host that publishes a name. */
 export interface Publisher {
   readonly isAdmin: boolean;
-  /** It is confined to separate networks. */
+  /** Whether an admin has confined the host to separate networks, so that it may not use the default network. */
   readonly isConfined: boolean;
-  /** An admin has approved the name for it. */
+  /** Whether an admin has approved this name for the host. */
   readonly hasApproval: (name: string) => boolean;
 }
 
-/** Only its existence counts. */
+/** An admin's approval of a name for a host. It has no content: the name is approved if this shared value exists. */
 export const nameApprovals = new SharedValue({ name: "name/KEY/NAME", schema: v.object({}) });
 
-/** The name of a shared value cannot contain `*`, and a DNS name cannot contain `:`. */
+/** Returns an approval's key. It has `:` in place of `*`, which keys cannot contain. No DNS name contains `:`. */
 export const approvalKey = (host: PeerKey, name: string) => ({ host, id: name.replace("*", ":") });
-/** Undefined: not a valid name. */
+/** Converts the id in an approval's key back to the DNS name. Returns undefined if that is not a valid name. */
 export const approvedName = (id: string): string | undefined => nameOf(id.replace(":", "*"));
 
 /**
- * The names of an entry that a DNS server uses, each with the addresses that count. A wildcard for the whole domain never counts: it
- * would answer for each name that programs look up in the mesh first, such as `www.example.com.weave.internal`.
+ * Returns the names of a directory entry that DNS servers accept, each with its accepted addresses. A wildcard for the
+ * whole domain is never accepted, because it would match every name that a resolver first tries with the mesh's domain
+ * appended, such as `www.example.com.weave.internal`.
  */
 export function countedNames(
   entry: DirectoryEntry,
@@ -41,33 +43,39 @@ export function countedNames(
 ): readonly Omit<NameRecord, "isAway">[] {
   const { host, id: owner, network, isUnhealthy } = entry;
   const common = { host, owner, network, isUnhealthy, isConfined };
-  // A host has only its signed name, because it could choose any other.
+  // A host gets only one DNS name: its host name as an admin signed it. Other names in its entry are ignored, because
+  // the host could choose them freely.
   if (entry.kind === "host") {
     const isNamed = entry.isExposed && entry.hostName !== "" && entry.addresses.length > 0;
     const name = nameOfHost(entry.hostName, domain);
     return isNamed ? [{ ...common, owner: exposedOwner, name, addresses: entry.addresses, level: "host" }] : [];
   }
-  return entry.names.flatMap((one) => {
-    const { name } = one;
+  return entry.names.flatMap((published) => {
+    const { name } = published;
     const isInside = name.endsWith(`.${domain}`);
     if (isInside ? name === `*.${domain}` : outsideName(name, domain) === undefined) return [];
-    // Otherwise any member could take a public name from all containers of the mesh, and a confined host from those that it may reach.
+    // Without approval, any member could hijack a public name for all containers of the mesh, and a confined host
+    // could hijack it for the containers on its networks.
     const needsApproval = isWildcard(name) || (!isInside && (network === defaultNetwork || isConfined));
     const isApproved = isAdmin || hasApproval(name);
     if (needsApproval && !isApproved) return [];
     const addresses = isInside && isApproved ? [...entry.addresses, ...entry.outside] : entry.addresses;
     if (addresses.length === 0 && entry.kind !== "stopped") return [];
     const isOfContainer = !owner.startsWith(hostsPrefix);
-    // The containers of an admin are replicas of other hosts' containers.
+    // The ordinary container names on an admin host get no precedence. Otherwise they would hide the containers of the
+    // same name on other hosts, instead of being their replicas.
     const isChosen = hasApproval(name) || (isAdmin && (needsApproval || !isOfContainer));
-    const level: Level = isChosen ? "approved" : isOfContainer ? "container" : "other";
-    return { ...common, ...one, addresses, level };
+    const unapprovedLevel = isOfContainer ? "container" : "other";
+    const level: Level = isChosen ? "approved" : unapprovedLevel;
+    return { ...common, ...published, addresses, level };
   });
 }
 
 /**
- * Why DNS servers would ignore this name or one of its addresses; undefined: they would not. `host`: the publisher's id.
- * `owns`: undefined for an address outside the mesh.
+ * Returns an error that explains why DNS servers would ignore this name or one of its addresses, or undefined if they
+ * would accept both.
+ * @param publisher the publishing host. Its `owns` returns undefined for an address outside the mesh
+ * @param host the id of the publishing host, for the message
  */
 export function refusalOf(
   { name, addresses }: Pick<NameRecord, "name" | "addresses">,
@@ -87,19 +95,19 @@ export function refusalOf(
   return apiError("NAME_REFUSED", text, { name });
 }
 
-/** The warning for the host that published `loser`. `host`: the name of the winner's host. */
+/**
+ * Builds the warning for a host whose name record `loser` is overridden by the record in the second parameter.
+ * @param host the name of the host that published the overriding record
+ */
 export function lossOf(loser: NameRecord, { level, addresses }: NameRecord, host: string): string {
   const container = addresses.length === 0 ? "a stopped container" : "a container";
-  const owner =
-    level === "host"
-      ? `the host ${host}`
-      : level === "approved"
-        ? `an admin's choice on ${host}`
-        : `${container} on ${host}`;
+  let owner = `${container} on ${host}`;
+  if (level === "host") owner = `the host ${host}`;
+  else if (level === "approved") owner = `an entry on ${host} that an admin has approved`;
   return `the name ${loser.name} does not lead to ${loser.addresses.join(" and ")}, because it belongs to ${owner}. Choose another name`;
 }
 
-/** Whether a name in the mesh's domain needs an admin. `outside`: its addresses outside the mesh. */
+/** Whether a name in the mesh's domain needs an admin's approval. `outside` lists its addresses outside the mesh. */
 export function needsAdmin(name: string, outside: readonly string[]): boolean {
   return isWildcard(name) || outside.length > 0;
 }

@@ -3,8 +3,8 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseAddressWithPrefix } from "../../base/address.ts";
 import type { Prefix } from "../../base/ip.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { inSandbox, rowOf } from "../containers/testing/memory-mesh.ts";
 import { clientsOf, networkAt, networksOf } from "./clients.ts";
 

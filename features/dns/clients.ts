@@ -1,11 +1,12 @@
 /**
- * Which networks' names a client of the DNS server may see. The server knows a client by its source address, which the
- * anti-spoofing rules bind to its container, and features/networks/network-isolation.ts to its network.
+ * Decides which networks' names a client of the DNS server may see. The server identifies a client by its source
+ * address. The anti-spoofing rules bind that address to a container, and features/networks/network-isolation.ts binds
+ * it to a network.
  */
 
 import { type Prefix, prefixContains } from "../../base/ip.ts";
-import { type Attachment, dockerPartOf, sandboxOf } from "../../host/attachment.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import { type Attachment, dockerPartOf, sandboxOf } from "../../host/containers/attachment.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 
@@ -19,13 +20,16 @@ export interface Subnet {
 export type ClientRow = Attachment & Pick<EndpointRow, "dnsServers">;
 
 export interface Clients {
-  /** The networks of a container in the order of `searchOrder`, by each of its addresses and by its sandbox. */
+  /** Each container's networks in DNS search order, keyed by each of its addresses and by its Docker sandbox id. */
   readonly containers: ReadonlyMap<string, readonly number[]>;
-  /** The interface that has each address of a container. */
+  /** The containers' interfaces, keyed by each of their addresses. */
   readonly addresses: ReadonlyMap<string, ClientRow>;
-  /** An interface of each sandbox. */
+  /** One of the interfaces of each Docker sandbox (a container's network namespace), by sandbox id. */
   readonly sandboxes: ReadonlyMap<string | undefined, ClientRow>;
-  /** For other clients: devices behind a LAN port, and floating addresses. */
+  /**
+   * The subnets of the separate networks. They tell the network of a client that is not in `containers`, such as a
+   * device on a bridged LAN, or a floating address.
+   */
   readonly subnets: readonly Subnet[];
 }
 
@@ -41,11 +45,11 @@ export function clientsOf(attached: readonly ClientRow[], subnets: readonly Subn
     for (const key of interfaces.flatMap((row) => [sandboxOf(row) ?? [], addressesOn(row)].flat()))
       containers.set(key, networks);
   }
-  const addresses = new Map(attached.flatMap((one) => addressesOn(one).map((address) => [address, one] as const)));
+  const addresses = new Map(attached.flatMap((row) => addressesOn(row).map((address) => [address, row] as const)));
   return { containers, addresses, subnets, sandboxes: new Map(attached.map((row) => [sandboxOf(row), row])) };
 }
 
-/** The networks of a container's interfaces, in the order in which it searches them for a name. */
+/** Returns the networks of a container's interfaces, in the order in which the DNS server searches them for a name. */
 export function searchOrder(
   interfaces: readonly Pick<Attachment, "network" | "priority">[],
   nameOf: NameOfNetwork,
@@ -59,7 +63,10 @@ export function networkAt(clients: Clients, address: string): number {
   return clients.addresses.get(address)?.network ?? (networksOf(clients, address)[0] as number);
 }
 
-/** The networks whose names a client sees, in the order in which they are searched. `client`: an address or a sandbox. */
+/**
+ * Returns the networks whose names a client sees, in the order in which they are searched.
+ * @param client the client's source address, or the id of its Docker sandbox
+ */
 export function networksOf({ containers, subnets }: Clients, client: string): readonly number[] {
   return (
     containers.get(client) ?? [subnets.find(({ range }) => prefixContains(range, client))?.network ?? defaultNetwork]

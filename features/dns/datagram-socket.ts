@@ -1,8 +1,9 @@
 /**
  * A UDP socket on which no client can hold up the responses to others.
  *
- * A response to an address that does not answer ARP waits in the kernel for three seconds, and counts against the socket's send buffer.
- * A few hundred of them fill it. A new socket has an empty buffer, so a full socket is replaced, and no response ever waits here.
+ * A response to an address that does not answer ARP waits in the kernel for three seconds, and counts against the
+ * socket's send buffer. A few hundred of these responses fill the buffer. This class then replaces the full socket by
+ * a new one with an empty buffer, so that no response is ever queued in the router.
  */
 
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
@@ -26,10 +27,10 @@ export class DatagramSocket {
   readonly #address: string;
   readonly #port: number;
   readonly #handlers: DatagramHandlers;
-  /** Undefined: closed. */
+  /** The current socket, or undefined after it has been closed. */
   #bound: Bound | undefined;
 
-  /** @throws the system's error if it cannot bind */
+  /** @throws an error with the system's reason if the port cannot be bound */
   constructor(held: HeldSockets, address: string, port: number, handlers: DatagramHandlers) {
     this.#held = held;
     this.#address = address;
@@ -38,11 +39,12 @@ export class DatagramSocket {
     this.#bound = this.#bind(false);
   }
 
-  /** Drops the datagram if it cannot be sent at once. @throws for port 0 */
+  /** Sends a datagram, or drops it if it cannot be sent at once. @throws if the destination port is 0 */
   send(datagram: Uint8Array, port: number, address: string): void {
     this.#bound?.socket.send(datagram, port, address);
     if (this.#bound === undefined || this.#bound.socket.getSendQueueCount() === 0) return;
-    // The datapath process closes its copy a moment later. Until then both have the port, and the newer one gets the queries.
+    // The send buffer is full, so replace the socket. The datapath process closes its copy of the old socket a moment
+    // later. Until then both sockets share the port, and the kernel delivers queries to the newer socket.
     loadAddon().sharePort(this.#bound.descriptor, true);
     this.close();
     try {
@@ -73,12 +75,15 @@ export class DatagramSocket {
   }
 }
 
-/** Node's socket for a bound descriptor, which it closes in the end. No other socket can bind its port. */
+/**
+ * Wraps a bound descriptor in a Node socket, which closes the descriptor when it is closed itself. No other socket can
+ * bind the same port afterwards.
+ */
 export function datagramSocketOn(descriptor: number, family: 4 | 6): Socket {
   // All addresses are numeric. With a synchronous `lookup`, `send` is synchronous too.
   const socket = createSocket({ type: `udp${family}`, lookup: (address, _, found) => found(null, address, family) });
   socket.bind({ fd: descriptor });
-  // libuv has just allowed it.
+  // libuv enables port sharing (SO_REUSEADDR) when it adopts a descriptor, so disable it again.
   loadAddon().sharePort(descriptor, false);
   return socket;
 }

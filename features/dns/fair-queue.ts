@@ -1,22 +1,23 @@
 /**
- * Limits the time that queries take in each turn of the event loop, so that a flood of them cannot stall the router. A query
- * is answered at once while there is time. The others wait for later turns, in which their clients are served round-robin.
+ * Limits the time that DNS queries take in each iteration of the event loop, so that a flood cannot stall the router.
+ * A query is answered at once while the iteration's time slice lasts. Further queries wait for later iterations, in
+ * which their clients are served round-robin.
  */
 import type { Millis } from "../../base/time.ts";
 import { ClientQuota } from "./client-quota.ts";
 
-/** A turn has at most two slices: one for new queries, and one for those that wait. */
+/** The length of a time slice. An event loop iteration has at most two: one for new and one for queued queries. */
 const sliceMs: Millis = 2;
 const waitingMax = 1_024;
 
 export class FairQueue {
-  /** By client, the next one first. No list is empty. */
+  /** The queued queries of each client. The first client in the map is served next. No list is empty. */
   readonly #waiting = new Map<string, (() => void)[]>();
   readonly #quota = new ClientQuota(waitingMax);
-  /** The end of the current slice. Undefined: no query has come in this turn, and none waits. */
+  /** The end of the current time slice. Undefined if no query has arrived in this iteration and none is queued. */
   #deadline: Millis | undefined;
 
-  /** Whether a query may be answered at once. If not, `add` it. */
+  /** Whether a new query may be answered at once. If not, the caller must queue it with `add`. */
   hasTime(): boolean {
     if (this.#deadline !== undefined) return performance.now() < this.#deadline;
     this.#deadline = performance.now() + sliceMs;
@@ -24,7 +25,7 @@ export class FairQueue {
     return true;
   }
 
-  /** Drops the query if the client has its share of the queue. `answer` must not throw. */
+  /** Queues a query, or drops it if the client has used up its share of the queue. `answer` must not throw. */
   add(client: string, answer: () => void): void {
     const leave = this.#quota.take(client);
     if (leave === undefined) return;

@@ -1,11 +1,11 @@
 /** DNS: the names of containers, and the address at which containers reach the DNS server. */
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { withReading } from "../../base/metric.ts";
-import { hasAttachments } from "../../host/attachment.ts";
-import type { JournalFiles } from "../../host/journal-files.ts";
+import { hasAttachments } from "../../host/containers/attachment.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import type { JournalFiles } from "../../host/files/journal-files.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
-import { countDnsShares } from "../../host/spoof.ts";
+import { countDnsShares } from "../../host/spoofing/spoof.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { HostAddress } from "../containers/host-address.ts";
@@ -33,7 +33,7 @@ export function namesFeature(context: FeatureContext, options: NamesOptions, { o
     metrics: async () => withReading(namesMetrics, { names: names.status() }),
     presentChanged: () => names.hostsChanged(),
     membersChanged: () => names.hostsChanged(),
-    /** For `weave expose --name`. */
+    /** Registers a DNS name for `weave expose --name`. */
     addName: (owner: string, name: string, addresses: readonly string[]) =>
       addName({ names, own }, owner, { name }, addresses),
   }) satisfies Feature;
@@ -45,11 +45,13 @@ export function dnsAddressFeature(
   { listenAt }: NamesOptions,
   { networks, hostAddress }: { readonly networks: Networks; readonly hostAddress: HostAddress },
 ): Feature {
-  // Before that the segments are incomplete, and routes of the earlier router would be removed.
+  // No routes are declared before `begin`: the list of subnets is still incomplete then, so the reconciler would remove
+  // routes that the previous router has installed.
   let hasBegun = false;
   let hasZones = false;
-  // The first routing rule slows every route look-up of the host until it reboots (decision 0038). So the rule is added only for
-  // containers to which the main table has no route, and removing it again would gain nothing.
+  // Once a host has had a custom routing rule, all its route look-ups are slower until it reboots
+  // (features/dns/README.md#how-queries-reach-the-server). So the rule is added only for containers to which the main
+  // table has no route. Removing it again would gain nothing.
   let needsRule = false;
   const isNeeded = listenAt.length > 0;
   const declare = async () => {
@@ -62,7 +64,8 @@ export function dnsAddressFeature(
   };
   const forgetQueries = () => forgetUntranslatedQueries().catch(() => ignoreError("dns-flow-expires"));
   networks.watch(declare);
-  // A host that joins learns the range with the owners. The reconciler reports a failure.
+  // The state is declared again in `ownersChanged`, because a joining host learns the mesh's range together with the
+  // owners of addresses. The reconciler reports a failure.
   return {
     name: "DNS address",
     async begin() {
@@ -75,7 +78,8 @@ export function dnsAddressFeature(
       context.kernel.watch(({ ownTables }) => (ownTables ? forgetQueries() : undefined));
     },
     prepare() {
-      // The container must not wait for the host's address, which may have to come from another host.
+      // Add the routing rule if the host has no mesh address yet. The container must not wait for that address, which
+      // may have to be requested from another host.
       needsRule ||= hasBegun && !hostAddress.isInUse;
       return declare();
     },

@@ -5,8 +5,8 @@ import { apiError } from "../../api/error.ts";
 import type { NameRequest, RegisteredName, RemoveNamesRequest } from "../../api/names.ts";
 import type { AnswerOf, Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
-import { resolveContainer } from "../../host/container.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import { resolveContainer } from "../../host/runtimes/container.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
 import { checkedAddress, checkedName, checkedService, outsideName } from "../containers/dns-name.ts";
 import { addressesOn, type RowName } from "../containers/endpoint-row.ts";
@@ -37,8 +37,9 @@ export function namesHandlers(parts: NamesParts): Pick<Handlers, NamesRoute> {
 }
 
 /**
- * Gives a user's name to `addresses`, or without any to the container's own. Each network finds the addresses that are on it.
- * @throws NAME_REFUSED, and as `ContainerNames.add`
+ * Registers a user's DNS name for `addresses`, or for the container's own addresses if the list is empty. Clients on
+ * each network resolve the name to those addresses that are on their network.
+ * @throws NAME_REFUSED, and the errors of `ContainerNames.add`
  */
 export async function addName(
   { names, own }: Pick<NamesParts, "names" | "own">,
@@ -51,16 +52,16 @@ export async function addName(
   if (refusal !== undefined) throw refusal;
   const byNetwork = Map.groupBy(addresses, (address) => names.networkAt(address));
   const given = Array.from(byNetwork, ([network, onIt]) => ({ network, addresses: onIt }));
-  for (const one of given.length > 0 ? given : [undefined])
-    await own.add(owner, { name, services, source: "user", given: one });
+  for (const onNetwork of given.length > 0 ? given : [undefined])
+    await own.add(owner, { name, services, source: "user", given: onNetwork });
   await names.approveOwn(name, addresses);
-  const all = own.of(owner).filter((one) => one.name === name);
+  const all = own.of(owner).filter((registered) => registered.name === name);
   return names.viewOf({
     owner,
     name,
     network: given[0]?.network ?? rows[0]?.network ?? defaultNetwork,
-    addresses: [...new Set(all.flatMap((one) => one.given?.addresses ?? rows.flatMap(addressesOn)))],
-    services: Object.fromEntries(all.flatMap((one) => Object.entries(one.services ?? {}))),
+    addresses: [...new Set(all.flatMap((registered) => registered.given?.addresses ?? rows.flatMap(addressesOn)))],
+    services: Object.fromEntries(all.flatMap((registered) => Object.entries(registered.services ?? {}))),
   });
 }
 
@@ -68,7 +69,9 @@ async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Prom
   const owner = await ownerOf(request.container);
   const addresses = request.addresses.map(checkedAddress);
   const name = checkedName(request.name ?? owner.name ?? "", parts.own.domain);
-  const services = Object.fromEntries(Object.entries(request.services).map(([one, port]) => checkedService(one, port)));
+  const services = Object.fromEntries(
+    Object.entries(request.services).map(([service, port]) => checkedService(service, port)),
+  );
   if (addresses.length === 0 && owner.id.startsWith(hostsPrefix)) throw missing("addresses", "container or addresses");
   const added = await changing(
     () => parts.own.of(owner.id),

@@ -1,7 +1,8 @@
 /**
- * The DNS server's sockets, of which the datapath process holds copies (decision 0124). They stay open while the router restarts, so
- * queries wait in them, and the next router takes them over. That process reads hostile packets, so the kernel is asked what each
- * descriptor is.
+ * The DNS server's sockets, of which the datapath process holds copies (features/dns/README.md#dns-during-a-restart).
+ * The copies stay open while the router restarts, so queries wait in them until the next router takes them over. The
+ * datapath process parses hostile packets and is not trusted, so the router asks the kernel what kind of socket each
+ * returned descriptor is.
  */
 import { close } from "node:fs";
 import { ignoreError } from "../../base/ignored-errors.ts";
@@ -12,15 +13,18 @@ import { loadAddon } from "../../host/addon.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
 import { type NetnsIdentity, ownNetnsIdentity } from "../../host/netns.ts";
 
-/** `nftables`: the netlink socket that owns a table. */
+/** The kind of a held socket. `nftables` is a netlink socket that owns an nftables table. */
 type Kind = "udp" | "tcp" | "nftables";
 
-/** Sockets that the server has not taken by then belong to containers that are gone, or to former settings. */
+/**
+ * How long the previous router's sockets are kept for the server to take. Sockets that remain after this time belong
+ * to containers that are gone, or to former settings.
+ */
 const inheritedMsMax: Millis = 5_000;
 
 export class HeldSockets {
   readonly #path: string | undefined;
-  /** Descriptors of the previous router that the server has not taken yet, with the words of `describeSocket`. */
+  /** The previous router's descriptors that the server has not taken yet, each as [namespace, kind, address, …]. */
   readonly #inherited = new Map<number, readonly string[]>();
   readonly #inUse = new Set<number>();
   #holder: HolderConnection | undefined;
@@ -29,32 +33,37 @@ export class HeldSockets {
 
   /**
    * Fetches the previous router's sockets at once, because the launch may replace the datapath process.
-   * `path`: that process's socket; undefined: no process holds sockets.
+   * @param path the unix socket of the datapath process, or undefined if no process holds sockets
    */
   constructor(path: string | undefined) {
     this.#path = path;
     const holder = path === undefined ? undefined : connectToHolder(path);
     for (const descriptor of holder?.fetch() ?? [])
       this.#inherited.set(descriptor, loadAddon().describeSocket(descriptor).split(" "));
-    // A late answer would stay unread in this connection, and its sockets would occupy their ports for ever.
+    // Close the connection. Otherwise a late reply would stay unread in it, and the sockets in that reply would occupy
+    // their ports for ever.
     holder?.close();
   }
 
-  /** Call it when the server begins to answer. */
+  /** Starts sending sockets to the datapath process. Call this method when the DNS server begins to answer. */
   begin(): void {
     this.#state = "begun";
     this.deposit();
     if (this.#inherited.size > 0) setTimeout(() => this.#dropInherited(), inheritedMsMax).unref();
   }
 
-  /** The datapath process keeps the sockets, although the server closes them next. */
+  /** Stops updating the datapath process, so that it keeps its copies when the server closes the sockets next. */
   end(): void {
     this.#state = "ended";
     this.#holder?.close();
     this.#holder = undefined;
   }
 
-  /** A socket of the previous router, if it had such a one. `place`: an address, and optionally a port. Call `add` for it. */
+  /**
+   * Returns the descriptor of a matching socket of the previous router, or undefined if there is none. The caller must
+   * pass the descriptor to `add`.
+   * @param place the socket's address, optionally followed by its port
+   */
   take(netns: NetnsIdentity, kind: Kind, ...place: readonly (string | number)[]): number | undefined {
     const wanted = [netns, kind, ...place].map(String);
     const [descriptor] = [...this.#inherited].find(([, is]) => wanted.every((word, at) => word === is[at])) ?? [];
@@ -62,14 +71,19 @@ export class HeldSockets {
     return descriptor;
   }
 
-  /** The previous router's UDP sockets at this address, in all namespaces. They are not taken. */
+  /** Lists the previous router's UDP sockets at this address, in all network namespaces, without taking them. */
   inheritedAt(address: string): readonly number[] {
     return [...this.#inherited].flatMap(([descriptor, [, kind, at]]) =>
       kind === "udp" && at === address ? descriptor : [],
     );
   }
 
-  /** Takes or opens a socket of the host, and adds it. `isShared`: see socket(7), SO_REUSEADDR. @throws the system's error */
+  /**
+   * Takes over or opens a listening socket in the host's namespace, registers it with `add`, and returns its
+   * descriptor.
+   * @param isShared whether to set SO_REUSEADDR, see socket(7)
+   * @throws an error with the system's reason if the port cannot be bound
+   */
   listen(kind: "udp" | "tcp", address: string, port: number, isShared = kind === "tcp"): number {
     const descriptor =
       this.take(ownNetnsIdentity, kind, parseIp(address) ?? address, port) ??
@@ -84,13 +98,13 @@ export class HeldSockets {
     return descriptor;
   }
 
-  /** Call it before the descriptor is closed. */
+  /** Makes the datapath process drop its copy of a socket. Call this method before the descriptor is closed. */
   remove(descriptor: number): void {
     this.#inUse.delete(descriptor);
     this.deposit();
   }
 
-  /** Sends all sockets to the datapath process, once for all changes of this turn. O(containers). */
+  /** Sends all sockets to the datapath process. Calls in the same tick are batched into one message. O(containers). */
   deposit(): void {
     if (this.#isScheduled || this.#path === undefined) return;
     this.#isScheduled = true;
@@ -99,7 +113,7 @@ export class HeldSockets {
       if (this.#state !== "begun" || this.#path === undefined) return;
       const all = [...this.#inUse, ...this.#inherited.keys()];
       if (this.#holder?.deposit(all)) return;
-      // The process may be a new one.
+      // The datapath process may have been restarted, so reconnect and try once more.
       this.#holder?.close();
       this.#holder = connectToHolder(this.#path);
       if (this.#holder?.deposit(all)) return;
@@ -108,13 +122,13 @@ export class HeldSockets {
     });
   }
 
-  /** Retries a deposit that failed. */
+  /** Sends the sockets to the datapath process again if the last attempt failed. */
   reconcile(): void {
     if (this.#holder === undefined) this.deposit();
   }
 
   #dropInherited(): void {
-    // Closing the owner of a table waits for the kernel.
+    // Close asynchronously, because closing a netlink socket that owns an nftables table blocks in the kernel.
     for (const descriptor of this.#inherited.keys())
       close(descriptor, (error) => error && ignoreError("dns-socket-is-gone"));
     this.#inherited.clear();

@@ -1,39 +1,52 @@
-/** Lets the host's own programs find the mesh's names, where systemd-resolved runs (decision 0081). */
+/**
+ * Lets the host's own programs find the mesh's names, where systemd-resolved runs
+ * (features/containers/README.md#the-hosts-address).
+ */
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { resolvedInstance, resolvedSearches, routeDomain, unrouteDomain } from "../../host/resolved.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { coalesced } from "../../host/serialize.ts";
+import { resolvedInstance, resolvedSearches, routeDomain, unrouteDomain } from "../../host/system/resolved.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 
 const checkEveryMs: Millis = 2_000;
 const pauseMaxMs: Millis = 3_600_000;
 
 /**
- * `domainsOf`: the mesh's domain, and the zones that the server forwards to clusters. Undefined while the host has no DNS server, or no
- * address from which to reach containers.
+ * Keeps systemd-resolved configured to send queries for the mesh's domains to weave's DNS server.
+ * @param domainsOf returns the mesh's domain, and the zones that the server forwards to clusters. It returns undefined
+ *   while the host has no DNS server, or no address from which to reach containers
  */
 export function hostResolverFeature(
   context: Pick<FeatureContext, "clock" | "event">,
   domainsOf: () => { readonly domain: string; readonly zones: readonly string[] } | undefined,
 ): Feature {
-  /** The instance of systemd-resolved at the last check. */
+  /** Identifies the process of systemd-resolved at the last check, so that a restart is noticed. */
   let instance: string | undefined;
-  let routed = "";
+  let routedZones: readonly string[] = [];
   let isConfigured = false;
-  /** Consecutive attempts. Each one starts programs, so the pauses between them grow. */
+  /** The number of consecutive attempts to configure systemd-resolved. Each runs programs, so retries back off. */
   let attempts = 0;
   let nextAttemptAt: Millis = 0;
 
   const reconcile = coalesced(async () => {
     const { domain, zones = [] } = domainsOf() ?? {};
     if (domain === undefined) return withdraw();
-    if (zones.join() !== routed) [routed, instance] = [zones.join(), undefined];
+    if (!areSameItems(zones, routedZones)) {
+      routedZones = zones;
+      instance = undefined;
+    }
     const running = resolvedInstance();
-    if (running !== instance) [instance, isConfigured, attempts, nextAttemptAt] = [running, false, 0, 0];
+    if (running !== instance) {
+      instance = running;
+      isConfigured = false;
+      attempts = 0;
+      nextAttemptAt = 0;
+    }
     if (running === undefined || context.clock.now() < nextAttemptAt) return;
-    // Network managers reset the settings of interfaces that they do not know.
+    // Verify that the setting is still there: network managers reset the settings of interfaces that they do not know.
     if (isConfigured && resolvedSearches(domain) !== false) {
       attempts = 0;
       return;
@@ -47,7 +60,7 @@ export function hostResolverFeature(
     }
   });
 
-  /** Otherwise each short name that the host looks up would wait for a server that is gone. */
+  /** Removes the setting from systemd-resolved. Otherwise each short name would wait for a server that is gone. */
   async function withdraw(): Promise<void> {
     if (!isConfigured) return;
     isConfigured = false;
@@ -58,7 +71,7 @@ export function hostResolverFeature(
     name: "host's resolver",
     tasks: [{ everyMs: checkEveryMs, run: reconcile }],
     begin: () => void reconcile().catch(() => ignoreError("resolved-setup-is-retried")),
-    // During a restart the queries wait.
+    // The setting stays when the router only restarts, because queries then wait for the next router.
     close: (isFinal) => void (isFinal && withdraw()),
   };
 }

@@ -1,7 +1,7 @@
 /**
- * The DNS server's view of the directory. `approval.ts` decides which names of an entry count, and at which level. The records for
- * that may arrive after the name, so a host's names are read again when admins or approvals change. Whether a host is reachable only
- * orders the replicas of a name.
+ * Feeds the DNS server from the directory of all hosts' containers. `approval.ts` decides which names of an entry are
+ * accepted, and with which precedence. The records of admins and approvals may arrive after a name, so a host's names
+ * are read again when these change. Whether a host is reachable affects only the ranking of a name's replicas.
  */
 
 import { apiError } from "../../api/error.ts";
@@ -10,17 +10,18 @@ import { formatCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Ip, Prefix } from "../../base/ip.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
+import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
 import type { FromProcess } from "../../datapath/process-messages.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import { sandboxOf } from "../../host/attachment.ts";
-import { dockersResolver } from "../../host/dns-ports.ts";
-import type { JournalFiles } from "../../host/journal-files.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
-import type { Task } from "../../host/periodic.ts";
-import { ownAddresses } from "../../host/underlay-devices.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
+import { sandboxOf } from "../../host/containers/attachment.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import type { JournalFiles } from "../../host/files/journal-files.ts";
+import { dockersResolver } from "../../host/filter/dns-ports.ts";
+import type { Task } from "../../host/system/periodic.ts";
+import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { routeOwner } from "../containers/owners.ts";
@@ -46,10 +47,11 @@ import { sendHeartbeat } from "./sandbox.ts";
 import { DnsServer } from "./server.ts";
 
 export interface NamesOptions {
-  /** In lower case, without a dot at the end. */
+  /** The mesh's DNS domain, in lower case and without a trailing dot. */
   readonly domain: string;
+  /** The time in seconds for which clients may cache a response. */
   readonly ttl: number;
-  /** Addresses of the DNS server. Empty: there is none. */
+  /** The addresses on which the DNS server listens. The list is empty if this host runs no DNS server. */
   readonly listenAt: readonly string[];
 }
 
@@ -63,6 +65,7 @@ export interface NamesDeps
     | "check"
     | "isAdmin"
     | "clusterOf"
+    | "hasNodeRole"
     | "confinement"
     | "endpoints"
     | "event"
@@ -72,9 +75,9 @@ export interface NamesDeps
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "range" | "ipv6Prefix" | "addressOwners">;
   readonly networks: Pick<Networks, "usedHere" | "find">;
   readonly directory: DirectoryView;
-  /** The socket of the datapath process, which holds the server's sockets. */
+  /** The path of the unix socket of the datapath process. That process holds copies of the DNS server's sockets. */
   readonly datapathSocket?: string;
-  /** For `ResolvedNames`. */
+  /** The files in which the addresses that containers have resolved are kept across restarts of the router. */
   readonly journals?: JournalFiles;
 }
 
@@ -88,7 +91,7 @@ interface Indexed {
 
 const listenEveryMs: Millis = 2_000;
 const expireEveryMs: Millis = 60_000;
-/** Listing the addresses of a host with many containers takes milliseconds. */
+/** How long the list of the host's addresses is cached. With many containers, reading it takes milliseconds. */
 const ownAddressesFreshMs: Millis = 5_000;
 
 export class MeshNames {
@@ -105,12 +108,13 @@ export class MeshNames {
   readonly #held: HeldSockets;
   readonly #hosts = new Map<PeerKey, Indexed>();
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
-  /** With the rows that they follow from. */
+  /** The cached table of DNS clients, with the endpoint rows from which it was computed. */
   #clients: { readonly rows: readonly Attachment[]; readonly clients: Clients } | undefined;
   readonly #networkName = (number: number) =>
     number === defaultNetwork ? defaultNetworkName : this.#deps.networks.find(number)?.name;
   #ownAddresses: { readonly readAt: Millis; readonly all: ReadonlySet<string> } | undefined;
-  #failures = "";
+  /** The failures to listen that were last logged: each address, followed by its error message. */
+  #failures: readonly string[] = [];
   #isServing = false;
 
   constructor(options: NamesOptions, deps: NamesDeps) {
@@ -135,14 +139,15 @@ export class MeshNames {
     deps.directory.watch((change) => this.#take(change));
   }
 
-  /** Queries that have waited are answered now, so the directory must be complete. */
+  /** Starts serving, including the queries that were queued during a restart. The directory must be complete by now. */
   begin(): void {
     this.#isServing = true;
     const { endpoints } = this.#deps;
     this.server.resolvedNames.keepOnly(endpoints.all());
     endpoints.watch(({ removed }) => removed.length > 0 && this.server.resolvedNames.keepOnly(endpoints.all()));
     this.#held.begin();
-    // Docker needs a while to report many containers, and its resolver must not deny the mesh's names meanwhile.
+    // Keep the queries in containers diverted to this server. Docker needs a while to report many containers, and
+    // its own resolver would meanwhile answer that the mesh's names do not exist.
     for (const socket of this.#held.inheritedAt(dockersResolver)) sendHeartbeat(socket);
     this.#listen();
   }
@@ -156,7 +161,7 @@ export class MeshNames {
     if (kind === "state") this.#held.deposit();
   }
 
-  /** Why containers get no responses; undefined: they do, or this host is to have no DNS server. */
+  /** Explains why the DNS server is not listening. Returns undefined if it listens, or if it is switched off. */
   problem(): string | undefined {
     const { addresses, failures } = this.server.listening;
     const [address] = this.#options.listenAt;
@@ -170,7 +175,10 @@ export class MeshNames {
     this.routeNames.update(names);
   }
 
-  /** The first ring brings the ranges of reverse look-ups. */
+  /**
+   * Updates the address ranges for which the server answers reverse look-ups. They are unknown until this host has
+   * received the ring, the mesh's record of which host owns which addresses.
+   */
   ownersChanged(): void {
     this.networksChanged();
     this.#listen();
@@ -180,10 +188,10 @@ export class MeshNames {
     this.#clients = undefined;
   }
 
-  /** Reads the hosts that have become reachable or unreachable, or have another role. */
+  /** Reads a host's names again if its reachability, its admin role or its confinement to networks has changed. */
   hostsChanged(): void {
     this.routeNames.membersChanged();
-    // A copy, because `#readHost` adds the host again.
+    // Iterate over a copy, because `#readHost` deletes the host from the map and adds it again.
     for (const [host, { isAway, isAdmin, isConfined }] of new Map(this.#hosts))
       if (
         isAway !== this.#isAway(host) ||
@@ -198,21 +206,25 @@ export class MeshNames {
     return networkAt(this.#currentClients(), address);
   }
 
-  /** The response that the container with the address `from` gets, on any host. Other clients are on `networks`. */
+  /**
+   * Returns the addresses to which a name resolves for the container with the address `from`, which may be on any host.
+   * If no container has that address, the name is resolved for a client on `networks`.
+   */
   lookUp(name: string, networks: readonly string[], from = ""): readonly string[] {
     const { directory } = this.#deps;
     const client = directory.at(from);
     const interfaces =
       client?.kind === "container"
         ? directory.of(client.host).filter(({ kind, id }) => kind === "container" && id === client.id)
-        : networks.map((one) => ({ network: numberOf(one) }));
+        : networks.map((networkName) => ({ network: numberOf(networkName) }));
     const sandbox = sandboxOf(this.#currentClients().addresses.get(from) ?? {});
     return this.server.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.#networkName), sandbox);
   }
 
   /**
-   * The addresses of all replicas that have this name, for a container with these interfaces. A name outside the mesh's domain has none:
-   * on a separate network, any member can give a container the name of a public site.
+   * Returns the addresses of all replicas that have this name, as seen by a container with these interfaces. The result
+   * is empty for a name outside the mesh's domain. Such a name cannot be trusted, because on a separate network any
+   * member can give a container the name of a public site.
    */
   replicasOf(name: string, interfaces: readonly Attachment[]): readonly string[] {
     const { domain } = this.#options;
@@ -222,7 +234,10 @@ export class MeshNames {
     return found === undefined ? [] : this.server.index.replicasOf(found).flatMap(({ addresses }) => addresses);
   }
 
-  /** Whether a name of the internet may open this address. */
+  /**
+   * Whether the address is public and not this host's own. A response from an upstream DNS server may open the firewall
+   * only for such addresses.
+   */
   isPublic(address: Ip): boolean {
     return !this.isOwn(address) && isPublicAddress(address, this.#ranges());
   }
@@ -235,12 +250,16 @@ export class MeshNames {
     return this.#ownAddresses.all.has(address);
   }
 
-  /** Addresses without a server, and names of this host that other hosts ignore: they are outside the domain, or belong to another owner. */
+  /**
+   * Warns of addresses on which the DNS server cannot listen, and of this host's names that other hosts ignore because
+   * the names lack an approval or belong to another owner.
+   */
   warnings(): readonly string[] {
-    const [{ self, directory }, { domain }] = [this.#deps, this.#options];
+    const { self, directory } = this.#deps;
+    const { domain } = this.#options;
     const entries = directory.of(self).filter(({ kind }) => kind !== "stopped");
     const counts = (entry: DirectoryEntry, name: string) =>
-      name.endsWith(`.${domain}`) || this.#recordsOf(entry).some((one) => one.name === name);
+      name.endsWith(`.${domain}`) || this.#recordsOf(entry).some((record) => record.name === name);
     const ignored = entries.flatMap((entry) => entry.names.flatMap(({ name }) => (counts(entry, name) ? [] : name)));
     const unapproved = [...new Set(ignored)].map(
       (name) =>
@@ -248,9 +267,9 @@ export class MeshNames {
     );
     const unserved = Object.entries(this.server.listening.failures).map(
       ([address, reason]) =>
-        `no DNS server answers at ${address}: ${reason}. Stop the program that ss -tulpn shows there`,
+        `no DNS server answers at ${address}: ${reason}. Stop the program that ss -tulpn shows at that address`,
     );
-    // A name that this host published as an admin stops counting when the host is an admin no longer.
+    // DNS servers stop accepting a name that this host published as an admin when the host loses the admin role.
     const refused = entries.flatMap(({ names, outside }) =>
       names
         .filter(({ name }) => name.endsWith(`.${domain}`) && needsAdmin(name, outside))
@@ -259,26 +278,33 @@ export class MeshNames {
     return [...unserved, ...unapproved, ...new Set(refused), ...this.#lossesOf(entries)];
   }
 
-  /** Why DNS servers ignore names of one owner on this host, or some of their addresses. With `name`, only about that one. */
+  /**
+   * Explains why DNS servers ignore names of one owner (such as a container) on this host, or some of their addresses.
+   * If `name` is given, only that name is checked.
+   */
   warningsOf(owner: string, name?: string): readonly string[] {
     const entries = this.#deps.directory
       .of(this.#deps.self)
       .filter(({ kind, id }) => id === owner && kind !== "stopped");
     const refusals = entries.flatMap(({ names, addresses, outside }) =>
       names
-        .filter((one) => one.name === (name ?? one.name))
-        .flatMap((one) => this.refusalOf(one.name, [...addresses, ...outside])?.message ?? []),
+        .filter((published) => published.name === (name ?? published.name))
+        .flatMap((published) => this.refusalOf(published.name, [...addresses, ...outside])?.message ?? []),
     );
     return [...new Set(refusals), ...this.#lossesOf(entries, name)];
   }
 
-  /** A warning for each running container that loses `name` to this owner on `host`. O(entries of the mesh). */
+  /**
+   * Returns a warning for each running container whose `name` is overridden by the record of `owner` on `host`.
+   * O(directory entries of the mesh).
+   */
   takeoversOf(owner: string, name: string, host = this.#deps.self): readonly string[] {
     const isTaken = (record: NameRecord) => {
       const winner = record.name === name ? this.server.index.winnerOver(record) : undefined;
       return winner?.host === host && winner.owner === owner;
     };
-    const remedy = owner === routeOwner ? "Approve the route with another name" : "weave dns rm gives it back";
+    const remedy =
+      owner === routeOwner ? "Approve the route with another name" : "To undo this, remove the name with weave dns rm";
     const containers = this.#deps.directory.all().filter(({ kind }) => kind === "container");
     return containers
       .filter((entry) => this.#recordsOf(entry).some(isTaken))
@@ -288,21 +314,21 @@ export class MeshNames {
       );
   }
 
-  /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
+  /** Returns an error if DNS servers would ignore this name of this host or one of its addresses, else undefined. */
   refusalOf(name: string, addresses: readonly string[]): Error | undefined {
     const { self } = this.#deps;
-    if (this.#deps.clusterOf(self) !== undefined)
+    if (this.#deps.clusterOf(self) !== undefined && !this.#deps.hasNodeRole(self))
       return apiError(
         "NAME_REFUSED",
         `cannot add ${name}: a node of a cluster has no names in the mesh. Use a Service`,
         { name },
       );
     const isGranted = (address: string) => grantsNetwork(this.#deps.confinement(), this.networkAt(address));
-    const other = addresses.find((address) => !isGranted(address));
-    if (other !== undefined)
+    const ungranted = addresses.find((address) => !isGranted(address));
+    if (ungranted !== undefined)
       return apiError(
         "NETWORK_REFUSED",
-        `cannot name ${other}: this host is confined to other networks. weave host ls lists them`,
+        `cannot name ${ungranted}: this host is confined to other networks. weave host ls lists them`,
       );
     const owns = (address: string) => this.#deps.ipam().addressOwners?.isOwner(self, address);
     return refusalOf({ name, addresses }, { ...this.#publisher(self), owns }, this.#hostView(self).id);
@@ -313,7 +339,10 @@ export class MeshNames {
     return this.#approvals.change(approvalKey(host, name), {});
   }
 
-  /** On an admin: approves its own name if that needs an approval, so that the name stays when another host becomes the admin. */
+  /**
+   * If this host is an admin and publishes a name that needs an approval, writes that approval. The name then stays
+   * valid when another host becomes the admin.
+   */
   async approveOwn(name: string, addresses: readonly string[]): Promise<void> {
     const { self, isAdmin } = this.#deps;
     const outside = addresses.filter(
@@ -322,21 +351,24 @@ export class MeshNames {
     if (isAdmin(self) && needsAdmin(name, outside)) await this.approve(self, name);
   }
 
-  /** On an admin: withdraws its approval of an own name that it has removed. */
+  /** If this host is an admin and no longer publishes the name, withdraws the approval of the name for this host. */
   async revokeOwn(name: string): Promise<void> {
     const { self, isAdmin, directory } = this.#deps;
-    const isUsed = directory.of(self).some(({ names }) => names.some((other) => other.name === name));
+    const isUsed = directory.of(self).some(({ names }) => names.some((published) => published.name === name));
     if (isAdmin(self) && !isUsed && this.#publisher(self).hasApproval(name)) await this.revoke(self, name);
   }
 
-  /** @throws NOT_AN_ADMIN, NAME_UNKNOWN */
+  /**
+   * Withdraws the approval of a name for a host. Returns whether that changed anything.
+   * @throws NOT_AN_ADMIN, NAME_UNKNOWN
+   */
   async revoke(host: PeerKey, name: string): Promise<boolean> {
     if (!this.#approvals.wasEverSet(approvalKey(host, name)))
       throw apiError("NAME_UNKNOWN", `${name} was never approved for this host. See weave dns ls`, { name });
     return this.#approvals.change(approvalKey(host, name), undefined);
   }
 
-  /** Undefined: this host has no DNS server. */
+  /** Returns the mesh's DNS domain, or undefined if this host runs no DNS server. */
   servedDomain(): string | undefined {
     return this.#options.listenAt.length > 0 ? this.#options.domain : undefined;
   }
@@ -351,7 +383,8 @@ export class MeshNames {
   }
 
   status(): NamesView {
-    const [{ listening, counts, upstream }, { self }] = [this.server, this.#deps];
+    const { listening, counts, upstream } = this.server;
+    const { self } = this.#deps;
     const names = [...this.#hosts].flatMap(([, { records, isAway: away }]) =>
       [...records].flatMap(([{ hostId, hostName, name: container }, list]) =>
         list.map((record) => ({
@@ -395,7 +428,7 @@ export class MeshNames {
       for (const record of records) this.server.index.add(record);
       if (records.length > 0) indexed.records.set(entry, records);
     }
-    // A host without counted names stays, because it may become an admin.
+    // Keep a host even if none of its names is accepted now, because they may be accepted when it becomes an admin.
     if (this.#deps.directory.of(host).length === 0) this.#hosts.delete(host);
     else this.#hosts.set(host, indexed);
   }
@@ -411,7 +444,9 @@ export class MeshNames {
   }
 
   #lossesOf(entries: readonly DirectoryEntry[], name?: string): readonly string[] {
-    const records = entries.flatMap((entry) => this.#recordsOf(entry)).filter((one) => one.name === (name ?? one.name));
+    const records = entries
+      .flatMap((entry) => this.#recordsOf(entry))
+      .filter((record) => record.name === (name ?? record.name));
     return records.flatMap((record) => {
       const winner = this.server.index.winnerOver(record);
       return winner === undefined ? [] : lossOf(record, winner, this.#hostView(winner.host).name);
@@ -453,20 +488,21 @@ export class MeshNames {
     return this.#clients.clients;
   }
 
-  /** The mesh's, in both families. */
+  /** Returns the mesh's IPv4 and IPv6 address ranges, as far as they are known. */
   #ranges(): readonly Prefix[] {
     const { range, ipv6Prefix } = this.#deps.ipam();
     return [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((prefix) => prefix ?? []);
   }
 
-  /** Also retries the addresses that failed. */
+  /** Makes the server listen on the configured addresses, retries those that failed, and logs new failures. */
   #listen(): void {
     if (!this.#isServing) return;
     this.#held.reconcile();
     this.server.listen(this.#options.listenAt, this.#ranges());
     const { failures } = this.server.listening;
-    if (JSON.stringify(failures) === this.#failures) return;
-    this.#failures = JSON.stringify(failures);
+    const current = Object.entries(failures).flat();
+    if (areSameItems(current, this.#failures)) return;
+    this.#failures = current;
     for (const [address, reason] of Object.entries(failures))
       this.#deps.event(event("warn", "names-not-served", { address, reason }));
   }

@@ -1,23 +1,27 @@
-/** All names of the mesh and their holders, found by name and by address in one step however many there are. */
+/** An index of all DNS name records of the mesh, with look-ups by name and by address in constant time. */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { RecordEntry } from "../containers/record-entry.ts";
 
 /**
- * The order of the owners of a name, within one network. The first level that has a name answers, so only name records of one level are replicas of each
- * other. `approved`: by an admin. `host`: an exposed host's signed name. `other`: a name that a member gave to addresses.
+ * The precedence of a name's records within one network, highest first. Only the highest level that has the name is
+ * used in responses, so only records of the same level are replicas of each other. `approved` is a name that an admin
+ * has approved, `host` is the signed name of an exposed host, and `other` is a name that a member gave to addresses.
  */
 const levels = ["approved", "host", "container", "other"] as const;
 export type Level = (typeof levels)[number];
 
-/** One name of an entry of the directory. That of a stopped container has no address. */
+/** One DNS name of a directory entry. The record of a stopped container has no addresses. */
 export interface NameRecord extends Pick<RecordEntry, "network" | "addresses" | "isUnhealthy">, Name {
   readonly host: PeerKey;
-  /** As `RecordEntry.id`. */
+  /** The id of the directory entry that has the name, such as a container's id. */
   readonly owner: string;
   readonly level: Level;
-  /** Its host is unreachable, so it counts only if no reachable replica has the name. */
+  /** Whether the record's host is unreachable. The record is then used only if no reachable replica has the name. */
   readonly isAway: boolean;
-  /** Its host is confined to separate networks, so it cannot take the name from a client's other networks. */
+  /**
+   * Whether the record's host is confined to separate networks. The record then cannot override the same name on a
+   * client's other networks.
+   */
   readonly isConfined?: boolean;
 }
 
@@ -26,29 +30,34 @@ type Name = RecordEntry["names"][number];
 /** The part of the index that one client sees. */
 export interface Names {
   /**
-   * The name records of this name. A wildcard counts for names below its place that do not exist themselves (RFC 4592). Undefined: the name
-   * does not exist.
+   * Returns the records of a name, or undefined if the name does not exist. A wildcard matches the names below its
+   * parent that do not exist themselves (RFC 4592).
    */
   named(name: string): readonly NameRecord[] | undefined;
-  /** The name records of a name outside the domain: a container has it, or it is `NAME.NETWORK` as in Docker. */
+  /**
+   * Returns the records of a name outside the mesh's domain. That is either a name that a container has registered, or
+   * `NAME.NETWORK` as in Docker.
+   */
   outside(name: string, domain: string): readonly NameRecord[];
   /** Whether the address is in the mesh's range. */
   isOwn(address: string): boolean;
-  /** The names of an address, without those that lead this client to another owner. */
+  /** Returns the names of an address for a reverse query, except those that this client resolves to another owner. */
   at(address: string): readonly string[];
 }
 
-/** The limit for one name or address: a response of 64 KiB has no room for more records. */
+/** The maximum number of records returned for one name or address. A response of 64 KiB has no room for more. */
 export const recordsMax = 2_048;
 
-/** Within a level: healthy, unhealthy, on an unreachable host, and stopped. */
+/** The number of health ranks within a precedence level: healthy, unhealthy, on an unreachable host, and stopped. */
 const ranksInLevel = 4;
 
 function healthRank({ addresses, isAway, isUnhealthy }: NameRecord): number {
-  return addresses.length === 0 ? 3 : isAway ? 2 : isUnhealthy ? 1 : 0;
+  if (addresses.length === 0) return 3;
+  if (isAway) return 2;
+  return isUnhealthy ? 1 : 0;
 }
 
-/** Name records by a key, kept separately for each rank. */
+/** A multimap from a key to name records, with a separate map for each rank. Rank 0 is the best. */
 class Ranked {
   readonly #ranks: readonly Map<string, Set<NameRecord>>[];
   readonly #rankOf: (record: NameRecord) => number;
@@ -67,7 +76,10 @@ class Ranked {
     return first;
   }
 
-  /** The name records of the best rank that has any. */
+  /**
+   * Returns at most `recordsMax` name records for the key. Records are grouped by preference, such as healthy before
+   * unhealthy containers, and only the most preferred group that has the key is used.
+   */
   find(key: string): readonly NameRecord[] {
     const found: NameRecord[] = [];
     for (const record of this.#ranks.find((rank) => rank.has(key))?.get(key) ?? []) {
@@ -101,7 +113,7 @@ class Ranked {
 }
 
 export interface IndexDeps {
-  /** Whether an address is in the mesh's range. Reverse queries for other addresses are not ours to answer. */
+  /** Whether an address is in the mesh's range. The server answers reverse queries only for these addresses. */
   isOwn(address: string): boolean;
   networkName(network: number): string | undefined;
 }
@@ -112,10 +124,10 @@ export class NameIndex {
     (record) => levels.indexOf(record.level) * ranksInLevel + healthRank(record),
   );
   readonly #byAddress = new Ranked(ranksInLevel, healthRank);
-  /** How many names are below one. It exists for that reason, without addresses (RFC 8020). */
+  /** For each name, the number of records in its subdomains. Such a name exists even without addresses (RFC 8020). */
   readonly #below = new Map<string, number>();
   readonly #deps: IndexDeps;
-  /** Counts the changes. */
+  /** Increases with each change of the index, so that callers can invalidate their caches. */
   revision = 0;
 
   constructor(deps: IndexDeps) {
@@ -123,8 +135,10 @@ export class NameIndex {
   }
 
   /**
-   * For a client on these networks. If several of them have a name, the first one without a name record of a confined host counts, also without an address.
-   * `used` collects the hosts whose names were found.
+   * Returns the names that a client on these networks sees. If several networks have a name, the first of them wins,
+   * even if its records have no address. But a network in which a confined host (one that an admin has limited to
+   * separate networks) has published the name comes after the others.
+   * @param used collects the hosts whose records the look-ups return
    */
   seenFrom(networks: readonly number[], used?: Set<PeerKey>): Names {
     const noted = <Found extends readonly NameRecord[] | undefined>(records: Found) => {
@@ -143,8 +157,8 @@ export class NameIndex {
           const suffix = `.${this.#deps.networkName(network)?.toLowerCase() ?? ""}`;
           return name.endsWith(suffix) ? keyOf(`${name.slice(0, -suffix.length)}.${domain}`, network) : [];
         });
-        const key = [...networks.map((network) => keyOf(name, network)), ...qualified].find((one) =>
-          this.#byName.has(one),
+        const key = [...networks.map((network) => keyOf(name, network)), ...qualified].find((candidate) =>
+          this.#byName.has(candidate),
         );
         return key === undefined ? [] : noted(this.#byName.find(key));
       },
@@ -160,17 +174,22 @@ export class NameIndex {
     };
   }
 
-  /** The name records that are replicas of this one, also those that responses leave out while a healthier one exists. */
+  /** Returns all replicas of a record, including those that responses omit while a healthier replica exists. */
   replicasOf({ name, network, level }: NameRecord): readonly NameRecord[] {
     return this.#byName.every(keyOf(name, network)).filter((record) => record.level === level);
   }
 
-  /** A name record of an earlier level that takes the name. Undefined: there is none, or it has the same addresses. */
+  /**
+   * Returns a record of higher precedence that overrides this record's name. Returns undefined if there is none, or if
+   * the overriding record has all of this record's addresses anyway.
+   */
   winnerOver({ name, network, level, addresses }: NameRecord): NameRecord | undefined {
     const key = keyOf(name, network);
     const winner = this.#byName.first(key);
     if (winner === undefined || winner.level === level) return undefined;
-    return addresses.length > 0 && addresses.every((one) => winner.addresses.includes(one)) ? undefined : winner;
+    return addresses.length > 0 && addresses.every((address) => winner.addresses.includes(address))
+      ? undefined
+      : winner;
   }
 
   #named(key: string): readonly NameRecord[] | undefined {
@@ -192,7 +211,7 @@ export class NameIndex {
     for (const parent of parentsOf(key)) this.#below.set(parent, (this.#below.get(parent) ?? 0) + 1);
   }
 
-  /** `record`: the object that was added. */
+  /** Removes a record. Records are compared by identity, so pass the same object that was added. */
   delete(record: NameRecord): void {
     this.revision++;
     const key = keyOf(record.name, record.network);
@@ -206,12 +225,12 @@ export class NameIndex {
   }
 }
 
-/** The network comes last, so that the parents of a name are in the same network. */
+/** Builds an index key. The network comes last, so that removing leading labels gives a parent in the same network. */
 function keyOf(nameOrAddress: string, network: number): string {
   return `${nameOrAddress} ${network}`;
 }
 
-/** The nearest first: of `a.b.c` those are `b.c` and `c`. */
+/** Yields the parent domains of a name, the nearest first: for `a.b.c` these are `b.c` and `c`. */
 function* parentsOf(name: string): Iterable<string> {
   for (let dot = name.indexOf("."); dot !== -1; dot = name.indexOf(".", dot + 1)) yield name.slice(dot + 1);
 }

@@ -1,7 +1,7 @@
 /**
- * A query as it is forwarded: the header, the question section, and of EDNS the size and whether signatures are wanted (RFC
- * 6891). So equal queries are forwarded as equal bytes and can share a response, and no client gets another client's
- * cookie (RFC 7873).
+ * Checks DNS queries, and normalizes them for forwarding. A forwarded query keeps only the header, the question
+ * section, and the UDP payload size and DNSSEC OK bit of EDNS (RFC 6891). So equal queries are forwarded as equal bytes
+ * and can share a response, and no client receives another client's cookie (RFC 7873).
  */
 import { decode, type OptAnswer } from "dns-packet";
 
@@ -9,13 +9,13 @@ const headerLength = 12;
 const optionsLength = 11;
 const labelLengthMax = 63;
 const nameBytesMax = 255;
-/** The longest name, and EDNS with cookies and padding (RFC 8467), need less than half of it. */
+/** The size limit of a query. The longest name plus EDNS with cookies and padding (RFC 8467) needs less than half. */
 const queryBytesMax = 1_232;
 export const optionsType = 41;
 
 /**
- * Whether a message has one question, and at most the record of EDNS besides. Check this before decoding: the names of other
- * records may be chains of compression pointers, and one message of them takes a third of a second to decode.
+ * Whether a message has exactly one question and no records except an EDNS OPT record. Check this before decoding: the
+ * names in other records may be chains of compression pointers, which take a third of a second per message to decode.
  */
 export function isPlainQuery(query: Buffer): boolean {
   if (query.length > queryBytesMax) return false;
@@ -48,18 +48,21 @@ export function passedOn(query: Buffer): Buffer | undefined {
   return forwarded;
 }
 
-/** The same response with the id of another client's query. */
+/** Returns a copy of the response with the transaction id of `query`, so that several clients can share a response. */
 export function numberedAs(query: Buffer, response: Uint8Array): Buffer {
   const copy = Buffer.from(response);
   copy.writeUInt16BE(query.readUInt16BE());
   return copy;
 }
 
-/** Where the first question ends: after its name's labels come type and class. Beyond the message when it is not a valid question. */
+/**
+ * Returns the offset after the first question, which consists of a name, a type and a class. The offset lies beyond the
+ * end of the message if the question is invalid.
+ */
 export function questionEnd(query: Buffer): number {
   let at = headerLength;
   for (let length = query[at]; length !== 0; length = query[at]) {
-    // No more bytes, or a pointer, which a first name has no use for (RFC 1035, 4.1.4).
+    // The message is truncated, or has a compression pointer, which is useless in the first name (RFC 1035, 4.1.4).
     if (length === undefined || length > labelLengthMax) return Number.POSITIVE_INFINITY;
     at += 1 + length;
     if (at - headerLength >= nameBytesMax) return Number.POSITIVE_INFINITY;
@@ -67,14 +70,14 @@ export function questionEnd(query: Buffer): number {
   return at + 5;
 }
 
-/** The name of a plain query's question, in lower case. */
+/** Returns the queried name in lower case. The query must have passed `isPlainQuery`. */
 export function queriedName(query: Buffer): string {
   return labelsOf(query).join(".").toLowerCase();
 }
 
 /**
- * As `queriedName`. Undefined if a label has other bytes than those of host names. With a dot inside a label, the text of a name in any
- * zone could look like that of a permitted name.
+ * Returns the queried name in lower case, or undefined if a label has a character that host names do not have. With a
+ * dot inside a label, a name from any zone could otherwise look like a name that an allowlist permits.
  */
 export function queriedHostName(query: Buffer): string | undefined {
   const labels = labelsOf(query);

@@ -1,4 +1,7 @@
-/** Finds the resource records of a response (RFC 1035, 4.1.3). It follows no compression pointers, so it is O(bytes) for any message. */
+/**
+ * Finds the resource records of a response (RFC 1035, 4.1.3). It follows no compression pointers, so it is O(bytes) for
+ * any message.
+ */
 import { type Ip, ipFromBytes } from "../../base/ip.ts";
 import { questionEnd } from "./query.ts";
 
@@ -10,12 +13,15 @@ export interface ResourceRecord {
 }
 
 const pointerBits = 0xc0;
-/** Type, class, TTL and the data's length. */
+/** The bytes between a record's name and its data: type, class, TTL and data length. */
 const fixedLength = 10;
-/** The length of the data by the types A and AAAA. */
+/** The length of the record data in bytes, for the record types A (1) and AAAA (28). */
 const addressBytes: Readonly<Record<number, number>> = { 1: 4, 28: 16 };
 
-/** The records of all sections, in their order. Undefined: the message has not exactly one question, or ends within a record. */
+/**
+ * Returns the records of all sections in their order. Returns undefined if the message does not have exactly one
+ * question, or is truncated within a record's header.
+ */
 export function recordsIn(response: Buffer): readonly ResourceRecord[] | undefined {
   if (response.readUInt16BE(4) !== 1) return undefined;
   const records: ResourceRecord[] = [];
@@ -33,8 +39,8 @@ export function recordsIn(response: Buffer): readonly ResourceRecord[] | undefin
 }
 
 /**
- * The addresses in the answer section, and their longest TTL. The records' names are not compared: they are those of a CNAME chain, and
- * the owner of the queried name could return any address under that name too.
+ * Returns the addresses in the answer section, and their longest TTL. The records' names are not checked. They normally
+ * belong to a CNAME chain, and the owner of the queried name could return any address under the queried name anyway.
  */
 export function addressesIn(response: Buffer): { readonly addresses: readonly Ip[]; readonly ttlSeconds: number } {
   const answers = recordsIn(response)?.slice(0, response.readUInt16BE(6)) ?? [];

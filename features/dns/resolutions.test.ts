@@ -5,7 +5,7 @@ import { encode } from "dns-packet";
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { type Ip, ipFromValue } from "../../base/ip.ts";
-import { journalFilesIn } from "../../host/journal-files.ts";
+import { journalFilesIn } from "../../host/files/journal-files.ts";
 import { queriedHostName } from "./query.ts";
 import { addressesIn } from "./records.ts";
 import { graceMs, Resolutions, resolutionsMax } from "./resolutions.ts";

@@ -1,8 +1,10 @@
 /**
- * The addresses that one container has got for DNS names, for as long as its programs may use them (decision 0174). Pure.
+ * Keeps the addresses that one container has received in DNS responses, for as long as its programs may use them
+ * (features/allowlists/README.md#addresses-from-dns-responses). The module is pure.
  *
- * Programs cache addresses beyond their TTL: the JVM for 30 seconds, and nginx until it restarts. So the addresses of a name's latest
- * response never expire. Those of earlier responses expire `graceMs` after their TTL, which is counted from the later response.
+ * Programs cache addresses beyond their TTL: the JVM for 30 seconds, and nginx until it restarts. So the addresses of a
+ * name's latest response never expire. When a newer response replaces them, they stay valid for their TTL plus
+ * `graceMs`, counted from that newer response.
  */
 import { familyOf, type Ip, ipFamilies } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
@@ -20,13 +22,20 @@ export interface Resolved {
   readonly ttlSeconds: number;
 }
 
-/** Pairs of a name and an address. A name that gets 8 new addresses every 5 seconds fills it in 20 minutes. */
+/**
+ * The maximum number of (name, address) pairs that are kept for one container. A name that resolves to 8 new addresses
+ * every 5 seconds reaches the limit in 20 minutes.
+ */
 export const resolutionsMax = 2_048;
-/** Removing addresses from the rules takes longer than adding them, so few responses must wait for it. */
+/**
+ * How many pairs are evicted together at the limit. Removing addresses from the nftables rules takes longer than adding
+ * them, so evicting in batches keeps most DNS responses from waiting for a removal.
+ */
 const evictedAtOnce = 64;
+/** How long the addresses of a superseded response stay valid after their TTL. */
 export const graceMs: Millis = 3_600_000;
 const ttlSecondsMax = 86_400;
-/** An address that was in a response within this time is very likely still in a cache. */
+/** An address that the container has received within this time is very likely still in one of its DNS caches. */
 const cachedMs: Millis = 60_000;
 
 interface Latest {
@@ -43,19 +52,19 @@ interface Former extends Pick<Latest, "ttlSeconds" | "respondedAt"> {
 const keyOf = ({ name, address }: Resolution) => `${name} ${address}`;
 
 export class Resolutions {
-  /** When the limit last removed an address that a program has probably cached. */
+  /** The last time at which the size limit evicted an address that a program had probably still cached. */
   overflowedAt: Millis | undefined;
-  /** Counts the pairs that have come or gone. It is cheaper to compare than `all`. */
+  /** Increases whenever a (name, address) pair is added or removed. Comparing it is cheaper than comparing `all()`. */
   revision = 0;
-  /** By name and IP family, the oldest response first. */
+  /** The latest response for each name and IP family, ordered from the oldest response to the newest. */
   readonly #latest = new Map<string, Latest>();
-  /** By `keyOf`, in the order in which they were superseded. */
+  /** The (name, address) pairs of superseded responses, in the order in which they were superseded. */
   readonly #former = new Map<string, Former>();
   #latestCount = 0;
   #all: readonly Resolution[] | undefined = [];
   #names: ReadonlyMap<string, readonly string[]> | undefined;
 
-  /** The same array until a pair comes or goes. A pair stays the same object. */
+  /** Returns all (name, address) pairs. The result consists of the same objects until a pair is added or removed. */
   all(): readonly Resolution[] {
     this.#all ??= this.#oldestFirst();
     return this.#all;
@@ -72,7 +81,7 @@ export class Resolutions {
     return this.#names.get(address) ?? [];
   }
 
-  /** Returns whether the response differs from the name's previous one. */
+  /** Records a DNS response. Returns whether its addresses differ from those of the previous response for the name. */
   record(now: Millis, { name, addresses, ttlSeconds }: Resolved): boolean {
     let hasChanged = false;
     for (const family of ipFamilies) {
@@ -86,7 +95,10 @@ export class Resolutions {
     return hasChanged;
   }
 
-  /** Treats the superseded pairs with these addresses as if they had been in a response and been superseded just now. */
+  /**
+   * Postpones the expiry and eviction of the superseded pairs that have one of these addresses, as if the pairs had
+   * been received and superseded just now.
+   */
   retain(now: Millis, addresses: ReadonlySet<string>): void {
     for (const [key, former] of [...this.#former].filter(([, { resolution }]) => addresses.has(resolution.address))) {
       this.#former.delete(key);
@@ -103,7 +115,7 @@ export class Resolutions {
     }
   }
 
-  /** Responses that give a new object the same pairs when it records them. */
+  /** Returns a list of responses that rebuilds the current pairs when a new `Resolutions` object records them. */
   responses(): readonly Resolved[] {
     const former = Array.from(this.#former.values(), ({ resolution, ttlSeconds }) => ({
       resolutions: [resolution],
@@ -145,11 +157,13 @@ export class Resolutions {
   }
 
   /**
-   * Superseded addresses go first, so that a name that rotates its addresses does not push out the other names. A fresh one outlasts
-   * older names, because its client may not have connected yet.
+   * Evicts the oldest entry. Superseded addresses go first, so that a name with rotating addresses does not push out
+   * other names. The exception is a superseded address that was received recently: the client may not have connected to
+   * it yet, so older names are evicted before it.
    */
   #evictOldest(now: Millis): void {
-    const [[former], [latest]] = [this.#former.values(), this.#latest.values()];
+    const [former] = this.#former.values();
+    const [latest] = this.#latest.values();
     const isFormerDue =
       former !== undefined && former.respondedAt <= Math.max(now - cachedMs, latest?.respondedAt ?? now);
     const source = isFormerDue ? this.#former : this.#latest;

@@ -1,44 +1,48 @@
 /**
- * The `Resolutions` of each container of this host. Allowlists and policies permit these addresses, and flows show their names.
+ * Keeps the addresses that each container of this host has received in DNS responses. Allowlists and policies permit
+ * these addresses, and `weave flows` shows their names.
  *
- * Each container has a journal in the run directory, with a line for each response that changed something: `NAME TTL ADDRESS…`. So a
- * router that restarts still permits the addresses that programs have cached.
+ * Each container has a journal in the run directory, with a line for each response that changed something: `NAME TTL
+ * ADDRESS…`. So a router that restarts still permits the addresses that programs have cached.
  */
 import { parseDomainPattern } from "../../base/domain-pattern.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { parseIp } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Clock, Millis } from "../../base/time.ts";
-import { type Attachment, identityOf } from "../../host/attachment.ts";
-import type { JournalFiles } from "../../host/journal-files.ts";
+import { type Attachment, identityOf } from "../../host/containers/attachment.ts";
+import type { JournalFiles } from "../../host/files/journal-files.ts";
 import { Resolutions, type Resolved, resolutionsMax } from "./resolutions.ts";
 
 type Container = Pick<Attachment, "containerId" | "runtime">;
 
 interface Journal {
   readonly resolutions: Resolutions;
-  /** The number of addresses in its file. */
+  /** The number of addresses in the journal's file. The file is compacted when this number grows too large. */
   written: number;
-  /** Since when the container has no interface. */
+  /** The time at which the container lost its last interface. Undefined while the container is attached. */
   endedAt?: Millis | undefined;
 }
 
-/** Flows are named when the kernel's counters are read, which may be after the container's end. */
+/**
+ * How long the journal of a stopped container stays in memory. Flows get their DNS names when the kernel's counters are
+ * read, which may be after the container has stopped.
+ */
 const keptAfterEndMs: Millis = 60_000;
 const none = new Resolutions();
 
 export class ResolvedNames {
   readonly #files: JournalFiles | undefined;
   readonly #clock: Pick<Clock, "now">;
-  /** By `identityOf` the container. */
+  /** The journal of each container, keyed by the result of `identityOf`. */
   readonly #journals = new Map<string, Journal>();
 
-  /** Reads the journals. Without `files` nothing outlasts the router. */
+  /** Reads the journals of the previous router. If `files` is undefined, nothing survives a restart of the router. */
   constructor(files: JournalFiles | undefined, clock: Pick<Clock, "now">) {
     this.#files = files;
     this.#clock = clock;
     for (const [identity, text] of files?.readAll() ?? []) {
-      // The text after the last line's end is an incomplete line.
+      // Skip the text after the last newline, which is an incompletely written line.
       const responses = text
         .split("\n")
         .slice(0, -1)
@@ -50,13 +54,19 @@ export class ResolvedNames {
     }
   }
 
-  /** Empty for a container that has ended, and also after its next start. */
+  /**
+   * Returns the addresses that a container has received in DNS responses. There are none once the container has
+   * stopped, and starting it again does not restore them.
+   */
   of(container: Container): Pick<Resolutions, "all" | "revision" | "retain" | "overflowedAt"> {
     const journal = this.#journals.get(identityOf(container));
     return journal === undefined || journal.endedAt !== undefined ? none : journal.resolutions;
   }
 
-  /** The names for which the container got this address, the latest first. `containerId`: as `idOf` its rows. */
+  /**
+   * Returns the names that resolved to this address for the container, the latest first.
+   * @param containerId the result of `idOf` for the container's endpoint rows
+   */
   namesOf(containerId: string, address: string): readonly string[] {
     return this.#journals.get(identityOf({ containerId }))?.resolutions.namesOf(address) ?? [];
   }
@@ -73,7 +83,7 @@ export class ResolvedNames {
     }
   }
 
-  /** Ends the journals of all containers but these. */
+  /** Marks the journals of all containers that are not in the list as ended, and deletes their files. */
   keepOnly(containers: readonly Container[]): void {
     const present = new Set(containers.map(identityOf));
     for (const [identity, journal] of this.#journals) {
@@ -87,7 +97,7 @@ export class ResolvedNames {
     }
   }
 
-  /** O(addresses). */
+  /** Removes expired addresses, and the journals of containers that stopped over a minute ago. O(addresses). */
   expire(): void {
     const now = this.#clock.now();
     for (const [identity, { resolutions, endedAt = now }] of this.#journals) {
@@ -115,6 +125,7 @@ function lineOf({ name, ttlSeconds, addresses }: Resolved): string {
 
 function parseLine(line: string): Resolved | undefined {
   const [text = "", ttl = "", ...rest] = line.split(" ");
-  const [name, addresses] = [parseDomainPattern(text), rest.flatMap((address) => parseIp(address) ?? [])];
+  const name = parseDomainPattern(text);
+  const addresses = rest.flatMap((address) => parseIp(address) ?? []);
   return name === undefined || !/^\d+$/.test(ttl) ? undefined : { name, addresses, ttlSeconds: Number(ttl) };
 }

@@ -1,6 +1,6 @@
 /**
- * Turns a datagram into its response. Responses from the mesh's names are cached as bytes until a name changes, because the
- * same few queries repeat. Responses with shuffled records are built each time.
+ * Turns a datagram into its response. Responses from the mesh's names are cached as bytes until a name changes, because
+ * the same few queries repeat. Responses with shuffled records are built each time.
  */
 import {
   type Answer,
@@ -24,13 +24,13 @@ import { isPlainQuery, numberedAs, queriedName, questionEnd } from "./query.ts";
 
 export type Response =
   | { readonly kind: "answer"; readonly bytes: Uint8Array; readonly isName: boolean }
-  /** Other servers may know. `otherwise`: the response if none of them does. */
+  /** The query must be forwarded to upstream servers. `otherwise` is the response to send if none of them answers. */
   | { readonly kind: "forward"; readonly otherwise?: Uint8Array }
   /** The message needs no response. */
   | { readonly kind: "ignore" };
 
 const headerLength = 12;
-/** RFC 1035. A resolver that accepts more announces that (EDNS0, RFC 6891). */
+/** The size limit of a UDP response (RFC 1035), unless the client announces a larger one by EDNS0 (RFC 6891). */
 const plainBytesMax = 512;
 /** The size that every path carries unfragmented. For larger responses the client retries by TCP. */
 const ednsBytesMax = 1_232;
@@ -44,7 +44,7 @@ interface Kept {
 }
 
 export class Responder {
-  /** Called with the hosts whose names a response has. */
+  /** Called with the hosts that published the name records in a response. */
   onUse: ((hosts: ReadonlySet<PeerKey>) => void) | undefined;
   readonly #index: NameIndex;
   readonly #zone: Zone;
@@ -58,9 +58,13 @@ export class Responder {
     this.#random = random;
   }
 
-  /** `networks`: those whose names the client may see. */
+  /**
+   * Builds the response to a DNS query, or decides to forward or to ignore it.
+   * @param isStream whether the query came by TCP
+   * @param networks the networks whose names the client may see
+   */
   respond(query: Buffer, isStream: boolean, networks: readonly number[]): Response {
-    // A response to a response would begin a conversation without end.
+    // Ignore messages with the QR bit set: responding to a response could start an endless loop between two servers.
     if (query.length < headerLength || ((query[2] as number) & 0x80) !== 0) return { kind: "ignore" };
     if ((((query[2] as number) >> 3) & 15) !== 0) return refusal(query, codes.notImplemented);
     if (!isPlainQuery(query)) return refusal(query, codes.formatError);
@@ -84,7 +88,10 @@ export class Responder {
     return response;
   }
 
-  /** Undefined: the query is not for a local name. */
+  /**
+   * Builds the response to a query for a name on one of the container's networks of Docker's own drivers. Returns
+   * undefined if the query is for another name.
+   */
   respondLocally(query: Buffer, isStream: boolean, lookUp: LocalLookUp): Response | undefined {
     const addresses = isPlainQuery(query) ? lookUp(withoutDomain(queriedName(query), this.#zone)) : undefined;
     if (addresses === undefined) return undefined;
@@ -145,17 +152,22 @@ const optionsRecord: OptAnswer = {
   options: [],
 };
 
-/** The response to a query that no server answered. */
+/** Builds a SERVFAIL response, for example for a query that no upstream server has answered. */
 export function failure(query: Buffer): Uint8Array {
   return refusal(query, codes.serverFailure).bytes;
 }
 
-/** The response to a query that the client may not ask. After REFUSED, musl would wait for 5 seconds and skip the rest of its search list. */
+/**
+ * Builds an NXDOMAIN response for a name that the client may not resolve. The code is not REFUSED, after which musl
+ * would wait for 5 seconds and skip the rest of its search list.
+ */
 export function noSuchName(query: Buffer): Uint8Array {
   return refusal(query, codes.noName).bytes;
 }
 
-/** With the question, if it can be read: resolvers such as c-ares accept no response without it. */
+/**
+ * Builds an error response. It repeats the question if that is readable, because resolvers such as c-ares require it.
+ */
 function refusal(query: Buffer, code: number) {
   const end = questionEnd(query);
   const isReadable = end <= query.length;
@@ -163,7 +175,7 @@ function refusal(query: Buffer, code: number) {
   query.copy(bytes);
   bytes.fill(0, 4, headerLength);
   bytes[5] = isReadable ? 1 : 0;
-  // A response; operation code and whether recursion was wanted stay.
+  // Set the QR bit to mark a response, and keep the query's opcode and its "recursion desired" bit.
   bytes[2] = 0x80 | ((query[2] as number) & 0x79);
   bytes[3] = 0x80 | code;
   return { kind: "answer", bytes, isName: true } as const;

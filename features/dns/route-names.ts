@@ -1,9 +1,9 @@
 /**
- * The names of machines behind routes. An admin writes them into a route's approval, so they count as long as the approval does, whichever
- * host is the admin and whether or not the gateway is reachable.
+ * The DNS names of machines behind subnet routes. An admin writes the names into a route's approval, so they are valid
+ * as long as the approval is, regardless of which host is the admin and of whether the gateway is reachable.
  */
 import type { PeerKey } from "../../base/host-id.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { nameOf } from "../containers/dns-name.ts";
 import { routeOwner } from "../containers/owners.ts";
 import type { SharingDeps } from "../shared-value.ts";
@@ -29,12 +29,12 @@ export class RouteNames {
     this.#read();
   }
 
-  /** The name records in the index. Their `host` is the gateway. */
+  /** Returns the routes' name records that are in the index. The `host` of each record is the route's gateway. */
   all(): readonly NameRecord[] {
     return this.#records;
   }
 
-  /** `names`: of the shared values that have changed. */
+  /** Reads the records again if a route's approval has changed. `names` lists the shared values that have changed. */
   update(names: Iterable<string>): void {
     if (this.#approvals.update(names).length > 0) this.#read();
   }
@@ -55,7 +55,7 @@ export class RouteNames {
     for (const record of this.#records) index.add(record);
   }
 
-  /** Undefined: the name is not valid in this domain. A wildcard for the whole domain is never valid. */
+  /** Builds a name record. Returns undefined if the name is invalid or is a wildcard for the mesh's whole domain. */
   #recordOf(host: PeerKey, relativeName: string, address: string): NameRecord | undefined {
     const name = relativeName === "*" ? undefined : nameOf(`${relativeName}.${this.#deps.domain}`);
     if (name === undefined) return undefined;

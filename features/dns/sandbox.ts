@@ -1,7 +1,8 @@
 /**
- * The DNS server inside a container's network namespace, in front of Docker's resolver (decision 0075). It answers the names that the
- * mesh has, and passes all other queries on to that resolver. The rules divert queries only while the router sends heartbeats
- * (decision 0124).
+ * The DNS server inside a container's network namespace, in front of Docker's resolver
+ * (features/dns/README.md#dns-inside-dockers-containers). It answers the names that the mesh has, and passes all other
+ * queries on to that resolver. The rules divert queries only while the router sends heartbeats
+ * (features/dns/README.md#dns-during-a-restart).
  */
 import type { Socket as UdpSocket } from "node:dgram";
 import { close } from "node:fs";
@@ -9,7 +10,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../../host/addon.ts";
-import { dnsPort, dockersResolver } from "../../host/dns-ports.ts";
+import { dnsPort, dockersResolver } from "../../host/filter/dns-ports.ts";
 import { chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { writeTable } from "../../host/kernel/tables.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
@@ -29,17 +30,23 @@ import {
 import { datagramSocketOn } from "./datagram-socket.ts";
 import type { HeldSockets } from "./held-sockets.ts";
 
-/** The source of the queries that we pass on, by which the rules know them. */
+/** The source address of the queries that the router forwards to Docker's resolver. The rules do not divert these. */
 const forwarder = "127.0.67.83";
 
-/** The mark of our sockets. A process of the container can take their ports when they close, a moment before the rules are gone. */
+/**
+ * The packet mark of the router's sockets in the container. The rules drop responses without it as forged. When the
+ * sockets close, the rules remain for a moment, in which a process of the container could bind the sockets' ports.
+ */
 const ownMark = 0x6783;
 const tableName = "weave_dns";
 
 export const heartbeatEveryMs: Millis = 500;
-/** Queries wait so long for a silent router. musl gives up after 5 seconds. */
+/** How long queries are still diverted to a router that sends no heartbeats. musl gives up after 5 seconds. */
 const silenceMsMax: Millis = 4_000;
-/** Has `dockersResolver` while heartbeats come. The kernel counts the time, so it needs no process that still works. */
+/**
+ * An nftables set that contains the address of Docker's resolver as long as heartbeats arrive. The kernel expires the
+ * element, so the diversion ends even if none of weave's processes works any more.
+ */
 const alive: NamedSet = {
   name: "alive",
   key: "ipv4_addr",
@@ -48,7 +55,10 @@ const alive: NamedSet = {
   timeoutMs: silenceMsMax + heartbeatEveryMs,
 };
 
-/** `socket`: the UDP socket in a container. The rules drop the datagram. */
+/**
+ * Sends a heartbeat, which keeps a container's queries diverted to the router. The rules drop the datagram afterwards.
+ * @param socket the descriptor of the router's UDP socket in the container's network namespace
+ */
 export function sendHeartbeat(socket: number): void {
   loadAddon().sendEmpty(socket, dockersResolver, dnsPort);
 }
@@ -59,7 +69,7 @@ export interface SandboxHandlers {
 }
 
 export class Sandbox {
-  /** The namespace's path. */
+  /** The path of the container's network namespace. */
   netns: string;
   readonly #held: HeldSockets;
   readonly #descriptors: Readonly<Record<"udp" | "tcp" | "nftables", number>>;
@@ -67,7 +77,10 @@ export class Sandbox {
   readonly #tcp: Server;
   readonly #connections = new Set<Socket>();
 
-  /** Takes over the previous router's sockets, or opens new ones. @throws the system's error */
+  /**
+   * Takes over the previous router's sockets, or opens new ones.
+   * @throws the system's error if a socket cannot be opened
+   */
   constructor(held: HeldSockets, netns: string, identity: NetnsIdentity, handlers: SandboxHandlers) {
     this.netns = netns;
     this.#held = held;
@@ -76,7 +89,7 @@ export class Sandbox {
     const udp = datagramSocketOn(this.#descriptors.udp, 4);
     udp.on("error", () => ignoreError("dns-client-retries"));
     udp.on("message", (query, { port, address }) =>
-      // The container decides whether its responses can be sent, so none may wait here.
+      // Drop the response if the socket is blocked. The container can block it at will, so no response may be queued.
       handlers.datagram(
         query,
         (response) => udp.getSendQueueCount() === 0 && udp.send(response, port, address, () => {}),
@@ -91,33 +104,34 @@ export class Sandbox {
   }
 
   /**
-   * Two tables that send the namespace's queries to our sockets. The second is for kernels that refuse the first: newer ones do not
-   * rewrite a packet's ports in a user namespace.
+   * Returns two alternative nftables tables that divert the namespace's queries to the router's sockets. The second
+   * uses NAT, and is for kernels that refuse the first: newer kernels do not allow rewriting ports in a user namespace.
    */
   diversions(): readonly TableSpec[] {
     const ports = { udp: this.#udp.address().port, tcp: (this.#tcp.address() as AddressInfo).port };
     return (["rewrite", "nat"] as const).map((method) => ({
       ...diversionRules(ports, method),
-      // A heartbeat cannot be sent before the loopback interface is up.
+      // The set starts with its element, because no heartbeat can be sent before the loopback interface is up.
       sets: [setOf(alive, [dockersResolver])],
       ownerSocket: this.#descriptors.nftables,
     }));
   }
 
-  /** Call it every `heartbeatEveryMs`. */
+  /** Keeps the container's queries diverted to the router. Call this method every `heartbeatEveryMs`. */
   beat(): void {
     sendHeartbeat(this.#descriptors.udp);
   }
 
-  /** Gives the queries back to Docker's resolver, and closes. */
+  /** Removes the rules, so that queries go to Docker's resolver again, and closes the sockets. */
   async leave(): Promise<void> {
     const removal = { family: "ip", name: tableName, chains: [], ownerSocket: this.#descriptors.nftables } as const;
-    // Else it would last until the datapath process has closed its copy, and the container might join again before that.
+    // Remove the table explicitly. Otherwise it would last until the datapath process has closed its copy of the owning
+    // socket, and the container might rejoin the network before that.
     await writeTable(removal, undefined).catch(() => ignoreError("dns-table-ends-with-its-socket"));
     this.close();
   }
 
-  /** The rules stay while the datapath process holds the sockets. */
+  /** Closes the router's sockets. The rules stay in the container as long as the datapath process holds its copies. */
   close(): void {
     for (const descriptor of Object.values(this.#descriptors)) this.#held.remove(descriptor);
     this.#udp.close();
@@ -127,7 +141,10 @@ export class Sandbox {
   }
 }
 
-/** The kernel chooses the ports, so no process of the container can occupy them first. */
+/**
+ * Takes over or opens the router's sockets in a container's namespace. The kernel chooses their ports, so no process of
+ * the container can occupy the ports first.
+ */
 function socketsIn(held: HeldSockets, netns: string, identity: NetnsIdentity) {
   const descriptors: number[] = [];
   const keep = (descriptor: number) => {
@@ -146,7 +163,11 @@ function socketsIn(held: HeldSockets, netns: string, identity: NetnsIdentity) {
   }
 }
 
-/** A descriptor of a socket for queries to Docker's resolver. Only one for TCP is connected. @throws the system's error */
+/**
+ * Opens a socket in a container's namespace for forwarding queries to Docker's resolver, and returns its descriptor.
+ * A TCP socket is connected, and a UDP socket is not.
+ * @throws an error with the system's reason if the socket cannot be opened
+ */
 export function connectIn(netns: string, isStream: boolean): number {
   return open(netns, isStream, forwarder, isStream ? dockersResolver : "");
 }
@@ -159,20 +180,22 @@ function open(netns: string, isStream: boolean, address: string, peer = ""): num
 
 type Ports = Readonly<Record<"udp" | "tcp", number>>;
 /**
- * `rewrite` decides for each packet. `nat` decides for each flow, so a client that keeps its source port stays with the server that got its
- * first query, also when the heartbeats begin or end.
+ * How queries are diverted. `rewrite` changes the port of each packet. `nat` decides once for each flow, so a client
+ * that keeps its source port stays with the server that got its first query, even when the heartbeats begin or end.
  */
 type Method = "rewrite" | "nat";
 
-/** `ports`: of our sockets. */
+/** Builds the table that diverts a container's DNS queries to `ports`, the ports of the router's sockets there. */
 export function diversionRules(ports: Ports, method: Method = "rewrite"): TableSpec {
-  const [queries, responses, translated]: [Rule[], Rule[], Rule[]] = [[], [], []];
+  const queries: Rule[] = [];
+  const responses: Rule[] = [];
+  const translated: Rule[] = [];
   for (const [protocol, port] of Object.entries(ports)) {
     const isIn = match("meta l4proto", "==", protocol);
     const isFromServer = [isIn, match("ip saddr", "==", dockersResolver), match("th sport", "==", port)];
     const isHeartbeat = [...isFromServer, match("ip daddr", "==", dockersResolver), match("th dport", "==", dnsPort)];
     const isForServer = [isIn, match("ip saddr", "!=", forwarder), match("ip daddr", "==", set(alive.name))];
-    // Here, because the container's own rules may change the mark later.
+    // Check the mark in this early output chain, because the container's own rules may change the mark later.
     queries.push([...isFromServer, match("meta mark", "!=", ownMark), drop("forged_source")]);
     if (protocol === "udp") queries.push([...isHeartbeat, update(alive.name, "ip daddr"), discard]);
     const isQuery = [...isForServer, match("th dport", "==", dnsPort)];
@@ -180,7 +203,7 @@ export function diversionRules(ports: Ports, method: Method = "rewrite"): TableS
     translated.push([...isQuery, translateTo(dockersResolver, port)]);
     responses.push([...isFromServer, assign("th sport", dnsPort)]);
   }
-  // Before Docker's NAT, and after it.
+  // The priorities place the chains for queries before Docker's NAT rules, and the chain for responses after them.
   const hooks = {
     queries: { type: "filter", hook: "output", priority: -300 },
     responses: { type: "filter", hook: "postrouting", priority: 300 },

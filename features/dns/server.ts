@@ -1,4 +1,7 @@
-/** The DNS server. It receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query that caused it. */
+/**
+ * The DNS server. It receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query
+ * that caused it.
+ */
 
 import { randomInt } from "node:crypto";
 import { createServer, type Socket } from "node:net";
@@ -7,12 +10,12 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { type Random, seededRandom, shuffled } from "../../base/random.ts";
-import { type Attachment, sandboxOf } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { dnsPort, serverPorts } from "../../host/dns-ports.ts";
+import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import { answerTo, withoutDomain, type Zone } from "./answer.ts";
 import { ClientQuota } from "./client-quota.ts";
@@ -34,31 +37,31 @@ import { isRefusal, Upstream } from "./upstream.ts";
 interface QueryCounts {
   /** Answered from the mesh's names. */
   answered: number;
-  /** Names that do not exist. */
+  /** Queries for names that do not exist, or that the client may not resolve. */
   unknown: number;
   forwarded: number;
-  /** No server answered, or all refused. */
+  /** Queries that no upstream server answered, or that all upstream servers refused. */
   failed: number;
 }
 
 interface Listening {
-  /** Addresses that are served. */
+  /** The addresses on which the server listens. */
   readonly addresses: readonly string[];
-  /** Why others are not, by address. */
+  /** The error message for each address on which the server cannot listen. */
   readonly failures: Readonly<Record<string, string>>;
 }
 
 interface Asked {
   readonly query: Buffer;
   readonly isStream: boolean;
-  /** Its address, or the id of its sandbox. */
+  /** The client's source address, or its Docker sandbox id if the query arrived inside the container's namespace. */
   readonly client: string;
   readonly isInSandbox?: true;
   readonly send: (response: Uint8Array) => void;
 }
 
 interface Deps extends Pick<IndexDeps, "networkName"> {
-  /** Responses had names of these hosts, which are in random order. */
+  /** Called with the hosts whose name records were used in recent responses, in random order. */
   readonly onUse: (hosts: readonly PeerKey[]) => void;
   readonly clients: () => Clients;
   readonly held: HeldSockets;
@@ -67,19 +70,22 @@ interface Deps extends Pick<IndexDeps, "networkName"> {
 
 /** Decides which queries get an answer at all. */
 export interface QueryScreen {
-  /** `name`: as `queriedHostName` returns it. */
+  /** Whether the container may resolve the name. `name` is in lower case, or undefined if it is not a valid host name. */
   permits(sender: Attachment, name: string | undefined): boolean;
-  /** For a permitted query that the mesh does not answer. */
+  /** Whether a permitted query that the mesh cannot answer may be forwarded to an upstream server. */
   mayForward(sender: Attachment, name: string): boolean;
-  /** For an address of the mesh that no container has. True: the query may be from a container that has just ended. */
+  /**
+   * Whether a query from a mesh address that no container has may come from a container that has just stopped. The
+   * server does not forward the query in that case.
+   */
   isUnattributable(client: string): boolean;
 }
 
 const reportUseEveryMs = 1_000;
 const idleMs = 10_000;
-/** The limit for all clients together. */
+/** The maximum number of TCP connections of all clients together. */
 const connectionsMax = 256;
-/** A client that asks and does not read its responses is cut off. */
+/** The server closes a TCP connection when more than this many bytes of responses wait for the client to read them. */
 const unreadBytesMax = 256 * 1024;
 
 export class DnsServer {
@@ -87,10 +93,13 @@ export class DnsServer {
   readonly localNames = new LocalNames();
   readonly index: NameIndex;
   listening: Listening = { addresses: [], failures: {} };
-  /** The DNS servers of clusters, by zone. Subnet routes set it. */
+  /** Returns the DNS servers of Kubernetes clusters, by zone. The feature for subnet routes replaces this function. */
   resolvers = (): ReadonlyMap<string, string> => new Map();
   screen: QueryScreen = { permits: () => true, mayForward: () => true, isUnattributable: () => false };
-  /** A response to a container waits for these, so that rules can permit its addresses first. It fails if one of them fails. */
+  /**
+   * Hooks that a response to a container waits for, so that firewall rules can permit its addresses first. If a hook
+   * fails, the client gets SERVFAIL.
+   */
   readonly beforeResponse: ((receiver: Attachment) => Promise<void> | undefined)[] = [];
   readonly resolvedNames: ResolvedNames;
   readonly #zone: Zone;
@@ -98,9 +107,9 @@ export class DnsServer {
   readonly #responder: Responder;
   readonly #upstream = new Upstream((address): boolean => this.#open.has(address));
   readonly #held: HeldSockets;
-  /** By address, the function that closes its sockets. */
+  /** For each address on which the server listens, the function that closes the sockets at that address. */
   readonly #open = new Map<string, () => void>();
-  /** The containers that ask in their own namespaces. */
+  /** The Docker containers that are served inside their own network namespaces, by sandbox id. */
   readonly #sandboxes = new Map<string, Sandbox>();
   #heartbeat: NodeJS.Timeout | undefined;
   readonly #connections = new ClientQuota(connectionsMax);
@@ -116,7 +125,7 @@ export class DnsServer {
     this.#zone = zone;
     this.#clients = clients;
     this.index = new NameIndex({ isOwn: this.#isOfMesh, networkName });
-    // The order of records is no secret, and each draw from the system is slow.
+    // A seeded generator suffices, because the order of records is no secret. The system's generator is slow per call.
     const random = seededRandom(randomInt(2 ** 32));
     this.#responder = new Responder(this.index, zone, random);
     this.#responder.onUse = useReporter(onUse, random);
@@ -127,7 +136,10 @@ export class DnsServer {
     return this.listening.addresses.length === 0 ? [] : this.#upstream.servers;
   }
 
-  /** The addresses of a name, IPv4 first, for a client on these networks. `sandbox`: that of a Docker container of this host. */
+  /**
+   * Returns the addresses of a name, IPv4 first, for a client on these networks.
+   * @param sandbox the client's sandbox id, if the client is a Docker container of this host
+   */
   lookUp(name: string, networks: readonly number[], sandbox = ""): readonly string[] {
     const local = this.localNames.of(sandbox)?.(withoutDomain(name.toLowerCase(), this.#zone));
     if (local !== undefined && local !== "link") return local;
@@ -140,7 +152,7 @@ export class DnsServer {
 
   /**
    * Listens on exactly these addresses. `listening` has the result. Another call retries those that failed.
-   * `ranges`: the mesh's, such as `10.32.0.0/13`; the names of other addresses are not served.
+   * @param ranges the mesh's address ranges, such as `10.32.0.0/13`. Reverse queries are answered only for these
    */
   listen(addresses: readonly string[], ranges: readonly Prefix[]): void {
     this.#ranges = ranges;
@@ -158,7 +170,7 @@ export class DnsServer {
     this.listening = { addresses: [...this.#open.keys()], failures };
   }
 
-  /** Queries wait for the next router, unless the datapath process ends too. */
+  /** Stops the server. New queries wait in the sockets for the next router, unless the datapath process exits too. */
   end(): void {
     this.#held.end();
     clearTimeout(this.#heartbeat);
@@ -168,9 +180,10 @@ export class DnsServer {
   }
 
   /**
-   * Listens in a container's namespace, and returns the tables that divert its queries, for the caller to declare. `id`: from `sandboxOf`. Do not call it
-   * during a `stopIn`.
-   * @throws the system's error
+   * Listens in a container's network namespace, and returns the nftables tables that divert the container's queries.
+   * The caller must install them. Do not call this method while a call of `stopIn` is pending.
+   * @param id the container's sandbox id, from `sandboxOf`
+   * @throws the system's error if a socket cannot be opened
    */
   serveIn(id: string, netns: string, identity: NetnsIdentity): readonly TableSpec[] {
     const present = this.#sandboxes.get(id);
@@ -193,7 +206,10 @@ export class DnsServer {
     await sandbox?.leave();
   }
 
-  /** At multiples of the interval, like the router's tasks, so that an idle router wakes once for both. */
+  /**
+   * Schedules the next heartbeat to all containers. It is aligned to a multiple of the interval, like the router's
+   * periodic tasks, so that an idle router wakes only once for both.
+   */
   #beat(): void {
     const beat = () => {
       this.#heartbeat = undefined;
@@ -207,7 +223,7 @@ export class DnsServer {
     const [port = dnsPort, ...morePorts] = address === linkLocalAddress ? serverPorts : [];
     const descriptor = this.#held.listen("tcp", address, port);
     const tcp = createServer({ allowHalfOpen: true }, (connection) => this.#serve(connection));
-    // An accept that fails (no descriptors left) concerns that attempt only.
+    // A failed accept, for example for lack of descriptors, affects only that connection. The server keeps listening.
     tcp.on("error", () => ignoreError("dns-client-retries")).listen({ fd: descriptor });
     const udp: DatagramSocket[] = [];
     this.#open.set(address, () => {
@@ -215,14 +231,14 @@ export class DnsServer {
       this.#held.remove(descriptor);
       tcp.close();
     });
-    for (const one of [port, ...morePorts]) udp.push(this.#bindUdp(address, one));
+    for (const udpPort of [port, ...morePorts]) udp.push(this.#bindUdp(address, udpPort));
   }
 
   #bindUdp(address: string, ownPort: number): DatagramSocket {
     const socket: DatagramSocket = new DatagramSocket(this.#held, address, ownPort, {
       message: (query, { port, address: client }) =>
         this.#admit({ query, isStream: false, client, send: (response) => socket.send(response, port, client) }),
-      // An address that goes away takes its sockets with it; the next call of `listen` finds that.
+      // The socket fails when its address is removed from the host. The next call of `listen` tries to bind it again.
       failed: () => this.#close(address),
     });
     return socket;
@@ -245,7 +261,10 @@ export class DnsServer {
     this.#read(connection, client).catch(() => connection.destroy());
   }
 
-  /** One read may hold thousands of queries. Connections take turns, and datagrams are answered between any two queries. */
+  /**
+   * Answers the queries of a TCP connection. One read may return thousands of queries, so the loop yields before each
+   * query. That lets other connections and UDP clients be served in between.
+   */
   async #read(connection: Socket, client: string): Promise<void> {
     const reader = new FrameReader();
     const send = (response: Uint8Array) => {
@@ -261,14 +280,17 @@ export class DnsServer {
     connection.end();
   }
 
-  /** Clients outside the mesh, such as those on Docker's bridges, can forge their addresses. So they share one quota. */
+  /**
+   * Returns the key under which a client's queries count against its quota. Clients outside the mesh, such as those on
+   * Docker's bridges, can forge their addresses, so they all share one key.
+   */
   #quotaKey(client: string): string {
     return this.#sandboxes.has(client) || this.#isOfMesh(client) || this.#open.has(client) ? client : "foreign";
   }
 
   #admit(asked: Asked): void {
     if (this.#queue.hasTime()) this.#take(asked);
-    // Only plain queries may wait, because other datagrams may be large.
+    // Only plain queries, whose size is limited, are queued. Other datagrams may be large, and are dropped.
     else if (isPlainQuery(asked.query)) this.#queue.add(this.#quotaKey(asked.client), () => this.#take(asked));
   }
 
@@ -278,8 +300,9 @@ export class DnsServer {
 
   async #answer(asked: Asked): Promise<void> {
     const { query, isStream, client, send } = asked;
-    const [sandbox, clients] = [this.#sandboxes.get(client), this.#clients()];
-    // The container has left while its query waited.
+    const sandbox = this.#sandboxes.get(client);
+    const clients = this.#clients();
+    // Drop the query if its container was detached while the query was queued.
     if (sandbox === undefined ? asked.isInSandbox : !clients.containers.has(client)) return;
     const row = sandbox ? clients.sandboxes.get(client) : clients.addresses.get(client);
     const networks = networksOf(clients, client);
@@ -292,7 +315,8 @@ export class DnsServer {
     const sandboxId = sandbox ? client : sandboxOf(row ?? {});
     if (sandboxId !== undefined && response.kind === "answer") {
       const lookUp = this.localNames.of(sandboxId);
-      // Without a response the client asks again.
+      // Wait until Docker has reported the container's own networks. If it does not, drop the query: the client
+      // retries.
       if (lookUp === undefined) return (await this.localNames.areReported(sandboxId)) ? this.#admit(asked) : undefined;
       if (response.isName) response = this.#responder.respondLocally(query, isStream, lookUp) ?? response;
     }
@@ -305,8 +329,9 @@ export class DnsServer {
     const forwarded = await this.#forward(asked, clients.addresses.get(client), networks);
     if (forwarded !== undefined && !isRefusal(forwarded)) {
       this.counts.forwarded++;
-      const [name, answer] = [queriedHostName(query), addressesIn(forwarded)];
-      // The container may have ended while the query was under way.
+      const name = queriedHostName(query);
+      const answer = addressesIn(forwarded);
+      // Record the addresses only if the container still exists. It may have stopped while the query was forwarded.
       if (
         row !== undefined &&
         name !== undefined &&
@@ -322,7 +347,7 @@ export class DnsServer {
 
   async #deliver({ query, send }: Asked, row: Attachment | undefined, response: Uint8Array): Promise<void> {
     const pending = row === undefined ? [] : this.beforeResponse.flatMap((prepare) => prepare(row) ?? []);
-    // Most responses wait for nothing, and are sent in the same turn.
+    // Most responses have no hook to wait for, and are sent synchronously.
     if (pending.length === 0) return send(response);
     send(
       await Promise.all(pending).then(
@@ -333,7 +358,8 @@ export class DnsServer {
   }
 
   async #forward({ query, isStream, client }: Asked, row: ClientRow | undefined, networks: readonly number[]) {
-    // A forwarded query would let data leave a container that has no egress interface, or a pod whose policies close the cluster's DNS.
+    // Do not forward for a container without an egress interface, or for a pod, whose policies may deny access to the
+    // cluster's DNS. A forwarded query would let data leave despite these restrictions.
     if (row?.isInternal || row?.pod !== undefined) return undefined;
     if (row !== undefined && !this.screen.mayForward(row, queriedName(query))) return undefined;
     const name = `.${queriedName(query)}`;
@@ -347,7 +373,10 @@ export class DnsServer {
   }
 }
 
-/** Reports the first use at once, and further ones together. */
+/**
+ * Returns a function that collects the hosts whose name records were used in responses, and passes them on to `take`:
+ * the first at once, and later ones in a batch every second.
+ */
 function useReporter(take: Deps["onUse"], random: Random): (hosts: Iterable<PeerKey>) => void {
   const used = new Set<PeerKey>();
   let isPausing = false;

@@ -1,4 +1,4 @@
-/** Messages on a TCP connection, each after its length in two bytes (RFC 1035, 4.2.2). */
+/** The framing of DNS over TCP: each message is preceded by its length in two bytes (RFC 1035, 4.2.2). */
 
 export function framed(message: Uint8Array): Buffer {
   const length = Buffer.alloc(2);
@@ -9,7 +9,10 @@ export function framed(message: Uint8Array): Buffer {
 export class FrameReader {
   #rest: Buffer = Buffer.alloc(0);
 
-  /** Yields the messages that are whole now. One at a time, because a list of tiny ones would take 50 times their bytes. */
+  /**
+   * Appends received bytes, and yields the messages that are now complete. It is a generator because an array of tiny
+   * messages would take 50 times as much memory as their bytes.
+   */
   *take(data: Buffer): Generator<Buffer> {
     this.#rest = Buffer.concat([this.#rest, data]);
     while (this.#rest.length >= 2) {

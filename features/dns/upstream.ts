@@ -1,15 +1,16 @@
 /**
- * Passes queries on to the servers of the host's resolv.conf, as they came and by the same transport. The same
- * query goes out once however many clients wait for it: so if a server forwards it back to us, that copy waits with
- * the rest and does not loop.
+ * Forwards DNS queries to the servers in the host's resolv.conf, by the transport (UDP or TCP) on which they arrived.
+ * Identical queries are sent only once, however many clients wait for the response. So if an upstream server forwards
+ * a query back to this router, that copy waits with the other clients and does not loop.
  */
 
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { connect, Socket } from "node:net";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { familyOf } from "../../base/ip.ts";
-import { dockersResolver } from "../../host/dns-ports.ts";
-import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
+import { dockersResolver } from "../../host/filter/dns-ports.ts";
+import { resolvConf, serversIn } from "../../host/system/resolv-conf.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { numberedAs, passedOn, questionEnd } from "./query.ts";
 import { connectIn } from "./sandbox.ts";
@@ -18,22 +19,25 @@ import { uncached } from "./uncached.ts";
 
 const port = 53;
 const patienceMs = 2_000;
-/** A client's own repetition waits for the first query, so it cannot replace a lost datagram. */
+/**
+ * How often an unanswered UDP query is sent again. A client's own retry only joins the pending query, so it cannot make
+ * up for a lost datagram.
+ */
 const resendMs = 700;
-/** Docker's resolver waits 4 seconds for each of up to three servers. */
+/** The timeout for a query to Docker's resolver, which itself waits 4 seconds for each of up to three servers. */
 const dockersPatienceMs = 12_000;
 const rereadMs = 5_000;
-/** Queries that wait for a response, of all clients. */
+/** The maximum number of forwarded queries, of all clients together, that wait for a response. */
 const queriesMax = 1_024;
 const headerLength = 12;
-/** SERVFAIL, NOTIMP and REFUSED: the next server may respond. The C library asks it after the same codes. */
+/** The response codes SERVFAIL, NOTIMP and REFUSED, after which the next server is tried, as the C library does. */
 const refusals = [2, 4, 5];
 
-/** Where a query goes in place of the host's servers. The first field that is set counts. */
+/** Alternatives to the host's own upstream servers for one query. The first field that is set is used. */
 interface Via {
-  /** A cluster's server. */
+  /** The address of a Kubernetes cluster's DNS server. */
   readonly server?: string | undefined;
-  /** The namespace of Docker's resolver. */
+  /** The path of the container's network namespace, in which the query is sent to Docker's resolver. */
   readonly netns?: string | undefined;
   /** The servers of Docker's option `--dns`. */
   readonly chosen?: readonly string[] | undefined;
@@ -45,17 +49,18 @@ export class Upstream {
   readonly #quota = new ClientQuota(queriesMax);
   #servers: readonly string[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
-  /** The server that answered last is asked first. */
+  /** The upstream server that gave the last useful response. It is tried first for the next query. */
   #first: string | undefined;
 
-  /** `isOwn`: whether we are asked there. */
+  /** @param isOwn tells whether the router's own DNS server listens at an address. Queries are not forwarded there */
   constructor(isOwn: (address: string) => boolean) {
     this.#isOwn = isOwn;
   }
 
   /**
-   * `client`: the key of its quota. Undefined: no server answered in time, or
-   * the client waits for too many responses already.
+   * Forwards a query and returns the response. Returns undefined if no server responded in time, or if the client has
+   * too many pending queries already.
+   * @param client the key under which the query counts against the quota
    */
   async ask(query: Buffer, isStream: boolean, client: string, via: Via = {}): Promise<Buffer | undefined> {
     const leave = this.#quota.take(client);
@@ -83,7 +88,7 @@ export class Upstream {
     return others.length > 0 ? others : this.servers;
   }
 
-  /** A query that is under way already is not sent again. */
+  /** Forwards a query, unless an identical query is pending. In that case both share the response. */
   #askOnce(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
     const key = `${via.server ?? via.netns ?? via.chosen?.join()} ${isStream} ${query.toString("latin1", 2)}`;
     const asked =
@@ -92,20 +97,22 @@ export class Upstream {
     return asked;
   }
 
-  /** The first response that is not a refusal, or else the last refusal. */
+  /** Tries the servers in order. Returns the first response that is not a refusal, or else the last refusal. */
   async #askAll(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
     const ask = isStream ? askByTcp : askByUdp;
     if (via.server !== undefined) {
-      const response = await ask(via.server, query).catch(() => undefined);
+      const response = await ask(via.server, query).catch(fallBackTo(undefined, "dns-upstream-is-unreachable"));
       return response && uncached(response);
     }
-    if (via.netns !== undefined) return ask(dockersResolver, query, via.netns).catch(() => undefined);
+    if (via.netns !== undefined)
+      return ask(dockersResolver, query, via.netns).catch(fallBackTo(undefined, "dns-upstream-is-unreachable"));
     let refusal: Buffer | undefined;
-    for (const server of this.#serversFor(via).toSorted(
-      (a, b) => Number(b === this.#first) - Number(a === this.#first),
-    )) {
+    const servers = this.#serversFor(via);
+    const preferred = servers.filter((server) => server === this.#first);
+    const remaining = servers.filter((server) => server !== this.#first);
+    for (const server of [...preferred, ...remaining]) {
       // A failure to open a socket counts as no response.
-      const response = await ask(server, query).catch(() => undefined);
+      const response = await ask(server, query).catch(fallBackTo(undefined, "dns-upstream-is-unreachable"));
       if (response === undefined) continue;
       if (!isRefusal(response)) {
         this.#first = server;
@@ -121,7 +128,7 @@ export function isRefusal(response: Buffer): boolean {
   return refusals.includes((response[3] as number) & 15);
 }
 
-/** Uses a new port and a random id, so that an attacker cannot forge the response. */
+/** Sends a query by UDP, with a new source port and a random id, so that an attacker cannot forge the response. */
 function askByUdp(server: string, query: Buffer, netns?: string): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     const fd = netns === undefined ? undefined : connectIn(netns, false);
@@ -176,7 +183,7 @@ function isResponseTo(response: Buffer, asked: Buffer): boolean {
   if (response.length < headerLength || ((response[2] as number) & 0x80) === 0) return false;
   if (response.readUInt16BE() !== asked.readUInt16BE()) return false;
   const end = questionEnd(asked);
-  // Some refuse with a header alone.
+  // Some servers refuse a query with a bare header that does not repeat the question.
   if (response.readUInt16BE(4) === 0) return response.length === headerLength;
   return (
     response.toString("latin1", headerLength, end).toLowerCase() ===

@@ -1,17 +1,22 @@
 /**
- * Docker's adapter: all that the router learns about containers from Docker's API. It keeps containers and networks by Docker's events.
+ * The adapter for Docker: reads all that the router learns about containers from Docker's API, and keeps a copy of
+ * containers and networks current by Docker's events.
  *
- * Docker tells its plugins nothing about containers, and answers no question about one that is starting. Its lists of endpoints and of
- * containers do not wait, however, so `containerOfEndpoint` has the labels before the first packet (decision 0079).
+ * Docker tells its plugins nothing about containers, and blocks an inspection of a container that is starting. Its
+ * lists of endpoints and of containers do not block, however, so `containerOfEndpoint` has the labels before the first
+ * packet (features/containers/README.md#closed-ports).
  */
 import type { ContainerInfo, DockerVersion, ImageInspectInfo, NetworkInspectInfo } from "dockerode";
-import { type Fields, fieldsAt, messageIn, parseJson } from "../../base/fields.ts";
+import * as v from "valibot";
 import { ipOf, parsePrefix } from "../../base/ip.ts";
+import { read } from "../../base/json/read.ts";
+import { fieldsOf, optionalObject, optionalText } from "../../base/json/schema.ts";
+import { type Fields, messageIn, parseJson } from "../../base/json/values.ts";
 import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
-import type { EgressInterface } from "../../host/attachment.ts";
-import type { DockerApi, Subscription } from "../../host/docker.ts";
-import { egressBridge } from "../../host/network-devices.ts";
+import type { EgressInterface } from "../../host/containers/attachment.ts";
+import { egressBridge } from "../../host/devices/network-devices.ts";
+import type { DockerApi, Subscription } from "../../host/runtimes/docker.ts";
 import {
   type InspectedContainer,
   isHealthy,
@@ -22,7 +27,7 @@ import {
   parseListed,
   type Sent,
   type SentInspection,
-} from "../../host/runtime-container.ts";
+} from "../../host/runtimes/runtime-container.ts";
 import type { ContainerSpec, ContainerSummary, RuntimeAdapter } from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -34,21 +39,33 @@ import { serversAskedInside, withoutLoopback } from "./upstream-servers.ts";
 
 /** A container during Docker's call `Join`. Its aliases, its health and its ports are not known yet. */
 export interface StartingContainer extends ContainerSpec {
-  /** The id of its network for multicast: the first whose driver is weave. Undefined for a foreign container. */
+  /**
+   * The id of the network that carries the container's multicast: its first network whose driver is weave. Undefined
+   * if the container was created on a network of another driver.
+   */
   readonly multicastNetwork: string | undefined;
 }
 
 /** A container as it was last inspected. */
 export interface KnownContainer extends InspectedContainer {
-  /** Those of its networks whose driver is not weave. */
+  /** The container's networks whose driver is not weave. */
   readonly ownMemberships: readonly Membership[];
 }
 
-/** A Docker that starts restarts its containers before its API answers. Each of them waits this long. */
+/**
+ * The timeout for API requests while dockerd is starting. dockerd restarts its containers before its API answers, so
+ * the start of each container is delayed by this timeout.
+ */
 const startingMs: Millis = 2_000;
-/** A Docker that has answered before is only busy. It waits 30 seconds for its plugin. */
+/**
+ * The timeout for API requests once dockerd has started, when a slow answer only means that it is busy. The timeout
+ * must stay below the 30 seconds that Docker waits for its plugin.
+ */
 const busyMs: Millis = 10_000;
-/** Docker answers about a container that is starting only when it has started, and a host may have thousands of stopped ones. */
+/**
+ * The timeout for inspections and full lists. An inspection blocks until the container has started, and a host may have
+ * thousands of stopped containers.
+ */
 const slowMs: Millis = 60_000;
 const followed = {
   type: ["container", "network"],
@@ -58,24 +75,37 @@ const followed = {
 /** The maximum number of images whose labels are cached. */
 const imagesMax = 32;
 
+/** An event of `GET /events`. The actor of a network's event is the network, and its attributes name the container. */
+const DockerEvent = fieldsOf({
+  Type: optionalText,
+  Action: optionalText,
+  Actor: v.optional(fieldsOf({ ID: optionalText, Attributes: optionalObject }), {}),
+});
+
 export class DockerAdapter implements RuntimeAdapter {
   readonly runtime = "docker";
   readonly resubscribeAfterMs = 0;
   readonly sweptAtOnce = 16;
   readonly networks: KnownNetworks;
   readonly files: DaemonFiles;
-  /** Docker has finished its start, and sends its events. */
+  /** Whether Docker has finished starting, and sends its events. */
   isUp = false;
   /** Called when `isUp` has become true. */
   onUp = (): void => {};
-  /** `created`: the id of a new network; undefined: one was removed. */
+  /**
+   * Called when a network was created or removed. The argument is the id of the new network, or undefined after a
+   * removal.
+   */
   onNetworks = (_created: string | undefined): void => {};
   onInspected = (_container: KnownContainer): void => {};
-  /** By the image's id, which is a digest that covers its labels. */
+  /**
+   * Caches the labels of images by image id. The id is a digest that covers the labels, so an entry never becomes
+   * stale.
+   */
   readonly #imageLabels = new Map<string, Readonly<Record<string, string>>>();
   readonly #api: DockerApi;
   readonly #containers = new Map<string, KnownContainer>();
-  /** Docker's major version. Undefined: not asked since it started. */
+  /** Docker's major version. Undefined until the router has asked the current dockerd. */
   #release: number | undefined;
 
   constructor(api: DockerApi, store: FeatureContext["store"]) {
@@ -84,7 +114,9 @@ export class DockerAdapter implements RuntimeAdapter {
     this.networks = new KnownNetworks(store, () => this.#read<NetworkInspectInfo[]>("/networks", this.#patienceMs));
   }
 
-  /** By id, on all networks and also stopped ones. */
+  /**
+   * All inspected containers, keyed by id. This includes stopped containers, and those on networks of other drivers.
+   */
   get containers(): ReadonlyMap<string, KnownContainer> {
     return this.#containers;
   }
@@ -106,15 +138,15 @@ export class DockerAdapter implements RuntimeAdapter {
     return subscription;
   }
 
-  #take(event: Fields, changed: (id: string) => void): void {
-    const actor = fieldsAt(event, "Actor");
-    const isOfNetwork = event["Type"] === "network";
-    if (isOfNetwork && (event["Action"] === "create" || event["Action"] === "destroy")) {
+  #take(sent: Fields, changed: (id: string) => void): void {
+    const { Type: type, Action: action, Actor: actor } = read(DockerEvent, sent);
+    const isOfNetwork = type === "network";
+    if (isOfNetwork && (action === "create" || action === "destroy")) {
       this.networks.forget();
-      this.onNetworks(event["Action"] === "create" ? String(actor["ID"]) : undefined);
+      this.onNetworks(action === "create" ? actor.ID : undefined);
       return;
     }
-    const id = isOfNetwork ? fieldsAt(actor, "Attributes")["container"] : actor["ID"];
+    const id = isOfNetwork ? actor.Attributes["container"] : actor.ID;
     if (typeof id === "string") changed(id);
   }
 
@@ -139,15 +171,20 @@ export class DockerAdapter implements RuntimeAdapter {
       ...specOf(container, joined),
       netns,
       isHealthy: isHealthy(container),
-      // Docker keeps the host's servers as they were at the container's start, and so does the row.
+      // Without `--dns`, leave the row's resolvers unchanged: Docker keeps the host's DNS servers as they were at the
+      // container's start.
       resolvers: dnsServers.length > 0 ? await this.resolversFor(dnsServers) : undefined,
       dnsServers: this.#chosenServers(dnsServers),
-      // Without Docker's rules, docker-proxy carries all connections, as any other program of the host might.
+      // Report no published ports if Docker writes no firewall rules. docker-proxy then opens all connections, like any
+      // other program of the host.
       published: published.length > 0 && this.files.writesRules() ? published : undefined,
     };
   }
 
-  /** All containers, because the names on Docker's own networks come before those of the mesh. */
+  /**
+   * Lists all containers, even those without a weave network, because names on Docker's own networks take precedence
+   * over the mesh's names.
+   */
   async list(): Promise<readonly ContainerSummary[]> {
     const before = new Set(this.#containers.keys());
     const listed = await this.listContainers({}, slowMs);
@@ -161,7 +198,10 @@ export class DockerAdapter implements RuntimeAdapter {
     });
   }
 
-  /** Lists running and stopped containers, without waiting for any. Undefined: Docker does not answer. */
+  /**
+   * Lists running and stopped containers. The request does not block on a starting container. Returns undefined if
+   * Docker does not answer.
+   */
   async listContainers(filters: object, timeoutMs: Millis): Promise<readonly ListedContainer[] | undefined> {
     const path = `/containers/json?all=1&filters=${encodeURIComponent(JSON.stringify(filters))}`;
     return (await this.#read<ContainerInfo[]>(path, timeoutMs))?.map(parseListed);
@@ -176,7 +216,10 @@ export class DockerAdapter implements RuntimeAdapter {
     return labels;
   }
 
-  /** Undefined: Docker does not answer in time, or does not list the endpoint. */
+  /**
+   * Finds the starting container that has this endpoint. Returns undefined if Docker does not answer in time, or does
+   * not list the endpoint.
+   */
   async containerOfEndpoint(networkId: string, endpoint: string): Promise<StartingContainer | undefined> {
     const network = await this.#read<NetworkInspectInfo>(
       `/networks/${encodeURIComponent(networkId)}`,
@@ -184,11 +227,13 @@ export class DockerAdapter implements RuntimeAdapter {
     );
     const name = Object.values(network?.Containers ?? {}).find((sent) => sent?.EndpointID === endpoint)?.Name;
     if (network === undefined || !name) return undefined;
-    // Not from `containers`, because Docker has no event for a stopped container that joins a network.
+    // Ask Docker instead of using the cached containers, because Docker sends no event when a stopped container joins a
+    // network.
     const container = (await this.listContainers({ name: [name] }, this.#patienceMs))?.find((own) => own.name === name);
     if (container === undefined) return undefined;
     const own = [parseNetwork(network)];
-    // The event about a network that was just created again may still be on its way.
+    // Read the other networks afresh, because the event about a network that was just recreated may not have arrived
+    // yet.
     const networks = container.networks.every((on) => findNetwork(own, on.network)) ? own : await this.networks.read();
     if (networks === undefined) return undefined;
     const joined = joinedBy(container, networks);
@@ -198,17 +243,24 @@ export class DockerAdapter implements RuntimeAdapter {
       ({ on }) => on.name,
     );
     const given = this.files.dnsServersOf(container.id);
-    const [resolvers, dnsServers] = [await this.resolversFor(given), this.#chosenServers(given)];
+    const resolvers = await this.resolversFor(given);
+    const dnsServers = this.#chosenServers(given);
     return { ...spec, resolvers, dnsServers, multicastNetwork: spec.isForeign ? undefined : first?.on.id };
   }
 
-  /** As `EndpointRow.dnsServers`. A loopback address means a server inside the container, which the router does not ask. */
+  /**
+   * Returns the servers from `--dns` of the container, or else of dockerd, for `EndpointRow.dnsServers`. Loopback
+   * addresses are left out: they mean a server inside the container, which the router does not query.
+   */
   #chosenServers(given: readonly unknown[]): readonly string[] | undefined {
     const servers = withoutLoopback(given.length > 0 ? given : this.files.option("dns"));
     return servers.length > 0 ? servers : undefined;
   }
 
-  /** As `EndpointRow.resolvers`. `given`: the container's `--dns`. */
+  /**
+   * Returns the DNS servers that Docker's resolver queries from inside a container. `given` holds the values of the
+   * container's `--dns`.
+   */
   resolversFor(given: readonly unknown[]): Promise<readonly string[]> {
     return serversAskedInside(given.length > 0 ? given : this.files.option("dns"), async () => {
       if (this.#release !== undefined) return this.#release;
@@ -218,7 +270,10 @@ export class DockerAdapter implements RuntimeAdapter {
     });
   }
 
-  /** By the container's id, its interface on docker_gwbridge. Empty if Docker does not answer, as while it starts. */
+  /**
+   * Returns each container's interface on docker_gwbridge, keyed by container id. Empty if Docker does not answer, as
+   * while it starts.
+   */
   async egressInterfaces(): Promise<ReadonlyMap<string, Omit<EgressInterface, "port">>> {
     const network = await this.#read<NetworkInspectInfo>(`/networks/${egressBridge}`, startingMs / 2);
     const entries = Object.entries(network?.Containers ?? {}).flatMap(([id, sent]) => {
@@ -228,7 +283,10 @@ export class DockerAdapter implements RuntimeAdapter {
     return new Map(entries);
   }
 
-  /** Resolves when Docker has answered a question about this container, or without `id` one that needs no lock. False: it has not. */
+  /**
+   * Inspects the container, and returns whether Docker answered. Docker blocks this request while it holds the
+   * container's lock. Without `id`, it sends a ping, which needs no lock.
+   */
   async answers(id?: string): Promise<boolean> {
     return (await this.#api.ask(id === undefined ? "/_ping" : `/containers/${id}/json`)) !== undefined;
   }
@@ -238,7 +296,7 @@ export class DockerAdapter implements RuntimeAdapter {
     return this.isUp ? busyMs : startingMs;
   }
 
-  /** Undefined: Docker does not have the object, or does not answer. */
+  /** Reads an object from Docker's API. Returns undefined if Docker does not have the object, or does not answer. */
   async #read<Published>(path: string, timeoutMs: Millis): Promise<Sent<Published> | undefined> {
     const answer = await this.#api.ask(path, { timeoutMs });
     return answer?.status === 200 ? ((parseJson(answer.text) ?? undefined) as Sent<Published> | undefined) : undefined;
@@ -247,7 +305,10 @@ export class DockerAdapter implements RuntimeAdapter {
 
 type Joined = Membership & { readonly on: DockerNetwork };
 
-/** A stopped container may name a network that is removed, which is left out. */
+/**
+ * Pairs the container's memberships with their networks. It leaves out removed networks, which a stopped container may
+ * still name.
+ */
 function joinedBy(container: ListedContainer, networks: readonly DockerNetwork[]): readonly Joined[] {
   return container.networks.flatMap((membership) => {
     const on = findNetwork(networks, membership.network);
@@ -259,7 +320,10 @@ export function reportedOf({ id, name, labels, image }: ListedContainer): Report
   return { id, name, runtime: "docker", labels, image };
 }
 
-/** The spec without what only `inspect` reports: the namespace, the health, the DNS servers and the ports. */
+/**
+ * Builds a container's spec from Docker's list of containers. It lacks what only `inspect` reports: the namespace, the
+ * health, the DNS servers and the ports.
+ */
 function specOf(container: ListedContainer, joined: readonly Joined[]): ContainerSpec {
   const others = joined.flatMap(({ on }) => (isWeaves(on) ? [] : on));
   return {

@@ -1,85 +1,106 @@
 /**
- * Docker's address plugin (libnetwork's remote IPAM driver): a pool is a subnet of the mesh's range, on all hosts the
- * same, and each host allocates from its own part. Docker's requests have no container's id, so an owner is made up, under
- * which the container's interface is recorded later. Networks with `--ipam-driver null` do not use it.
+ * The router as Docker's address plugin (libnetwork's remote IPAM driver). A pool is a subnet of the mesh's range. It
+ * is the same on all hosts, and each host allocates from its own part. Docker's requests carry no container id, so the
+ * plugin makes up an owner, under which the container's interface is recorded later. Networks with `--ipam-driver null`
+ * do not use this plugin.
  *
- * A pool's id is its subnet, or with `--ip-range` the subnet, a comma and that range. Without `--subnet` the mesh's network decides,
- * but Docker has not named it yet. Such a pool contains all addresses, and its id is a made-up gateway, which Docker's API lists
- * with the network (decision 0043). The id of an IPv6 pool is `ipv6:` and that of the IPv4 pool.
+ * A pool's id is its subnet, or with `--ip-range` the subnet, a comma and that range. Without `--subnet`, the subnet is
+ * that of the mesh's network with the same name, but Docker asks for the pool without sending that name. Such a pool is
+ * therefore 0.0.0.0/0, and its id is a made-up gateway address. Docker's API lists that address with the network, which
+ * later gives the name (features/docker/README.md#networks-by-name). The id of an IPv6 pool is `ipv6:` followed by the
+ * id of the IPv4 pool.
  */
 
 import type { AddressRequest } from "../../api/address-notation.ts";
 import { type Cidr, cidrContains, cidrSize, formatCidr, parseCidr, parseIpv4, subnetOf } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
-import { type Fields, fieldsAt, textAt, wrong } from "../../base/fields.ts";
 import { ipOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
+import { wrongValue } from "../../base/json/read.ts";
 import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { type AddressOwner, dockersPrefix, isDockers, portOf } from "../containers/owners.ts";
 import { refusal, unsupported } from "./error.ts";
 import { isWeaves } from "./known-networks.ts";
 import type { DockerOverlay } from "./plugin.ts";
+import type { PluginRequest } from "./plugin-request.ts";
 import { leaseKeyOfStarting } from "./starting.ts";
 
 /** The name of our address space in Docker. */
 export const addressSpace = "weave";
-/** Docker appends a number. Images expect their neighbours on `eth0`, so the egress interface on docker_gwbridge is `eth1` (decision 0115). */
+/**
+ * The prefix of interface names in containers; Docker appends a number. Images expect their neighbours on `eth0`, so
+ * weave takes that name, and the egress interface on docker_gwbridge is `eth1` (decision 0115).
+ */
 export const interfacePrefix = "eth";
 const gatewayKey = "com.docker.network.gateway";
-/** Since Docker 29. */
+/** The option in which Docker 29 and later names the container that needs an address. */
 const nameKey = "com.docker.network.endpoint.name";
 const ipv6Pools = "ipv6:";
 
-export async function requestPool(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
-  const text = textAt(request, "Pool");
-  if (request["V6"] === true) return requestIpv6Pool(text, overlay);
+export async function requestPool(
+  request: PluginRequest,
+  overlay: DockerOverlay,
+  signal: AbortSignal,
+): Promise<object> {
+  const text = request.Pool;
+  if (request.V6) return requestIpv6Pool(text, overlay);
   if (text === undefined) {
     const id = `0.${overlay.random.bytes(3).join(".")}`;
     await overlay.pools.begin({ id, subnet: undefined }, signal);
     return poolAnswer(id, "0.0.0.0/0", `${id}/0`);
   }
   const subnet = parseCidr(text);
-  if (subnet === undefined) throw wrong("Pool", text, "a subnet");
+  if (subnet === undefined) throw wrongValue("Pool", text, "a subnet");
   const range = overlay.range();
   if (!cidrContains(range, subnet.address) || subnet.prefixLength < range.prefixLength) throw outside(subnet, range);
-  const other = overlay.networks.separate().find((one) => overlaps(rangeOf(one.subnet), rangeOf(subnet)));
-  if (other !== undefined && formatCidr(other.subnet) !== formatCidr(subnet) && !isDefault(subnet, overlay)) {
-    const why = `the subnet ${text} overlaps ${formatCidr(other.subnet)} of network ${other.name}`;
+  const clash = overlay.networks.separate().find((network) => overlaps(rangeOf(network.subnet), rangeOf(subnet)));
+  if (clash !== undefined && formatCidr(clash.subnet) !== formatCidr(subnet) && !isDefault(subnet, overlay)) {
+    const why = `the subnet ${text} overlaps ${formatCidr(clash.subnet)} of network ${clash.name}`;
     const remedy = "Choose a --subnet, in Compose a `subnet`, that `weave network ls` does not show";
     throw refusal(`${why}. ${remedy}`);
   }
-  const id = [formatCidr(subnet), textAt(request, "SubPool") ?? []].flat().join();
+  const id = [formatCidr(subnet), request.SubPool ?? []].flat().join();
   await overlay.pools.begin({ id, subnet }, signal);
   return poolAnswer(id, formatCidr(subnet));
 }
 
-export function releasePool(request: Fields, { pools }: DockerOverlay): object {
-  pools.end(textAt(request, "PoolID"));
+export function releasePool(request: PluginRequest, { pools }: DockerOverlay): object {
+  pools.end(request.PoolID);
   return {};
 }
 
-/** `createNetwork` refuses it unless it belongs to the IPv4 subnet. */
+/** Grants any IPv6 pool. `createNetwork` later refuses a pool that does not correspond to the IPv4 subnet. */
 function requestIpv6Pool(text: string | undefined, overlay: DockerOverlay): object {
   const { id = "", subnet } = overlay.pools.latest ?? {};
   return poolAnswer(ipv6Pools + id, text ?? ipv6PoolFor(subnet, overlay));
 }
 
-/** `subnet`: the IPv4 pool; undefined: the network has no `--subnet`. @throws DOCKER_REFUSED */
+/**
+ * Returns the IPv6 pool that corresponds to an IPv4 pool. `subnet` is undefined if the network has no `--subnet`.
+ * @throws DOCKER_REFUSED
+ */
 export function ipv6PoolFor(subnet: Cidr | undefined, overlay: DockerOverlay): string {
   return subnet === undefined ? "::/0" : ipv6For(subnet, overlay);
 }
 
-/** Docker wants a gateway in each pool. No container has this address, and containers leave by Docker's own bridge. */
+/**
+ * Builds the response to `RequestPool`. Docker requires a gateway in each pool. The gateway is a dummy: no container
+ * has that address, and containers reach the outside by docker_gwbridge.
+ */
 function poolAnswer(id: string, subnet: string, gateway = subnet): object {
   return { PoolID: id, Pool: subnet, Data: { [gatewayKey]: gateway } };
 }
 
-/** Proposes the same subnet on each host. It has the same last bits, so that fixed addresses change only at their start. */
+/**
+ * Returns the error for a subnet outside the mesh's range. It proposes a subnet, the same on every host. The proposal
+ * keeps the low bits, so that fixed addresses change only in their first octets.
+ */
 function outside(subnet: Cidr, range: Cidr): Error {
   const prefixLength = Math.max(subnet.prefixLength, range.prefixLength + 4);
   const address = range.address + (subnet.address % cidrSize(range.prefixLength));
-  // The first host gives the first addresses of the range to containers on `weave`.
+  // Do not propose the start of the range, because the first host gives those addresses to containers on the network
+  // `weave`.
   const proposed = formatCidr({
     address: address + (address === range.address ? cidrSize(prefixLength) : 0),
     prefixLength,
@@ -90,28 +111,34 @@ function outside(subnet: Cidr, range: Cidr): Error {
   return refusal(text);
 }
 
-export async function requestAddress(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
-  const id = textAt(request, "PoolID") ?? "";
-  const text = textAt(request, "Address");
-  const options = fieldsAt(request, "Options");
-  // `--gateway`. Docker only displays it.
-  if (textAt(options, "RequestAddressType") === gatewayKey)
-    return { Address: `${text}/${text?.includes(":") ? 128 : 32}` };
+export async function requestAddress(
+  request: PluginRequest,
+  overlay: DockerOverlay,
+  signal: AbortSignal,
+): Promise<object> {
+  const id = request.PoolID ?? "";
+  const text = request.Address;
+  const options = request.Options;
+  // This request is for the address of `--gateway`. Grant it without an allocation, because Docker only displays it.
+  if (options.RequestAddressType === gatewayKey) return { Address: `${text}/${text?.includes(":") ? 128 : 32}` };
   if (id.startsWith(ipv6Pools)) return { Address: requestIpv6Address(id, text, overlay) };
   const { pool, part } = await subnetsOf(id, overlay, signal);
   const owner = ownerFor(toHex(overlay.random.bytes(6)));
   const network = separateNetworkOf(pool, overlay);
-  const leaseKey =
-    text === undefined ? await leaseKeyOfStarting(overlay, network, textAt(options, nameKey)) : undefined;
+  const leaseKey = text === undefined ? await leaseKeyOfStarting(overlay, network, options[nameKey]) : undefined;
   const { ipv4, ipv6 } = await overlay.allocate(owner, addressRequestOf(text, pool, part), signal, leaseKey);
   const given = { address: ipv4.address, prefixLength: pool.prefixLength };
   if (ipv6 !== undefined) overlay.latestIpv6.set(ipv6Pools + id, ipv6For(given, overlay));
-  // The prefix of `weave` would overlap the routes of separate networks (network-routes.ts).
+  // On the network `weave`, return a /32 if separate networks exist. Their subnets lie inside that of `weave`, and
+  // Docker refuses an address whose subnet overlaps a route of the container (network-routes.ts).
   const isSingle = isDefault(ipv4, overlay) && overlay.routes.separateSubnets().length > 0;
   return { Address: formatCidr(isSingle ? { ...given, prefixLength: 32 } : given) };
 }
 
-/** Docker asks for it directly after the IPv4 address, and for one container of a network at a time. */
+/**
+ * Returns the IPv6 address that is derived from the IPv4 address most recently allocated in this pool. That works
+ * because Docker asks for it directly after the IPv4 address, and for one container of a network at a time.
+ */
 function requestIpv6Address(pool: string, wanted: string | undefined, overlay: DockerOverlay): string {
   const address = overlay.latestIpv6.get(pool);
   if (address === undefined) throw unsupported("this host has no IPv6 on the mesh", "--ipv6", "`enable_ipv6`");
@@ -120,7 +147,7 @@ function requestIpv6Address(pool: string, wanted: string | undefined, overlay: D
   throw unsupported(why, "--ip6", "`ipv6_address`");
 }
 
-/** The IPv6 subnet or address that belongs to an IPv4 one. @throws DOCKER_REFUSED */
+/** Returns the IPv6 subnet or address that is derived from an IPv4 subnet or address. @throws DOCKER_REFUSED */
 export function ipv6For(ipv4: Cidr, overlay: DockerOverlay): string {
   const prefix = overlay.ipv6Prefix();
   if (prefix === undefined) throw unsupported("the mesh has no IPv6 addresses yet", "--ipv6", "`enable_ipv6`");
@@ -143,7 +170,7 @@ async function subnetsOf(
     return { pool, part: pool };
   }
   const [pool, part = pool] = id.split(",").map(parseCidr);
-  if (pool === undefined || part === undefined) throw wrong("PoolID", id, "a subnet");
+  if (pool === undefined || part === undefined) throw wrongValue("PoolID", id, "a subnet");
   await ensureNetworkOf(pool, overlay, signal);
   return { pool, part };
 }
@@ -152,7 +179,10 @@ function separateNetworkOf(pool: Cidr, overlay: Overlay): string | undefined {
   return overlay.networks.separate().find(({ subnet }) => formatCidr(subnet) === formatCidr(pool))?.name;
 }
 
-/** Before the first address is taken: the mesh creates no network in a subnet that has addresses in use. */
+/**
+ * Creates the mesh's network for a pool unless it exists. Call it before the first allocation, because the mesh creates
+ * no network in a subnet that has addresses in use.
+ */
 async function ensureNetworkOf(pool: Cidr, overlay: DockerOverlay, signal: AbortSignal): Promise<void> {
   const isPool = (subnet: Cidr | undefined) => subnet !== undefined && formatCidr(subnet) === formatCidr(pool);
   if (isPool(overlay.subnet()) || separateNetworkOf(pool, overlay) !== undefined) return;
@@ -160,20 +190,27 @@ async function ensureNetworkOf(pool: Cidr, overlay: DockerOverlay, signal: Abort
   await overlay.ensureNetwork(network?.name, pool, signal);
 }
 
-/** An unknown address is not an error: it was released when its container vanished. */
-export async function releaseAddress(request: Fields, overlay: Overlay): Promise<object> {
-  const owner = ownerOf(parseIpv4(textAt(request, "Address") ?? ""), overlay);
-  // Docker may release the address of a stale endpoint late, when another container has it.
+/**
+ * Handles Docker's call `ReleaseAddress`. An unknown address is not an error, because the router releases the addresses
+ * of vanished containers itself.
+ */
+export async function releaseAddress(request: PluginRequest, overlay: Overlay): Promise<object> {
+  const owner = ownerOf(parseIpv4(request.Address ?? ""), overlay);
+  // Keep an address that still has an interface. Docker may release a stale endpoint's address late, when another
+  // container already has it.
   if (owner !== undefined && overlay.endpoints.get(portOf(owner)) === undefined) await overlay.release(owner);
   return {};
 }
 
-/** `digits`: 12 hexadecimal ones, which no other interface of this host has. */
+/**
+ * Returns a synthetic owner for an address. `digits` must be 12 hexadecimal digits that no other interface of this host
+ * has.
+ */
 export function ownerFor(digits: string): AddressOwner {
   return { container: dockersPrefix + digits, interface: `${interfacePrefix}0` };
 }
 
-/** The owner of an address from `requestAddress`. */
+/** Returns the synthetic owner to which `requestAddress` has allocated the address. */
 export function ownerOf(address: number | undefined, overlay: Overlay): AddressOwner | undefined {
   const isIt = (held: Cidr) => held.address === address;
   return overlay.held().find(({ owner, addresses }) => isDockers(owner) && addresses.some(isIt))?.owner;
@@ -182,6 +219,6 @@ export function ownerOf(address: number | undefined, overlay: Overlay): AddressO
 function addressRequestOf(text: string | undefined, pool: Cidr, part: Cidr): AddressRequest {
   if (text === undefined) return { kind: "subnet", subnet: part };
   const address = parseIpv4(text);
-  if (address === undefined) throw wrong("Address", text, "an IPv4 address");
+  if (address === undefined) throw wrongValue("Address", text, "an IPv4 address");
   return { kind: "exact", address: { address, prefixLength: pool.prefixLength } };
 }

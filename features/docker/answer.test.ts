@@ -77,7 +77,7 @@ test.each([
   ["IpamDriver.RequestPool", { Pool: "172.22.1.0/24" }, /range 10\.32\.0\.0\/12.*`subnet: 10\.38\.1\.0\/24`/],
   ["IpamDriver.RequestPool", { Pool: "10.0.0.0/8" }, /--subnet 10\.33\.0\.0\/16/],
   ["IpamDriver.RequestPool", { Pool: "10.46.17.0/24" }, /overlaps 10\.46\.16\.0\/20 of network db/],
-  ["IpamDriver.RequestPool", { Pool: 7 }, /Pool must be a text, not 7/],
+  ["IpamDriver.RequestPool", { Pool: 7 }, /Pool: must be a string, not 7/],
   ["IpamDriver.RequestAddress", { PoolID: "none" }, /PoolID/],
   ["NetworkDriver.CreateEndpoint", { Interface: { Address: "10.32.0.9/12" } }, /not allocated on this host/],
   ["IpamDriver.RequestPool", {}, /without its content/],

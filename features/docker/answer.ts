@@ -1,22 +1,28 @@
 /**
- * Handles Docker's calls of the plugin `weave` (libnetwork's remote drivers): `POST /NetworkDriver.Join` and the like, with JSON
- * in both directions. Errors go under the key `Err` for the network driver, and `Error` for the address driver.
+ * Handles Docker's calls of the plugin `weave` (libnetwork's remote drivers): `POST /NetworkDriver.Join` and the like,
+ * with JSON in both directions. Errors go under the key `Err` for the network driver, and `Error` for the address
+ * driver.
  */
 import { WeaveError } from "../../base/error.ts";
-import { type Fields, isFields } from "../../base/fields.ts";
+import { read } from "../../base/json/read.ts";
+import { isFields } from "../../base/json/values.ts";
 import { addressSpace, releaseAddress, releasePool, requestAddress, requestPool } from "./addresses.ts";
 import { createEndpoint, deleteEndpoint, endpointInfo, joinEndpoint, leaveEndpoint } from "./endpoints.ts";
 import { refusal } from "./error.ts";
 import { createNetwork } from "./network-options.ts";
 import type { DockerOverlay } from "./plugin.ts";
+import { PluginRequest } from "./plugin-request.ts";
 
-type Answer = (request: Fields, overlay: DockerOverlay, signal: AbortSignal) => object | Promise<object>;
+type Answer = (request: PluginRequest, overlay: DockerOverlay, signal: AbortSignal) => object | Promise<object>;
 
 const nothing: Answer = () => ({});
-/** Moby issue 39331. */
+/**
+ * The error for a call without a body. Docker sends such a call when it retries after a broken connection (Moby issue
+ * 39331).
+ */
 const emptyRequest = "weave's router was interrupted, and Docker repeated its request without its content. Try again";
 
-/** The answers with which Docker loads the plugin. */
+/** The responses to the calls with which Docker loads the plugin. */
 export const driverDescription: ReadonlyMap<string, object> = new Map<string, object>([
   ["Plugin.Activate", { Implements: ["NetworkDriver", "IpamDriver"] }],
   // Each Docker keeps its own list of networks, but containers reach those of other hosts.
@@ -30,7 +36,7 @@ export const driverDescription: ReadonlyMap<string, object> = new Map<string, ob
 
 const answers: Readonly<Record<string, Answer>> = {
   "NetworkDriver.CreateNetwork": createNetwork,
-  // The mesh keeps the network: Docker on other hosts may use it.
+  // Do not delete the mesh's network, because Docker on other hosts may still use it.
   "NetworkDriver.DeleteNetwork": nothing,
   "NetworkDriver.CreateEndpoint": createEndpoint,
   "NetworkDriver.EndpointOperInfo": endpointInfo,
@@ -47,7 +53,10 @@ const answers: Readonly<Record<string, Answer>> = {
   "IpamDriver.ReleaseAddress": releaseAddress,
 };
 
-/** Undefined for an unknown call. Operating errors become answers; other errors are thrown. */
+/**
+ * Handles one call from Docker. Returns undefined for an unknown call. A `WeaveError` becomes an error response; other
+ * errors are thrown.
+ */
 export async function answerDocker(
   call: string,
   request: unknown,
@@ -56,10 +65,10 @@ export async function answerDocker(
 ): Promise<object | undefined> {
   const answer = Object.hasOwn(answers, call) ? answers[call] : undefined;
   if (answer === undefined) return driverDescription.get(call);
+  if (answer === nothing) return {};
   try {
-    const fields = isFields(request) ? request : {};
-    if (answer !== nothing && Object.keys(fields).length === 0) throw refusal(emptyRequest);
-    return await answer(fields, overlay, signal);
+    if (!isFields(request) || Object.keys(request).length === 0) throw refusal(emptyRequest);
+    return await answer(read(PluginRequest, request), overlay, signal);
   } catch (error) {
     if (error instanceof WeaveError) return { Err: error.message, Error: error.message };
     throw error;

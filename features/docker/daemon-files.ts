@@ -1,11 +1,23 @@
-/** Reads the options and files of a running dockerd that its API does not report. Their layout is private, so each use has a fallback. */
+/**
+ * Reads the options and files of a running dockerd that its API does not report. Their layout is private, so each use
+ * has a fallback.
+ */
 import { existsSync } from "node:fs";
-import { type Fields, fieldsAt, fieldsIn, listAt } from "../../base/fields.ts";
-import { type DockerDaemon, openFilesOf } from "../../host/docker-daemon.ts";
-import { readText } from "../../host/text-file.ts";
+import * as v from "valibot";
+import { read } from "../../base/json/read.ts";
+import { fieldsOf, optionalListOf, optionalObject } from "../../base/json/schema.ts";
+import { type Fields, fieldsIn } from "../../base/json/values.ts";
+import { readText } from "../../host/files/text-file.ts";
+import { type DockerDaemon, openFilesOf } from "../../host/runtimes/docker-daemon.ts";
 
-/** Since release 28 Docker keeps this file of its data folder open. Its API names the folder too, but does not answer while Docker starts. */
+/**
+ * Docker 28 and later keeps this file in its data folder open, which shows where that folder is. The API names the
+ * folder too, but does not answer while Docker starts.
+ */
 const networksFile = "/network/files/local-kv.db";
+
+const HostConfig = fieldsOf({ Dns: optionalListOf(v.unknown()) });
+const ContainerConfig = fieldsOf({ NetworkSettings: v.optional(fieldsOf({ Networks: optionalObject }), {}) });
 
 export class DaemonFiles {
   readonly #find: () => DockerDaemon | undefined;
@@ -15,40 +27,49 @@ export class DaemonFiles {
     this.#find = find;
   }
 
-  /** The values of an option, from the command line and the configuration file. */
+  /** Returns the values of a dockerd option, from its command line and its configuration file. */
   option(name: string): readonly unknown[] {
     return [this.#flag(name), jsonAt(this.#configFile())[name] ?? []].flat();
   }
 
-  /** False for a dockerd with `iptables` switched off. */
+  /** Whether dockerd writes firewall rules. False if its option `iptables` is switched off. */
   writesRules(): boolean {
     return !this.option("iptables").some((value) => /^(false|0)$/i.test(String(value)));
   }
 
-  /** The `--dns` of a container that is starting. Docker's API reports it only after the start, too late for the first query. */
+  /**
+   * The `--dns` of a container that is starting. Docker's API reports it only after the start, too late for the first
+   * query.
+   */
   dnsServersOf(id: string): readonly unknown[] {
     const folder = this.containersFolder();
-    return listAt(jsonAt(folder && `${folder}/${id}/hostconfig.json`), "Dns");
+    return read(HostConfig, jsonAt(folder && `${folder}/${id}/hostconfig.json`)).Dns;
   }
 
   /** The names of a container's networks, for the time in which Docker starts and its API does not answer. */
   networksOf(id: string): readonly string[] {
     const folder = this.containersFolder();
-    const settings = fieldsAt(jsonAt(folder && `${folder}/${id}/config.v2.json`), "NetworkSettings");
-    return Object.keys(fieldsAt(settings, "Networks"));
+    const config = read(ContainerConfig, jsonAt(folder && `${folder}/${id}/config.v2.json`));
+    return Object.keys(config.NetworkSettings.Networks);
   }
 
-  /** As `containersFolder`, but undefined before release 28, whose files /etc/hosts need no correction. */
+  /**
+   * Returns the folder with the containers' /etc/hosts files. Undefined before Docker 28, where these files need no
+   * correction.
+   */
   hostsFolder(): string | undefined {
     return this.containersFolder() && this.#folder?.isRecent ? this.#folder.path : undefined;
   }
 
-  /** The folder in which Docker keeps the files of each container. Undefined: it cannot be read. */
+  /**
+   * Returns the folder in which Docker keeps the files of each container, or undefined if the router cannot find it.
+   */
   containersFolder(): string | undefined {
     const pid = this.#find()?.pid;
     if (pid === undefined) return undefined;
     if (this.#folder?.pid === pid) return this.#folder.path;
-    // The open file shows the folder without symbolic links, which would lead out of the daemon's file system.
+    // Prefer the path of the file that dockerd has open, because it has no symbolic links. The router would resolve a
+    // link in its own file system, not in the daemon's.
     const open = openFilesOf(pid).find((file) => file.endsWith(networksFile));
     const configured = () => this.option("data-root").find((value) => typeof value === "string");
     const root = open?.replace(networksFile, "") ?? configured() ?? "/var/lib/docker";
@@ -98,7 +119,7 @@ export class DaemonFiles {
   }
 }
 
-/** Empty if the file cannot be read. */
+/** Reads a JSON object from a file. Returns an empty object if the file cannot be read. */
 function jsonAt(path: string | undefined): Fields {
   return fieldsIn((path && readText(path)) ?? "");
 }

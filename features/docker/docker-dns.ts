@@ -1,7 +1,8 @@
 /**
  * Redirects the DNS queries of Docker's containers to this host's DNS server, if they may be about the mesh: names
- * without a dot, and names of its domain. All other queries never depend on the router (decision 0038). It is for
- * containers that resolvers.ts cannot serve from their first query: those of `weave attach`, and all before Docker 28.
+ * without a dot, and names of the mesh's domain. Other queries never depend on the router
+ * (features/dns/README.md#how-queries-reach-the-server). The redirection serves containers that resolvers.ts cannot
+ * serve from their first query: those of `weave attach`, and all containers before Docker 28.
  *
  * Docker's resolver answers its own names, and forwards the rest by UDP to the host's name servers. It does that from
  * the container's network namespace, through one of Docker's bridges; or from the host's, as the process dockerd.
@@ -9,9 +10,9 @@
 
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { formatIpv4, parseIpv4 } from "../../base/address.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { uncountedPort } from "../../host/dns-ports.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
+import { uncountedPort } from "../../host/filter/dns-ports.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { chainsFrom, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
@@ -25,33 +26,42 @@ import {
   translateTo,
   transportHas,
 } from "../../host/nftables/rules.ts";
-import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
-import { resolvedConf } from "../../host/resolved.ts";
+import { resolvConf, serversIn } from "../../host/system/resolv-conf.ts";
+import { resolvedConf } from "../../host/system/resolved.ts";
 
 export interface DockerDns {
   readonly domain: string;
   readonly bridges: readonly string[];
-  /** The host's, in IPv4 and without loopback addresses. Empty: Docker chooses public ones. */
+  /** The host's IPv4 DNS servers, without loopback addresses. If there are none, Docker uses public servers. */
   readonly servers: readonly string[];
-  /** The IPv4 addresses of this host's containers that use routes. Their queries may arrive by the mesh's bridge. */
+  /**
+   * The IPv4 addresses of this host's containers that have routes via the host (`weave.route`). Their queries may
+   * arrive by the mesh's bridge.
+   */
   readonly routedClients: readonly string[];
-  /** Id of dockerd's control group; undefined: it has none of its own. */
+  /** The id of dockerd's cgroup. Undefined if dockerd has no cgroup of its own. */
   readonly cgroup: number | undefined;
 }
 
 const table = sectionOf("inet", "docker_dns");
 /**
- * NAT judges only a connection's first packet, and a query may get the source port of a recent one for another name. A zone of
- * connection tracking keeps the redirected ones apart.
+ * The conntrack zone for redirected queries. NAT rules see only a connection's first packet, and a query may reuse the
+ * source port of a recent query for another name. A separate zone keeps redirected queries from being tracked as part
+ * of that earlier connection.
  */
 const zone = 6783;
-/** Bytes before the name in a query: UDP's header and that of DNS (RFC 1035, 4.1). */
+/** The offset of the name in a DNS query, in bytes: after the UDP header and the DNS header (RFC 1035, 4.1). */
 const nameAt = 8 + 12;
 const labelLengths = Array.from({ length: 63 }, (_, at) => at + 1);
-/** Kernels count levels from different roots in a cgroup namespace. An id is unique, so it can be sought at each. */
+/**
+ * The cgroup levels at which the rules look for dockerd's cgroup id. In a cgroup namespace, kernels count levels from
+ * different roots. An id is unique, so trying every level is safe.
+ */
 const cgroupLevels = [1, 2, 3, 4, 5, 6, 7, 8];
 
-/** Reads a few small files. `pid`: of dockerd. */
+/**
+ * Collects the inputs for the redirection rules, which takes reading a few small files. `pid` is dockerd's process id.
+ */
 export async function readDockerDns(
   domain: string,
   pid: number | undefined,
@@ -75,7 +85,10 @@ export async function readDockerDns(
   };
 }
 
-/** A group that contains the router would also match the router's own queries, and those of other programs. */
+/**
+ * Returns the id of the process's cgroup. Undefined if that cgroup also contains the router, because rules for it would
+ * match the queries of the router and of other programs.
+ */
 function ownCgroupOf(pid: number): number | undefined {
   const pathOf = (process: number | "self") =>
     /^0::(.*?)\/?$/m.exec(readFileSync(`/proc/${process}/cgroup`, "utf8"))?.[1];
@@ -85,7 +98,10 @@ function ownCgroupOf(pid: number): number | undefined {
   return statSync(root + path, { throwIfNoEntry: false })?.ino;
 }
 
-/** `hasZones`: false for a kernel without CONFIG_NF_CONNTRACK_ZONES. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Writes the redirection rules. Pass `hasZones` as false on a kernel without CONFIG_NF_CONNTRACK_ZONES.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export function redirectDockerDns(dns: DockerDns, hasZones = true): Promise<void> {
   return kernelOf().set("Docker's DNS", { tables: [dockerDnsRules(dns, hasZones)] });
 }
@@ -95,10 +111,11 @@ export function dockerDnsRules(
   hasZones: boolean,
 ): TableSpec {
   const isDns = [match("th dport", "==", 53), match("meta l4proto", "==", "udp"), match("meta nfproto", "==", "ipv4")];
-  // A container with `--dns` keeps its server.
+  // Redirect only queries to the host's DNS servers, so that a container with `--dns` keeps its own server.
   const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
   const origins: Rule[] = [[match("iifname", "==", bridges)]];
-  // The mesh's bridge also carries queries between containers, and those of other hosts, which must not reach the host's name servers.
+  // On the mesh's bridge, match only the containers in `routedClients`. The bridge also carries queries between
+  // containers and from other hosts, which must not reach the host's name servers.
   if (servers.length > 0 && routedClients.length > 0)
     origins.push([match("iifname", "==", overlayBridge), match("ip saddr", "==", routedClients)]);
   const ofContainers = (next: string) => origins.map((origin) => [...isDns, ...origin, ...toHostsServers, goto(next)]);
@@ -116,7 +133,10 @@ export function dockerDnsRules(
   return { ...table, chains };
 }
 
-/** nftables reads bytes at fixed offsets only, so there are rules for each length of the first label. */
+/**
+ * Returns rules that apply `action` to queries for a single label, or for one label below the domain. nftables reads
+ * bytes only at fixed offsets, so there are rules for each length of the first label.
+ */
 function nameRules(domain: string, action: Statement): readonly Rule[] {
   const suffix = [...domain.split(".").flatMap((label) => [label.length, ...Buffer.from(label)]), 0];
   return labelLengths.flatMap((length) => [

@@ -1,16 +1,16 @@
 /** Notices that another program has deleted Docker's own firewall rules. Only a restart of Docker brings them back. */
-import { forwardingTargets, usesLegacyTables } from "../../host/firewall.ts";
+import { forwardingTargets, usesLegacyTables } from "../../host/filter/firewall.ts";
 import { hasTable, listRules } from "../../host/nftables/listing.ts";
 import type { DaemonFiles } from "./daemon-files.ts";
 
 export const dockerRulesWarning =
   "Docker's firewall rules are gone, so its containers may not reach the internet or publish ports. Restart Docker: systemctl restart docker";
 
-/** Call it only when Docker has finished its start. */
+/** Whether Docker's firewall rules are missing. Call it only after Docker has finished starting. */
 export async function areDockersRulesGone(files: DaemonFiles): Promise<boolean> {
-  // The table of `--firewall-backend nftables`.
+  // With `--firewall-backend nftables`, Docker keeps its rules in this table.
   if (await hasTable({ family: "ip", name: "docker-bridges" })) return false;
-  // Since release 28 all rules are behind DOCKER-FORWARD.
+  // Since Docker 28, the FORWARD chain jumps to DOCKER-FORWARD instead of DOCKER.
   const targets = await forwardingTargets();
   const forwards = targets.includes("DOCKER") || targets.includes("DOCKER-FORWARD");
   const translates =

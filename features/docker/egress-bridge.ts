@@ -1,13 +1,14 @@
 /**
- * Creates docker_gwbridge, by which containers reach the internet and publish ports. If Docker creates it, it ignores dockerd's
- * `--mtu` and `--default-network-opt`, and so may publish a port on more addresses than the administrator allows (decision 0115).
+ * Creates docker_gwbridge, by which containers reach the internet and publish ports. When Docker creates that bridge
+ * itself, it ignores dockerd's `--mtu` and `--default-network-opt`, and so may publish a port on more addresses than
+ * the administrator allows (decision 0115).
  */
-import { fieldsIn } from "../../base/fields.ts";
-import { areAllBridgesFiltered } from "../../host/bridged-frames.ts";
-import { askDocker } from "../../host/docker.ts";
-import { unisolatedLabel } from "../../host/docker-network.ts";
+import { fieldsIn } from "../../base/json/values.ts";
+import { areAllBridgesFiltered } from "../../host/devices/bridged-frames.ts";
+import { egressBridge as name } from "../../host/devices/network-devices.ts";
 import { getLink } from "../../host/netlink/link.ts";
-import { egressBridge as name } from "../../host/network-devices.ts";
+import { askDocker } from "../../host/runtimes/docker.ts";
+import { unisolatedLabel } from "../../host/runtimes/docker-network.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import { refusal } from "./error.ts";
 import { mtuOption, parseNetwork } from "./known-networks.ts";
@@ -15,13 +16,18 @@ import { mtuOption, parseNetwork } from "./known-networks.ts";
 const usualMtu = 1_500;
 const serialize = oneAtATime();
 
-/** Leaves an existing bridge as it is, because Swarm or the administrator may have made it. @throws DOCKER_REFUSED */
+/**
+ * Creates docker_gwbridge if it is missing. An existing bridge stays as it is, because Swarm or the administrator may
+ * have made it.
+ * @throws DOCKER_REFUSED
+ */
 export function ensureEgressBridge(): Promise<void> {
   return serialize(async () => {
     if ((await getLink(name)) !== undefined) return;
     const bridge = await askDocker("/networks/bridge");
     const mtu = parseNetwork(fieldsIn(bridge?.text ?? "")).mtu ?? usualMtu;
-    // For its own isolation Docker switches br_netfilter on for all bridges. Where that is off, swarm-isolation.ts isolates instead.
+    // Docker's isolation (`enable_icc=false`) would switch br_netfilter on for all bridges. So use that option only if
+    // br_netfilter is on already; otherwise swarm-isolation.ts isolates the containers.
     const isIsolatedByDocker = await areAllBridgesFiltered();
     const Labels = isIsolatedByDocker ? {} : { [unisolatedLabel]: "true" };
     const Options = {
@@ -31,7 +37,7 @@ export function ensureEgressBridge(): Promise<void> {
     };
     const body = { Name: name, CheckDuplicate: true, EnableIPv6: false, Options, Labels };
     const made = await askDocker("/networks/create", { method: "POST", body, timeoutMs: 20_000 });
-    // 409: Docker has the network already.
+    // Status 409 means that Docker has the network already.
     if (made?.status === 201 || made?.status === 409) return;
     throw refusal(
       `Docker did not create the network ${name}, by which containers reach the internet: ${made?.text.trim() ?? "it did not answer"}. Create it yourself, or use an --internal network`,

@@ -1,24 +1,26 @@
 /**
- * Finds the ports that Docker gives our containers on docker_gwbridge, and has them guarded (decision 0118). Docker creates such a port
- * without a call to its plugin, after `Join`. So new ports are held from that call until Docker has reported the container as running.
+ * Finds the ports that Docker gives weave's containers on docker_gwbridge, and puts firewall rules on them
+ * (features/docker/README.md#the-egress-interface). Docker creates such a port after `Join`, without a call to its
+ * plugin. So a rule, the *hold*, blocks all unknown ports from that call until Docker has reported the container as
+ * running.
  */
 import { isDeepStrictEqual } from "node:util";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { abridged } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
-import { dockerPartOf, type EgressInterface, namePrefix, sandboxOf } from "../../host/attachment.ts";
-import { pinForwardingEntries } from "../../host/bridge.ts";
-import { heldPortsTable } from "../../host/egress-rules.ts";
-import { gateDevice } from "../../host/gate.ts";
+import { dockerPartOf, type EgressInterface, namePrefix, sandboxOf } from "../../host/containers/attachment.ts";
+import { pinForwardingEntries } from "../../host/devices/bridge.ts";
+import { egressBridge } from "../../host/devices/network-devices.ts";
+import { gateDevice } from "../../host/filter/gate.ts";
+import { forgetConnections } from "../../host/filter/tracked-connections.ts";
 import type { Kernel, TableSpec } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { getLink, type Link } from "../../host/netlink/link.ts";
 import type { LinkSummary } from "../../host/netlink/link-message.ts";
 import { resolveNeighbours } from "../../host/netlink/neighbour.ts";
-import { egressBridge } from "../../host/network-devices.ts";
 import { coalesced } from "../../host/serialize.ts";
-import { egressInterfacesOf, guardEgressPorts } from "../../host/spoof.ts";
-import { forgetConnections } from "../../host/tracked-connections.ts";
+import { heldPortsTable } from "../../host/spoofing/egress-rules.ts";
+import { egressInterfacesOf, guardEgressPorts } from "../../host/spoofing/spoof.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -28,7 +30,9 @@ import { SwarmIsolation } from "./swarm-isolation.ts";
 
 type Veth = Pick<Link, "name" | "mac" | "parent">;
 
-/** The access to Docker's bridge and its ports, beside `FeatureContext.kernel`. A simulator has its own. */
+/**
+ * The kernel operations on docker_gwbridge and its ports, beyond `FeatureContext.kernel`. The simulator replaces them.
+ */
 export type EgressKernel = ReturnType<typeof egressKernel>;
 export const egressKernel = (kernel: Kernel) => ({
   ensureEgressBridge,
@@ -47,25 +51,43 @@ interface Deps extends Pick<FeatureContext, "kernel" | "clock"> {
   readonly adapter: Pick<DockerAdapter, "egressInterfaces">;
 }
 
-/** A container starts some 50 ms after its port appears. The kernel's notices would come too late. */
+/**
+ * How often the router polls for new ports. A container starts about 50 ms after its port appears, and the kernel's
+ * notifications would come too late.
+ */
 const pollMs: Millis = 10;
-/** After this many polls without a change of the rows, and after a failure, the router polls only every `slowPollMs`. */
+/**
+ * After this many polls without a change of the rows, and after a failure, the router polls only every `slowPollMs`.
+ */
 const fastRounds = 1_000;
 const slowPollMs: Millis = 1_000;
 
 export class EgressPorts {
-  /** Holds new ports while one may be for a container of ours. In force when it returns. @throws HOST_NFTABLES_REFUSED */
+  /**
+   * Blocks unknown ports on docker_gwbridge while one of weave's containers is starting. Resolves when the kernel has
+   * the rule.
+   * @throws HOST_NFTABLES_REFUSED
+   */
   readonly hold = coalesced(() => this.#hold());
   readonly #deps: Deps;
   readonly #kernel: EgressKernel;
-  /** The rows, by port, whose containers may have an egress interface that has not been looked for since. */
+  /**
+   * The ports, on weave's bridge, of containers that are starting. Docker may still give each of these containers an
+   * egress interface, so unknown ports on docker_gwbridge stay blocked while this set is not empty.
+   */
   readonly #awaited = new Set<string>();
-  /** The ports that have the gate's programs and their rules, by name. Undefined: a foreign port. */
+  /**
+   * The ports on docker_gwbridge that have their packet filter programs and rules, by name. The value is undefined if
+   * the port is *foreign*, that is, belongs to a container that weave does not manage.
+   */
   #guarded = new Map<string, EgressInterface | undefined>();
-  /** The ports that have the programs of a container's port. */
+  /**
+   * The egress ports to which the gate (host/filter/gate.ts) is attached. That eBPF program blocks a container's port
+   * until firewall rules open it.
+   */
   readonly #shut = new Set<string>();
   #gatedBridge: number | undefined;
-  /** The hold in force. Undefined: unknown. */
+  /** The table that currently blocks unknown ports, or "none". Undefined if the kernel's state is unknown. */
   #held: TableSpec | "none" | undefined;
   #hasUnknown = false;
   /** Why the last reconciliation failed. */
@@ -87,7 +109,8 @@ export class EgressPorts {
       for (const { hostInterface } of put.filter(isStarting)) this.#awaited.add(hostInterface);
       if (![...put, ...removed].some((row) => sandboxOf(row) || row.egressInterface)) return;
       if (put.some(isStarting) && this.#problem === undefined) this.#rounds = 0;
-      // A failed attempt changes the rows too, and must not start the next one at once.
+      // After a failure, leave the retry to the timer. A failed attempt changes the rows too, and would otherwise
+      // restart itself at once.
       if (this.#problem === undefined) void this.#poll();
     });
     await this.#poll();
@@ -102,20 +125,24 @@ export class EgressPorts {
     return [this.#problem ?? [], this.#kernel.swarm.problem ?? []].flat();
   }
 
-  /** @throws DOCKER_REFUSED */
+  /** Creates docker_gwbridge if it is missing. @throws DOCKER_REFUSED */
   ensureBridge(): Promise<void> {
     return this.#kernel.ensureEgressBridge();
   }
 
-  /** Reconciles once, and plans the next time while a port may come, is unknown or is still shut. Never fails. */
+  /**
+   * Reconciles once, and schedules another poll while a port may still appear, is unidentified or is still blocked.
+   * Never rejects.
+   */
   readonly #poll = coalesced(async () => {
     const { clock } = this.#deps;
     const { swarm } = this.#kernel;
     this.#cancelPoll();
     if (this.#isClosed) return;
-    // New ports of other bridges must not wait for Docker's answer.
+    // The rule that blocks unknown ports has a list of exempt ports. Keep that list current while `#reconcile` waits
+    // for Docker, so that new ports of other bridges are not blocked meanwhile.
     const renewHold = () => {
-      // The hold of a previous router stays until the ports that it holds are guarded.
+      // Do not replace the blocking rule of a previous router until the ports that it blocks have their own rules.
       if (this.#held !== undefined) this.hold().catch(() => ignoreError("egress-port-is-retried"));
       this.#cancelPoll = clock.after(pollMs, renewHold);
     };
@@ -136,10 +163,14 @@ export class EgressPorts {
     return this.#deps.overlay.endpoints.all().filter(dockerPartOf);
   }
 
-  /** Returns the problems of single containers. */
+  /**
+   * Finds the container of each port on docker_gwbridge, and writes the port's firewall rules. Returns a message about
+   * the containers for which that failed, if any.
+   */
   async #reconcile(): Promise<string | undefined> {
     const { endpoints } = this.#deps.overlay;
-    // Read before the ports are listed. Docker has finished with these rows, so their egress interfaces exist now or will not come.
+    // Check which containers have started before listing the ports. Docker has finished with these, so each has its
+    // egress interface in the list, or never gets one.
     const hasStarted = (port: string) => !isStarting(endpoints.get(port));
     const started = [...this.#awaited].filter(hasStarted);
     const isAnyStarting = () => this.#awaited.size > started.length;
@@ -149,13 +180,16 @@ export class EgressPorts {
     this.#gatedBridge = bridge;
     await this.#reportGone(ports);
     const taken = this.#portsOfRows();
-    // A container that was foreign may join one of our networks.
+    // While a container is starting, also examine the ports of containers that were not weave's, because such a
+    // container may be joining one of weave's networks.
     const names = ports.filter((port) => !taken.has(port) && (this.#awaited.size > 0 || !this.#isForeign(port)));
     const unknown = (await Promise.all(names.map((name) => this.#kernel.getLink(name)))).flatMap((link) => link ?? []);
     await this.#identifyByNamespace(unknown);
-    // One container whose rules are refused must not keep the ports of the others shut.
+    // Collect errors instead of throwing, so that one container whose rules are refused does not keep the others' ports
+    // blocked.
     const refusals = await this.#reportAddresses(unknown);
-    // Until Docker has moved a port's other end into a container, it may be for one of ours.
+    // Conclude that a port is not weave's only after Docker has moved its other end into a container. Until then it may
+    // be for one of weave's containers.
     const moved = isAnyStarting() ? [] : unknown.filter((link) => netnsOf(link) !== undefined);
     const isForeign = (port: string) => this.#isForeign(port) || moved.some(({ name }) => name === port);
     const foreign = [...new Set(ports.filter(isForeign)).difference(this.#portsOfRows())];
@@ -180,27 +214,33 @@ export class EgressPorts {
     for (const row of this.#rows()) {
       if (row.egressInterface === undefined || present.has(row.egressInterface.port)) continue;
       await this.#report(row, undefined);
-      // Docker gives the addresses to the next container at once.
+      // Flush the tracked connections, because Docker gives these addresses to the next container at once.
       for (const address of row.egressInterface.addresses)
         this.#kernel.forgetConnections(address).catch(() => ignoreError("egress-port-is-gone"));
     }
   }
 
-  /** Once Docker has moved both interfaces into the container, their namespace identifies the port, also while Docker does not answer. */
+  /**
+   * Matches egress ports to rows by network namespace. This works as soon as Docker has moved both interfaces into the
+   * container, even while its API does not answer.
+   */
   async #identifyByNamespace(links: readonly Veth[]): Promise<void> {
     const known = new Map(
       this.#rows().flatMap((row) => (row.egressInterface ? [[sandboxOf(row), row.egressInterface]] : [])),
     );
     const hasMoved = links.some((link) => netnsOf(link) !== undefined);
-    for (const row of this.#rows().filter((other) => sandboxOf(other) && !other.egressInterface)) {
+    for (const row of this.#rows().filter((candidate) => sandboxOf(candidate) && !candidate.egressInterface)) {
       const netns = hasMoved ? netnsOf(await this.#kernel.getLink(row.hostInterface)) : undefined;
-      const link = links.find((other) => netns !== undefined && netnsOf(other) === netns);
+      const link = links.find((veth) => netns !== undefined && netnsOf(veth) === netns);
       const found = link ? { port: link.name, mac: link.mac } : known.get(sandboxOf(row));
       if (found !== undefined) await this.#report(row, { port: found.port, mac: found.mac, addresses: [] });
     }
   }
 
-  /** Asks Docker for the addresses. A port whose other end is still in the host is identified by its MAC. Returns the problems of single containers. */
+  /**
+   * Asks Docker for the addresses of the egress interfaces, and reports them. A port whose other end is still in the
+   * host is identified by its MAC. Returns a message for each container that failed.
+   */
   async #reportAddresses(links: readonly Veth[]): Promise<readonly string[]> {
     const lacking = () => this.#rows().filter((row) => row.phase === "open" && row.egressInterface?.phase !== "open");
     const outside = lacking().length === 0 ? [] : links.filter((link) => netnsOf(link) === undefined);
@@ -231,7 +271,10 @@ export class EgressPorts {
     this.#shut.add(port);
   }
 
-  /** Lets packets pass at those of `ours` that have addresses. */
+  /**
+   * Writes the rules for weave's egress ports and for the foreign ports. A port in `ours` opens only if its addresses
+   * are known.
+   */
   async #guard(ours: readonly EgressInterface[], foreign: readonly string[]): Promise<void> {
     const kernel = this.#kernel;
     const guarded = new Map([
@@ -247,7 +290,8 @@ export class EgressPorts {
     await Promise.all([kernel.guardEgressPorts({ ours, foreign }), kernel.pinForwardingEntries(opened)]);
     this.#guarded = guarded;
     await this.hold();
-    // The hold dropped the container's announcement, and perhaps its request for the gateway. Its kernel would ask again in a second.
+    // Resolve the new neighbours now. While its port was blocked, the container's address announcement was dropped, and
+    // perhaps its ARP request for the gateway, which its kernel would repeat only after a second.
     await kernel.resolveNeighbours(
       egressBridge,
       opened.flatMap(({ addresses }) => addresses),
@@ -270,7 +314,10 @@ export class EgressPorts {
     this.#held = held;
   }
 
-  /** `others`: the ports of other bridges that the hold would catch. */
+  /**
+   * Returns the index of docker_gwbridge and its ports. `others` lists the veth ports of other bridges, which must be
+   * exempt from the rule that blocks unknown ports.
+   */
   async #portsOfBridge() {
     const links = [...(await this.#kernel.linkSummaries()).values()];
     const bridge = links.find(({ name }) => name === egressBridge)?.index;
@@ -293,15 +340,15 @@ function problemOf(subject: string, { message }: Error): string {
   return `${subject} cannot reach the internet or publish ports: ${message}`;
 }
 
-/** Docker has called `Join`, and may still give the container an egress interface. */
+/** Whether Docker has called `Join` for the row, and may still give the container an egress interface. */
 function isStarting(row: EndpointRow | undefined): boolean {
   return row !== undefined && sandboxOf(row) !== undefined && row.inside === undefined;
 }
 
-/** Its egress interface is shut, because Docker has not reported the addresses. */
+/** Whether the row's egress interface is still blocked, because Docker has not reported its addresses. */
 function isIncomplete({ egressInterface, phase }: EndpointRow): boolean {
   return phase === "open" && egressInterface !== undefined && egressInterface.phase !== "open";
 }
 
-/** Identifies the namespace of a veth's other end. Undefined: it is the host's. */
+/** Returns the id of the namespace that has the veth's other end, or undefined if that is the host's namespace. */
 const netnsOf = (link: Veth | undefined) => link?.parent?.netns;

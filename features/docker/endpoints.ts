@@ -1,16 +1,16 @@
 /**
- * Docker's network plugin (libnetwork's remote network driver). An endpoint is a container's interface: Docker has it
- * made before the container has a network namespace, and takes it there itself, with the addresses, when that is there.
- * Nothing is remembered here: an interface's row names its endpoint. A network has the same name in Docker and in
- * the mesh (decision 0043).
+ * The router as Docker's network plugin (libnetwork's remote network driver). An endpoint is a container's interface.
+ * Docker has the plugin create it before the container has a network namespace. Later Docker itself moves the interface
+ * there, and adds the addresses. This file keeps no state: an interface's row names its endpoint. A network has the
+ * same name in Docker and in the mesh (features/docker/README.md#networks-by-name).
  */
 
 import { type Cidr, formatCidr, type Ipv4, parseAddressWithPrefix, parseIpv4, subnetOf } from "../../base/address.ts";
-import { type Fields, fieldsAt, textAt, wrong } from "../../base/fields.ts";
 import { ipOf } from "../../base/ip.ts";
-import { dockerPartOf, type Sandbox, sandboxOf } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import { wrongValue } from "../../base/json/read.ts";
+import { dockerPartOf, type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
 import { settingsIn } from "../containers/descriptions.ts";
@@ -24,42 +24,54 @@ import { refusal, unsupported } from "./error.ts";
 import { changeHostsFile } from "./hosts-file.ts";
 import { groupDestinations } from "./multicast-routes.ts";
 import type { DockerOverlay } from "./plugin.ts";
+import type { PluginRequest } from "./plugin-request.ts";
 import { leaseKeyOfStarting } from "./starting.ts";
 
-/** The shortest prefix of `routeToServer`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
+/**
+ * Each weave interface of a container has a different rank, which selects the prefix length of its route to the DNS
+ * server (`routeToServer`). There are only 16 ranks, /32 to /17, because a shorter prefix would contain the clouds'
+ * metadata service at 169.254.169.254.
+ */
 const ranks = Array.from({ length: 16 }, (_, rank) => rank);
 const hostsNetns = "/proc/self/ns/net";
 const interfaceNameOption = "com.docker.network.endpoint.ifname";
 
-/** @throws FIELD_INVALID, DOCKER_REFUSED, NETWORK_REFUSED */
-export async function createEndpoint(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
-  if (interfaceNameOption in fieldsAt(request, "Options"))
+/**
+ * Handles `CreateEndpoint`: creates the container's veth pair, with both ends in the host's namespace.
+ * @throws FIELD_INVALID, DOCKER_REFUSED, NETWORK_REFUSED
+ */
+export async function createEndpoint(
+  request: PluginRequest,
+  overlay: DockerOverlay,
+  signal: AbortSignal,
+): Promise<object> {
+  if (request.Options[interfaceNameOption] !== undefined)
     throw unsupported(
       "interfaces of weave cannot be renamed",
       `--driver-opt ${interfaceNameOption}`,
       "`interface_name`",
     );
-  const wanted = fieldsAt(request, "Interface");
+  const wanted = request.Interface;
   const given = addressOf(wanted);
-  // Only addresses on `weave` have this prefix (network-routes.ts).
+  // A /32 means an address on the network `weave` (network-routes.ts), so restore that network's prefix length.
   const isSingle = given?.prefixLength === 32;
   const address = isSingle ? { ...given, prefixLength: overlay.subnet().prefixLength } : given;
   const owner = address === undefined ? ownerByEndpoint(request) : ownerOf(address.address, overlay);
   if (owner === undefined) {
-    const text = textAt(wanted, "Address");
+    const text = wanted.Address;
     throw refusal(`the address ${text} is not allocated on this host. Start the container again`);
   }
   const { network, mtu, asksIpv6 } = await networkOf(request, address && subnetOf(address), overlay, signal);
-  const givenIpv6 = textAt(wanted, "AddressIPv6");
+  const givenIpv6 = wanted.AddressIPv6;
   const hasIpv6 = givenIpv6 !== undefined;
   if (hasIpv6 && address !== undefined && ipOf(givenIpv6) !== ipOf(ipv6For(address, overlay))) {
     throw refusal(
       "Docker created this network at the same time as another one, and mixed up their IPv6 pools. Create it again",
     );
   }
-  // Docker may have started after us, and drops traffic that no rule accepts.
+  // Open the firewall now: Docker may have started after the router, and drops forwarded traffic that no rule accepts.
   await overlay.assureForwarding();
-  const mac = textAt(wanted, "MacAddress");
+  const mac = wanted.MacAddress;
   // A repeated call must not replace an interface that Docker has moved already.
   const row =
     rowOf(request, overlay) ??
@@ -78,9 +90,11 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
       },
       signal,
     ));
-  const [[ipv4], [ipv6]] = [row.addresses, row.ipv6];
-  // Return only the addresses that Docker did not supply, and never the MAC. Updaters copy a MAC from `docker inspect` into
-  // the next container's settings, and Docker then sets it on an interface that may have another address (decision 0144).
+  const [ipv4] = row.addresses;
+  const [ipv6] = row.ipv6;
+  // Return only the addresses that Docker did not supply, and never the MAC. Tools that recreate containers copy a MAC
+  // from `docker inspect` into the next container's settings, and Docker then sets it on an interface that may have
+  // another address (features/containers/README.md#copied-macs).
   return {
     Interface: {
       ...(address === undefined && ipv4 !== undefined && { Address: formatCidr(ipv4) }),
@@ -89,40 +103,47 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
   };
 }
 
-/** Undefined: the network has `--ipam-driver null`, and the driver assigns the address. @throws FIELD_INVALID */
-function addressOf(wanted: Fields): Cidr | undefined {
-  const text = textAt(wanted, "Address");
+/**
+ * Returns the address in Docker's request. Undefined with `--ipam-driver null`, where this driver assigns the address.
+ * @throws FIELD_INVALID
+ */
+function addressOf(wanted: PluginRequest["Interface"]): Cidr | undefined {
+  const text = wanted.Address;
   const address = text === undefined ? undefined : parseAddressWithPrefix(text);
-  if (text !== undefined && address === undefined) throw wrong("Interface.Address", text, "an address with its prefix");
+  if (text !== undefined && address === undefined)
+    throw wrongValue("Interface.Address", text, "an address with its prefix");
   return address;
 }
 
-/** The name of the mesh's network, which is created if it is missing, and Docker's options. All are absent for the default network. */
+/**
+ * Returns the name of the mesh's network, together with the options that Docker has for it. Creates the network if it
+ * is missing. For the default network the result is empty.
+ */
 async function networkOf(
-  request: Fields,
+  request: PluginRequest,
   subnet: Cidr | undefined,
   overlay: DockerOverlay,
   signal: AbortSignal,
 ): Promise<{ readonly network?: string; readonly mtu?: number; readonly asksIpv6?: boolean }> {
   if (subnet !== undefined && isDefault(subnet, overlay)) return {};
-  const { name, ipv6, mtu = overlay.mtu } = await overlay.adapter.networks.get(textAt(request, "NetworkID") ?? "");
+  const { name, ipv6, mtu = overlay.mtu } = await overlay.adapter.networks.get(request.NetworkID ?? "");
   await overlay.ensureNetwork(name, subnet, signal);
-  // Larger frames would not reach other hosts.
+  // Limit the MTU to the mesh's, because larger frames would not reach other hosts.
   return { network: name, mtu: Math.min(mtu, overlay.mtu), asksIpv6: ipv6 };
 }
 
 /**
- * Docker's last call before the container starts. It applies the container's labels, and so opens the port. While Docker itself starts,
- * its API does not answer, and the port stays closed until it does.
+ * Handles `Join`, Docker's last call before the container starts. It applies the container's labels, and so opens the
+ * port. While dockerd itself starts, its API does not report labels, and the port stays closed until it does.
  * @throws DOCKER_REFUSED, and the errors of wrong labels
  */
-export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Promise<object> {
+export async function joinEndpoint(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
   const { adapter, containers, egressPorts } = overlay;
   const before = existingRowOf(request, overlay);
   const port = before.hostInterface;
   const wasUp = adapter.isUp;
-  const container = await adapter.containerOfEndpoint(textAt(request, "NetworkID") ?? "", endpointOf(request));
-  // A new container may have routes that this host does not know yet.
+  const container = await adapter.containerOfEndpoint(request.NetworkID ?? "", endpointOf(request));
+  // Refuse the start if the labels are unknown, because they may name routes that the container must have.
   if (container === undefined && wasUp)
     throw refusal("Docker did not report the container's labels in time. Start it again");
   if (container?.labels?.[egressLabel] !== undefined)
@@ -132,7 +153,7 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
     );
   if (container !== undefined && !container.isInternal && egressNetworkOf(container) === undefined)
     await egressPorts.ensureBridge();
-  if (container !== undefined) await assertNotAttached(before, container, textAt(request, "SandboxKey") ?? "", overlay);
+  if (container !== undefined) await assertNotAttached(before, container, request.SandboxKey ?? "", overlay);
   const sandbox = await sandboxFor(request, before, container, overlay);
   const resolvers = container?.resolvers ?? (await adapter.resolversFor([]));
   await containers.lifeCycle.run({
@@ -140,21 +161,26 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
     ports: { [port]: { sandbox, resolvers, dnsServers: container?.dnsServers } },
     container,
   });
-  // Docker sends no event when it joins an endpoint again.
+  // Inspect a known container again, because Docker sends no event when it joins an endpoint a second time.
   if (before.description) void overlay.follower.refresh(idOf(before));
   const row = existingRowOf(request, overlay);
   if (container !== undefined) assertRoutesTakeEffect(row, container);
   await overlay.firstQueries.beforeStart(row, sandbox, waitingName(ownerBy(row)));
   await Promise.all([
-    // For the DNS server, and for the routes of the container's other interfaces.
+    // Write the state inside the container now: the DNS redirection, and the routes of its other interfaces.
     overlay.routes.whileDockerWaits(sandbox.key, () => containers.lifeCycle.run({ kind: "configure", port })),
-    // Docker may give the container its egress interface as soon as it has the answer.
+    // Block new ports first, because Docker may give the container its egress interface as soon as it has this
+    // response.
     egressPorts.hold(),
   ]);
   return answerToJoin(row, dockerPartOf(row)?.sandbox ?? sandbox, overlay);
 }
 
-/** Docker would fail at the routes of an interface that `weave attach` made, and would name no remedy. @throws DOCKER_REFUSED */
+/**
+ * Refuses a container that has a conflicting interface from `weave attach`. Docker would otherwise fail on that
+ * interface's routes, with an error that names no remedy.
+ * @throws DOCKER_REFUSED
+ */
 async function assertNotAttached(
   row: EndpointRow,
   { id, name }: StartingContainer,
@@ -163,34 +189,39 @@ async function assertNotAttached(
 ): Promise<void> {
   const conflicts = ({ network }: EndpointRow) =>
     [defaultNetwork, row.network].includes(network) || row.network === defaultNetwork;
-  for (const other of endpoints.all().filter((candidate) => candidate.containerId === id && conflicts(candidate))) {
-    // The row may be from before the container's restart.
-    if ((await kernel.namespaceOfSandbox(sandbox))?.identity !== other.inside?.identity) continue;
-    if ((await kernel.locatePort(other.hostInterface)) !== "gone")
+  for (const attached of endpoints.all().filter((candidate) => candidate.containerId === id && conflicts(candidate))) {
+    // Skip a row in another namespace, which is left from before the container's restart.
+    if ((await kernel.namespaceOfSandbox(sandbox))?.identity !== attached.inside?.identity) continue;
+    if ((await kernel.locatePort(attached.hostInterface)) !== "gone")
       throw refusal(
-        `${name} has the interface ${other.interface} from weave attach. Add this network with weave attach too, or run weave detach ${name} first`,
+        `${name} has the interface ${attached.interface} from weave attach. Add this network with weave attach too, or run weave detach ${name} first`,
       );
   }
 }
 
-/** @throws DOCKER_REFUSED */
+/**
+ * Decides the new interface's rank (see `ranks`), its first routes, and whether it carries multicast.
+ * @throws DOCKER_REFUSED
+ */
 async function sandboxFor(
-  request: Fields,
+  request: PluginRequest,
   row: EndpointRow,
   container: StartingContainer | undefined,
   { endpoints, containers }: DockerOverlay,
 ): Promise<Sandbox> {
-  const key = textAt(request, "SandboxKey") ?? "";
+  const key = request.SandboxKey ?? "";
   const siblings = endpoints
     .all()
-    .filter((other) => sandboxOf(other) === key && other.hostInterface !== row.hostInterface);
-  const answered = siblings.flatMap((other) => dockerPartOf(other)?.sandbox ?? []);
-  // Rank 0 has the most specific route to the host, and only `weave` has routes through the host.
+    .filter((sibling) => sandboxOf(sibling) === key && sibling.hostInterface !== row.hostInterface);
+  const answered = siblings.flatMap((sibling) => dockerPartOf(sibling)?.sandbox ?? []);
+  // Reserve rank 0, which gives the most specific route to the host, for the network `weave`, because only that network
+  // has routes through the host.
   const preferred = row.network === defaultNetwork ? ranks : [...ranks.slice(1), 0];
-  const rank = preferred.find((free) => !answered.some((other) => other.rank === free));
+  const rank = preferred.find((free) => !answered.some((taken) => taken.rank === free));
   if (rank === undefined) throw refusal(`a container can be on at most ${ranks.length} networks of weave`);
-  // Programs join their groups at once. multicast-routes.ts corrects a guess after the start.
-  const isFirst = container === undefined || container.multicastNetwork === textAt(request, "NetworkID");
+  // Choose the multicast interface now, because programs join their groups as soon as they start. multicast-routes.ts
+  // corrects a wrong guess later.
+  const isFirst = container === undefined || container.multicastNetwork === request.NetworkID;
   const isTaken = answered.some(({ hasMulticast }) => hasMulticast) || siblings.some(({ inside }) => inside);
   const isDnsLate = (await containers.kernel.namespaceOfSandbox(key)) === undefined;
   return { key, rank, routes: containers.hostRoutes.firstRoutesOf(row), hasMulticast: isFirst && !isTaken, isDnsLate };
@@ -201,19 +232,23 @@ function assertRoutesTakeEffect(row: EndpointRow, container: StartingContainer):
   const isOnWeave = [row, ...container.networks].some(({ network }) => network === defaultNetwork);
   if (row.description && settingsIn(row.description).routes?.length && !isOnWeave)
     throw routesNeedDefaultNetwork(container.name);
-  const other = egressNetworkOf(container);
-  if (!isPinned(row) || other === undefined) return;
+  const egressNetwork = egressNetworkOf(container);
+  if (!isPinned(row) || egressNetwork === undefined) return;
   throw refusal(
-    `${container.name} has the route default, but its packets could leave by Docker's network ${other}. Take it off that network, or make that network internal`,
+    `${container.name} has the route default, but its packets could leave by Docker's network ${egressNetwork}. Take it off that network, or make that network internal`,
   );
 }
 
-/** One of the container's networks by which packets can leave the host without weave. */
+/**
+ * Returns the name of a network of the container by which packets can leave the host without weave, if there is one.
+ */
 function egressNetworkOf({ ownNetworks }: StartingContainer): string | undefined {
   return ownNetworks.find(({ hasEgress }) => hasEgress)?.name;
 }
 
-/** Docker moves the interface, and adds these routes. */
+/**
+ * Builds the response to `Join`. It tells Docker which interface to move into the container, and which routes to add.
+ */
 function answerToJoin(row: EndpointRow, { rank, routes, hasMulticast }: Sandbox, overlay: DockerOverlay): object {
   const onLink = [
     routeToServer(rank),
@@ -221,7 +256,7 @@ function answerToJoin(row: EndpointRow, { rank, routes, hasMulticast }: Sandbox,
     ...overlay.routes.firstRoutesOf(row),
   ];
   return {
-    // With a gateway, Docker does not connect the container to its own bridge.
+    // If the response names a gateway, Docker does not connect the container to docker_gwbridge.
     ...(isPinned(row) && { Gateway: linkLocalAddress }),
     InterfaceName: { SrcName: waitingName(ownerBy(row)), DstPrefix: interfacePrefix },
     StaticRoutes: [
@@ -232,15 +267,19 @@ function answerToJoin(row: EndpointRow, { rank, routes, hasMulticast }: Sandbox,
 }
 
 /**
- * To the DNS server. Docker fails if a container has two routes to one destination. So each rank has another prefix around the
- * server's address, and the container keeps a route whichever network it leaves.
+ * Returns the destination of an interface's route to the DNS server. Docker fails if a container has two routes to one
+ * destination. So each rank has a different prefix around the server's address, and the container keeps a route
+ * whichever network it leaves.
  */
 function routeToServer(rank: number): string {
   return formatCidr(subnetOf({ address: parseIpv4(linkLocalAddress) as Ipv4, prefixLength: 32 - rank }));
 }
 
-/** An address of the address plugin stays until Docker releases it. The interface may have ended with its container. */
-export async function deleteEndpoint(request: Fields, overlay: Overlay): Promise<object> {
+/**
+ * Handles `DeleteEndpoint`. An address from the address plugin stays allocated until Docker releases it. The interface
+ * may already have disappeared with its container.
+ */
+export async function deleteEndpoint(request: PluginRequest, overlay: Overlay): Promise<object> {
   const row = rowOf(request, overlay);
   const own = ownerByEndpoint(request);
   if (row === undefined || row.containerId === own.container) await overlay.containers.leave(own);
@@ -248,44 +287,57 @@ export async function deleteEndpoint(request: Fields, overlay: Overlay): Promise
   return {};
 }
 
-/** Docker brings the interface back to the host, and has the endpoint deleted. */
-export async function leaveEndpoint(request: Fields, overlay: DockerOverlay): Promise<object> {
+/**
+ * Handles `Leave`, which only restores /etc/hosts. Docker itself moves the interface back to the host, and then calls
+ * `DeleteEndpoint`.
+ */
+export async function leaveEndpoint(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
   const row = rowOf(request, overlay);
   if (row !== undefined) await changeHostsFile(overlay.adapter.files, "restore", row);
   return {};
 }
 
-/** Additional fields of an endpoint for `docker network inspect`. Docker also asks between `Join` and the container's start. */
-export async function endpointInfo(request: Fields, overlay: DockerOverlay): Promise<object> {
+/**
+ * Returns additional fields of an endpoint for `docker network inspect`. Docker also makes this call between `Join` and
+ * the container's start, so /etc/hosts is corrected here.
+ */
+export async function endpointInfo(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
   const row = rowOf(request, overlay);
   if (row !== undefined) await changeHostsFile(overlay.adapter.files, "correct", row);
   const addresses = row?.addresses.map(formatCidr).join(" ");
   return { Value: row === undefined ? {} : { "works.weave.interface": row.hostInterface, addresses } };
 }
 
-function rowOf(request: Fields, { endpoints }: Overlay): EndpointRow | undefined {
+function rowOf(request: PluginRequest, { endpoints }: Overlay): EndpointRow | undefined {
   const endpoint = endpointOf(request);
   return endpoints.all().find((row) => dockerPartOf(row)?.endpoint === endpoint);
 }
 
-/** @throws DOCKER_REFUSED */
-function existingRowOf(request: Fields, overlay: Overlay): EndpointRow {
+/** Returns the row of the request's endpoint. @throws DOCKER_REFUSED if there is none */
+function existingRowOf(request: PluginRequest, overlay: Overlay): EndpointRow {
   const row = rowOf(request, overlay);
   if (row === undefined) throw refusal(`there is no interface for endpoint ${endpointOf(request)}`);
   return row;
 }
 
-/** Docker may repeat a call that failed without its body, which must not look done. @throws FIELD_INVALID */
-function endpointOf(request: Fields): string {
-  const endpoint = textAt(request, "EndpointID");
-  if (endpoint === undefined) throw wrong("EndpointID", "", "an endpoint's id");
+/**
+ * Returns the request's endpoint id. Docker may repeat a failed call without its body, and that must not look like a
+ * success.
+ * @throws FIELD_INVALID
+ */
+function endpointOf(request: PluginRequest): string {
+  const endpoint = request.EndpointID;
+  if (endpoint === undefined) throw wrongValue("EndpointID", "", "an endpoint's id");
   return endpoint;
 }
 
-/** The owner of an address that the network driver assigns. */
-const ownerByEndpoint = (request: Fields) => ownerFor(endpointOf(request).slice(0, 12));
+/** Returns the synthetic owner of an address that the network driver assigns, with `--ipam-driver null`. */
+const ownerByEndpoint = (request: PluginRequest) => ownerFor(endpointOf(request).slice(0, 12));
 
-/** The interface's name in the host's namespace until Docker moves it: at most 15 characters, unlike those of bridge ports. */
+/**
+ * Returns the interface's name in the host's namespace until Docker moves it. It has at most 15 characters, and differs
+ * from the names of bridge ports.
+ */
 function waitingName({ container }: AddressOwner): string {
   return `we${container.slice(-12)}`;
 }

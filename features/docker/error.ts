@@ -1,11 +1,17 @@
-/** The text that Docker shows after `Error response from daemon:`. Docker's protocol has no error codes, so one is enough. */
+/**
+ * The errors that Docker shows after `Error response from daemon:`. Docker's plugin protocol carries only their text,
+ * so they all share one error code.
+ */
 import { WeaveError } from "../../base/error.ts";
 
 export function refusal(text: string): WeaveError {
   return new WeaveError("DOCKER_REFUSED", text);
 }
 
-/** `option` and `inCompose`: what to remove, as the command and as Compose call it. */
+/**
+ * Returns the error for an unsupported option. `option` and `inCompose` name what to remove, on the command line and in
+ * a Compose file.
+ */
 export function unsupported(why: string, option: string, inCompose: string): Error {
   return refusal(`${why}. Leave out ${option}. In Compose, remove ${inCompose}`);
 }

@@ -1,18 +1,21 @@
 /**
- * Takes control of a container's DNS queries before its first instruction, where rules depend on that (decision 0175).
+ * Takes control of a container's DNS queries before its first instruction runs, where firewall rules depend on that
+ * (features/allowlists/README.md#blocking-dockers-resolver).
  *
- * - With an allowlist, Docker's resolver is shut. If that is not possible, the container does not start.
- * - While a policy has `domainNames`, the DNS server enters the container. Since Docker 28 it always does so in time (resolvers.ts).
+ * - If the container has an allowlist, Docker's resolver is blocked. If that is not possible, the container does not
+ *   start.
+ * - While a policy has `domainNames`, weave's DNS server starts listening inside the container. Since Docker 28 that
+ *   always happens in time (resolvers.ts).
  *
- * A Docker that starts restarts its containers before its API reports their labels. The router then finds the container's id by itself,
- * and takes the labels from its store.
+ * While dockerd starts, it restarts its containers before its API reports their labels. The router then finds the
+ * container's id by itself, and takes the labels from its store.
  */
 import { formatIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
-import { type Sandbox, sandboxOf } from "../../host/attachment.ts";
-import { pathInDocker } from "../../host/docker-daemon.ts";
-import { readText } from "../../host/text-file.ts";
+import { type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
+import { readText } from "../../host/files/text-file.ts";
+import { pathInDocker } from "../../host/runtimes/docker-daemon.ts";
 import { allowlistOf, assertNoOtherNetworks, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
 import { shutResolver } from "../containers/allowlist-guards.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
@@ -26,17 +29,20 @@ import { type Paused, raiseBarrier } from "./start-barrier.ts";
 
 interface Server {
   isNeeded(): boolean;
-  /** Never fails. `key`: as `Sandbox.key`. */
+  /**
+   * Makes the DNS server listen inside the container's namespace. Never rejects. `key` is the container's
+   * `Sandbox.key`.
+   */
   enter(key: string, namespace: Namespace): Promise<void>;
 }
 
 export class FirstQueries {
-  /** Undefined: this host has no DNS server. */
+  /** The host's DNS server, or undefined if the host has none. */
   server: Server | undefined;
   readonly #overlay: Pick<Overlay, "containers" | "endpoints">;
   readonly #adapter: DockerAdapter;
   readonly #event: FeatureContext["event"];
-  /** The sandboxes whose start waits at a barrier. */
+  /** The keys of the sandboxes whose start is paused by start-barrier.ts. */
   readonly #held = new Set<string>();
 
   constructor(overlay: Overlay, adapter: DockerAdapter, report: FeatureContext["event"]) {
@@ -45,7 +51,11 @@ export class FirstQueries {
     this.#event = report;
   }
 
-  /** Call it during Docker's call `Join`. `waitingName`: the interface's name in the host. @throws DOCKER_REFUSED */
+  /**
+   * Prepares the container's DNS before it starts. Call it during Docker's call `Join`.
+   * @param waitingName the interface's name while it is still in the host's namespace
+   * @throws DOCKER_REFUSED
+   */
   async beforeStart(row: EndpointRow, sandbox: Sandbox, waitingName: string): Promise<void> {
     if (this.#held.has(sandbox.key)) return;
     try {
@@ -58,7 +68,10 @@ export class FirstQueries {
     }
   }
 
-  /** About running containers whose label has no effect, or that could open the resolver again. O(containers). */
+  /**
+   * Warns of running containers whose label `weave.egress` has no effect, or that could unblock Docker's resolver.
+   * O(containers).
+   */
   warnings(): readonly string[] {
     return [...this.#adapter.containers.values()].flatMap(
       ({ name, isRunning, labels, mayChangeRules, ...container }) => {
@@ -90,7 +103,10 @@ export class FirstQueries {
       .finally(() => this.#held.delete(key));
   }
 
-  /** A container without an allowlist starts anyway. Rules with `domainNames` may then refuse its first connection. */
+  /**
+   * Handles a failure to prepare a container's DNS. It throws if the container may have an allowlist. Any other
+   * container starts anyway, and rules with `domainNames` may then refuse its first connection.
+   */
   #fail(row: EndpointRow, error: Error): void {
     if (error instanceof WeaveError && error.code === "NETWORK_REFUSED") throw error;
     const { message } = error;
@@ -115,12 +131,13 @@ export class FirstQueries {
       await this.server?.enter(key, container);
   }
 
-  /** Returns whether the container has an allowlist. */
+  /** Blocks Docker's resolver if the container has an allowlist. Returns whether it has one. */
   async #shutIfRestricted(row: EndpointRow, { id, netns }: Paused): Promise<boolean> {
     const { kernel, stored } = this.#overlay.containers;
     const isRestricted = (allowlistOf(row) ?? allowlistOf(stored.get(id))) !== undefined;
     if (!isRestricted) return false;
-    // With its labels, the container's networks were checked too.
+    // Check the container's other networks here only if its labels were unknown. Otherwise `joinEndpoint` has checked
+    // them.
     const others = row.description ? [] : this.#adapter.files.networksOf(id).filter((name) => !this.#isWeaves(name));
     assertNoOtherNetworks(
       stored.get(id)?.name ?? id,
@@ -134,21 +151,27 @@ export class FirstQueries {
     return network === defaultNetworkName || this.#adapter.networks.names().includes(network);
   }
 
-  /** Undefined: the container is not among them, and has no allowlist. Without labels the row is known only by its address, which Docker has written into the container's /etc/hosts. */
+  /**
+   * Finds the row's container among the paused ones. Returns undefined if it is not among them and cannot have an
+   * allowlist. A row without labels is matched by its address, which Docker has written into the container's
+   * /etc/hosts.
+   */
   #among(paused: readonly Paused[], { description, addresses }: EndpointRow): Paused | undefined {
     const hasAddress = (id: string) => {
       const lines = readText(`${this.#adapter.files.containersFolder()}/${id}/hosts`)?.split("\n") ?? [];
       return addresses.some(({ address }) => lines.some((line) => line.startsWith(`${formatIpv4(address)}\t`)));
     };
     const found = paused.filter(({ id }) => (description ? id === description.id : hasAddress(id)));
-    // `--add-host` can put the same address into the file of another container.
+    // Several containers may match, because `--add-host` can put the address into another container's file. Prefer one
+    // with an allowlist.
     const { stored } = this.#overlay.containers;
     const restricted = found.filter(({ id }) => allowlistOf(stored.get(id)));
     const [container, ...others] = restricted.length > 0 ? restricted : found.slice(0, 1);
-    // Another runtime than runc must not fail the start of a container that is certainly none of those with an allowlist.
+    // With a runtime other than runc, no paused container is found. Let the start continue anyway if the container
+    // certainly has no allowlist.
     const isRuledOut = () =>
       this.#adapter.files.containersFolder() !== undefined &&
-      !stored.existing().some((other) => allowlistOf(other) && hasAddress(other.description?.id ?? ""));
+      !stored.existing().some((candidate) => allowlistOf(candidate) && hasAddress(candidate.description?.id ?? ""));
     if (container === undefined && description === undefined && isRuledOut()) return undefined;
     if (container === undefined || others.length > 0)
       throw new Error(
@@ -157,7 +180,10 @@ export class FirstQueries {
     return container;
   }
 
-  /** The control group of a container's process is named after the container. */
+  /**
+   * Returns the id of the container in this namespace. It is read from a process's cgroup, which is named after the
+   * container.
+   */
   async #containerIn({ identity }: Namespace): Promise<string> {
     const path = (await this.#overlay.containers.kernel.namespacesByIdentity()).get(identity) ?? "";
     const id = readText(path.replace(/ns\/net$/, "cgroup"))

@@ -1,16 +1,19 @@
-/** The router's feature for this host's Docker, whenever one runs. It connects the plugin, the adapter and the DNS server. */
+/**
+ * The router's feature for this host's Docker. It is active whenever dockerd runs, and connects the plugin, the adapter
+ * and the DNS server.
+ */
 import { apiError } from "../../api/error.ts";
 import { formatCidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, sandboxOf } from "../../host/attachment.ts";
-import { dockerApi } from "../../host/docker.ts";
-import { isDockerRunning } from "../../host/docker-daemon.ts";
-import { removeDockerNetworks } from "../../host/docker-network.ts";
+import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import type { Task } from "../../host/periodic.ts";
+import { dockerApi } from "../../host/runtimes/docker.ts";
+import { isDockerRunning } from "../../host/runtimes/docker-daemon.ts";
+import { removeDockerNetworks } from "../../host/runtimes/docker-network.ts";
 import { coalesced } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -25,7 +28,10 @@ import { type DockerOverlay, dockerOverlay } from "./plugin.ts";
 import { DockerResolvers } from "./resolvers.ts";
 
 const checkEveryMs: Millis = 1_000;
-/** One container that Docker does not report must not keep the queries of the others waiting. */
+/**
+ * The longest time for which DNS responses wait until Docker has reported all containers. One container that Docker
+ * does not report must not stall the queries of the others.
+ */
 const localNamesMsMax: Millis = 2_000;
 
 export class HostDocker implements Feature {
@@ -37,7 +43,7 @@ export class HostDocker implements Feature {
       const answer = await answerDocker(call, request, this.#overlay, signal);
       if (answer === undefined)
         throw apiError("API_NOT_FOUND", `there is no /${call}; api/openapi.yaml describes the API`, { path: call });
-      // Before the container's first query.
+      // Update the DNS redirection before answering `Join`, so that it is in place for the container's first query.
       if (call === "NetworkDriver.Join") await this.#dns?.redirection.reconcile();
       return { ...answer };
     },
@@ -48,13 +54,16 @@ export class HostDocker implements Feature {
   /** Undefined if this host runs no DNS server. */
   readonly #dns: { readonly resolvers: DockerResolvers; readonly redirection: HostRedirection } | undefined;
   readonly #network = new DockerNetworkKeeper();
-  /** Undefined: not checked since Docker started. */
+  /** Whether Docker's own firewall rules are missing. Undefined if that has not been checked since Docker started. */
   #areRulesGone: boolean | undefined;
-  /** The containers that ran before the router were read. */
+  /** Whether the containers that were already running at the router's launch have been inspected. */
   #hasReadAll = false;
   #isClosed = false;
 
-  /** `socket`: the path of the router's API. `needsFirstQueries`: rules depend on the DNS server's responses. */
+  /**
+   * @param socket the path of the router's API socket
+   * @param parts.needsFirstQueries tells whether firewall rules depend on the DNS server's responses
+   */
   constructor(
     context: FeatureContext,
     socket: string,
@@ -81,7 +90,7 @@ export class HostDocker implements Feature {
       this.#dns?.resolvers.setHasLocalNames(false);
       void this.#dns?.resolvers.takeOver();
       this.#networksChanged(undefined);
-      // `weave launch` waits for the network.
+      // Create Docker's network `weave` at once, because `weave launch` waits for it.
       this.#keepNetwork().catch(() => ignoreError("docker-network-is-retried"));
     };
     adapter.onNetworks = (created) => this.#networksChanged(created);
@@ -101,13 +110,19 @@ export class HostDocker implements Feature {
     this.#hasReadAll = !this.#hasContainers();
   }
 
-  /** Why containers that ran before the router get no names from the mesh; undefined: they do. */
+  /**
+   * Returns why containers that ran before the router's launch cannot resolve the mesh's names yet, or undefined if
+   * they can.
+   */
   namesProblem(): string | undefined {
     if (this.#hasReadAll || this.#dns === undefined || !this.#hasContainers()) return undefined;
     return "Docker has not reported its containers yet, so they do not find the mesh's names";
   }
 
-  /** Before a container gets its interface or its routes, so that its first query is answered. */
+  /**
+   * Sets up the DNS redirection before a container gets its interface or its routes, so that its first query is
+   * answered.
+   */
   async prepare({ hostInterface }: Attachment): Promise<void> {
     const row = this.#overlay.endpoints.get(hostInterface);
     if (row?.inside && this.#dns?.redirection.isNeededBy(row)) await this.#dns.redirection.reconcile();
@@ -126,7 +141,7 @@ export class HostDocker implements Feature {
     ].flat();
   }
 
-  /** For `weave reset`, while the API still answers Docker's calls. */
+  /** Removes weave's networks from Docker, for `weave reset`. Call it while the API still answers Docker's calls. */
   async leave(): Promise<void> {
     this.close();
     await removeDockerNetworks();
@@ -152,7 +167,10 @@ export class HostDocker implements Feature {
     this.#hasReadAll = true;
   }
 
-  /** `created`: the id of a new network. Undefined: networks may be gone, also `weave`. */
+  /**
+   * Reacts to a change of Docker's networks. `created` is the id of a new network. If `created` is undefined, any
+   * network may have been removed, even `weave`.
+   */
   #networksChanged(created: string | undefined): void {
     if (created === undefined) this.#network.doubt();
     const updates = [this.#createInMesh(created), this.#context.allowForwarding(), this.#dns?.redirection.reconcile()];
@@ -161,7 +179,10 @@ export class HostDocker implements Feature {
     );
   }
 
-  /** Creates the mesh's network for a new one of Docker, so that `weave network ls` shows it before its first container starts. */
+  /**
+   * Creates the mesh's network for a new Docker network, so that `weave network ls` shows it before its first container
+   * starts.
+   */
   async #createInMesh(id: string | undefined): Promise<void> {
     const networks = await this.#overlay.adapter.networks.including([]);
     const { name, subnet } = networks.filter(isWeaves).find((network) => network.id === id) ?? {};
@@ -186,7 +207,10 @@ export class HostDocker implements Feature {
       this.#areRulesGone = await areDockersRulesGone(adapter.files);
   }
 
-  /** The subnet of the network `weave`, as `10.32.0.0/13`; undefined: a routed mesh has no such network. */
+  /**
+   * Returns the subnet of Docker's network `weave`, such as `10.32.0.0/13`. Undefined in a routed mesh, which has no
+   * such network.
+   */
   #subnet(): string | undefined {
     const { isRouted, defaultSubnet } = this.#context.settings();
     return isRouted ? undefined : formatCidr(defaultSubnet);

@@ -2,11 +2,11 @@
 import { isDeepStrictEqual } from "node:util";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { dockerPartOf } from "../../host/attachment.ts";
-import { findDocker } from "../../host/docker-daemon.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
-import type { Task } from "../../host/periodic.ts";
+import { dockerPartOf } from "../../host/containers/attachment.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import { findDocker } from "../../host/runtimes/docker-daemon.ts";
 import { coalesced } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import { type DockerDns, readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
@@ -18,7 +18,10 @@ interface Deps extends Pick<FeatureContext, "event" | "clock"> {
   readonly domain: string;
 }
 
-/** Containers that come and go must not cause a change of the rules each time. The host's name servers are read as often. */
+/**
+ * How long the redirection stays after the last container needed it, so that short-lived containers do not change the
+ * rules each time. The host's name servers are reread at the same interval.
+ */
 const lingerMs: Millis = 20_000;
 
 export class HostRedirection {
@@ -26,7 +29,7 @@ export class HostRedirection {
   readonly #deps: Deps;
   /** When a container was last seen to need the redirection. */
   #neededAt: Millis = Number.NEGATIVE_INFINITY;
-  /** The redirection in the kernel. Undefined: there may be one of an earlier router. */
+  /** The redirection that the kernel has. Undefined if that is unknown, because an earlier router may have left one. */
   #inForce: DockerDns | "none" | undefined;
   #isClosed = false;
 
@@ -38,13 +41,18 @@ export class HostRedirection {
     this.#isClosed = true;
   }
 
-  /** A redirected query does not show which container asked, so it gets only the names of the default network. */
+  /**
+   * Whether the row's container needs the redirection. Only the default network qualifies: a redirected query does not
+   * show which container sent it, so it gets only that network's names.
+   */
   isNeededBy(row: EndpointRow): boolean {
     if (row.network !== defaultNetwork) return false;
     return dockerPartOf(row) ? this.#deps.resolvers.needsRedirection(row) : row.description?.runtime === "docker";
   }
 
-  /** Never fails: containers must start even if they cannot find names. */
+  /**
+   * Writes or removes the redirection. Never rejects, because containers must start even if they cannot resolve names.
+   */
   readonly reconcile = coalesced(() => this.#write().catch((error: Error) => this.#report(error)));
 
   async #write(): Promise<void> {
@@ -62,7 +70,8 @@ export class HostRedirection {
     this.#inForce = undefined;
     await redirectDockerDns(wanted).catch((error: Error) => {
       this.#report(error);
-      // Linux matches control groups since 5.13.
+      // Retry with fewer kernel features: without the cgroup match, which needs Linux 5.13, and then without conntrack
+      // zones.
       const plain = { ...wanted, cgroup: undefined };
       return redirectDockerDns(plain)
         .catch(() => redirectDockerDns(wanted, false))

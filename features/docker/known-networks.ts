@@ -1,11 +1,11 @@
 /**
- * Docker's networks, as its adapter keeps them. Docker gives its driver only a network's id, and a Docker that starts restarts its
- * containers before its API answers. So the networks whose driver is weave are also in the store.
+ * The adapter's cache of Docker's networks. Docker gives its driver only a network's id, and while dockerd starts it
+ * restarts its containers before its API answers. So the networks whose driver is weave are also kept in the store.
  */
 import type { NetworkInspectInfo } from "dockerode";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import { jsonIn } from "../../base/fields.ts";
-import type { Sent } from "../../host/runtime-container.ts";
+import { jsonIn } from "../../base/json/values.ts";
+import type { Sent } from "../../host/runtimes/runtime-container.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { FeatureContext } from "../feature.ts";
 import { refusal } from "./error.ts";
@@ -14,19 +14,19 @@ export interface DockerNetwork {
   readonly id: string;
   readonly name: string;
   readonly driver: string;
-  /** From `--internal`. */
+  /** Whether the network was created with `--internal`. */
   readonly isInternal: boolean;
-  /** From `--subnet`, if it has our address plugin; undefined: the mesh chooses it. */
+  /** The value of `--subnet`, if the network uses weave's address plugin. Undefined if the mesh chooses the subnet. */
   readonly subnet: Cidr | undefined;
-  /** The id of its pool, if it has our address plugin and no `--subnet`. */
+  /** The id of the network's pool, if it uses weave's address plugin without `--subnet`. */
   readonly pool: string | undefined;
   readonly mtu: number | undefined;
-  /** From `--ipv6`. */
+  /** Whether the network was created with `--ipv6`. */
   readonly ipv6: boolean;
 }
 
 type StoredNetwork = Pick<DockerNetwork, "name" | "pool" | "mtu" | "ipv6">;
-/** Undefined: Docker does not answer. */
+/** Lists Docker's networks. Returns undefined if Docker does not answer. */
 type ListNetworks = () => Promise<readonly Sent<NetworkInspectInfo>[] | undefined>;
 
 export const mtuOption = "com.docker.network.driver.mtu";
@@ -38,7 +38,7 @@ const keyPrefix = "docker/networks/";
 export class KnownNetworks {
   readonly #store: FeatureContext["store"];
   readonly #list: ListNetworks;
-  /** The latest answer, which may still be on its way. */
+  /** The latest list of networks from Docker. The request may still be pending. */
   #latest: Promise<readonly DockerNetwork[] | undefined> | undefined;
 
   constructor(store: FeatureContext["store"], list: ListNetworks) {
@@ -46,7 +46,7 @@ export class KnownNetworks {
     this.#list = list;
   }
 
-  /** A network whose driver is weave. `id`: its own, or that of its pool. @throws DOCKER_REFUSED */
+  /** Finds a network whose driver is weave, by its id or by the id of its pool. @throws DOCKER_REFUSED */
   async get(id: string): Promise<StoredNetwork> {
     const stored = this.#stored(keyPrefix + id) ?? this.#allStored().find(({ pool }) => pool === id);
     const network =
@@ -60,7 +60,11 @@ export class KnownNetworks {
     return this.#allStored().map(({ name }) => name);
   }
 
-  /** The networks of all drivers. It asks Docker only if one of `wanted`, a name or an id, is missing. @throws if Docker does not answer */
+  /**
+   * Returns the networks of all drivers. It asks Docker only if the cache is empty, or lacks one of the names or ids in
+   * `wanted`.
+   * @throws if Docker does not answer
+   */
   async including(wanted: readonly string[]): Promise<readonly DockerNetwork[]> {
     const [latest] = await Promise.allSettled([this.#latest ?? this.read()]);
     const known = latest.status === "fulfilled" ? latest.value : undefined;
@@ -69,18 +73,18 @@ export class KnownNetworks {
     return networks;
   }
 
-  /** Call it after each event about a network, and when events may have been missed. */
+  /** Clears the cache. Call it after each event about a network, and when events may have been missed. */
   forget(): void {
     this.#latest = undefined;
   }
 
-  /** Asks Docker. Undefined: Docker does not answer. */
+  /** Asks Docker for its networks, and caches them. Returns undefined if Docker does not answer. */
   read(): Promise<readonly DockerNetwork[] | undefined> {
     this.#latest = this.#readShared();
     return this.#latest;
   }
 
-  /** Containers that start together share one request. */
+  /** Lists and stores the networks. Calls are coalesced, so that containers that start together share one request. */
   readonly #readShared = coalesced(async () => {
     const networks = (await this.#list())?.map(parseNetwork);
     if (networks !== undefined) this.#keep(networks.filter(isWeaves));
@@ -114,7 +118,7 @@ export function isWeaves({ driver }: DockerNetwork): boolean {
   return driver === weaveDriver;
 }
 
-/** `key`: a name, an id, or the beginning of an id, as the user gave it to Docker. */
+/** Finds a network by its name, its id or a prefix of its id, as the user gave it to Docker. */
 export function findNetwork(networks: readonly DockerNetwork[], key: string): DockerNetwork | undefined {
   return networks.find(({ name }) => name === key) ?? networks.find(({ id }) => key.length >= 12 && id.startsWith(key));
 }

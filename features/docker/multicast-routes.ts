@@ -1,5 +1,8 @@
-/** Routes a running container's multicast through the first of its networks. That of a foreign container stays on its own network. */
-import { sandboxOf } from "../../host/attachment.ts";
+/**
+ * Routes a running container's multicast through the first of its networks. If the container was created on a network
+ * of another driver (a *foreign* container), its multicast stays on that network.
+ */
+import { sandboxOf } from "../../host/containers/attachment.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
@@ -8,12 +11,16 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 
-/** Multicast, and the broadcast address of every link. Without these routes both would leave by the default route. */
+/**
+ * All multicast groups, and the limited broadcast address. Without routes for them, both would leave by the default
+ * route.
+ */
 export const groupDestinations: readonly string[] = ["224.0.0.0/4", "255.255.255.255/32"];
 
 interface Plan {
-  /** The ports of the interfaces that Docker gave the container, and the one that gets the routes. */
+  /** The ports of the interfaces that Docker gave the container. */
   readonly ports: readonly string[];
+  /** The port whose interface gets the routes. Undefined for a foreign container. */
   readonly first: string | undefined;
 }
 
@@ -25,7 +32,10 @@ export class MulticastRoutes implements NamespaceOwner<Plan> {
     this.#networks = networks;
   }
 
-  /** None until all interfaces are in the container, because Docker fails if it finds a route that it wants to add. */
+  /**
+   * Returns no plan until all interfaces are in the container, because Docker fails if a route that it wants to add
+   * exists already.
+   */
   plan(rows: readonly EndpointRow[]): Plan | undefined {
     const ofDocker = rows.filter(sandboxOf);
     if (ofDocker.length === 0 || !ofDocker.every(({ inside }) => inside)) return undefined;

@@ -1,9 +1,14 @@
-/** Gives Docker's interfaces the `slowNeighbourSettings` of all containers. An interface loses its settings when Docker moves it. */
-import { sandboxOf } from "../../host/attachment.ts";
-import { slowNeighbourSettings } from "../../host/sysctl.ts";
+/**
+ * Applies `slowNeighbourSettings`, which all containers get, to Docker's interfaces. They are set afterwards, because
+ * an interface loses its settings when Docker moves it.
+ */
+import { sandboxOf } from "../../host/containers/attachment.ts";
+import { slowNeighbourSettings } from "../../host/devices/sysctl.ts";
 import type { NamespaceOwner } from "../containers/namespaces.ts";
 
-/** Its plan is a list of ports. */
+/**
+ * Writes the neighbour sysctls inside each container. The plan lists the ports whose interfaces are in the container.
+ */
 export const neighbourSettings: NamespaceOwner<readonly string[]> = {
   name: "the neighbour settings",
   plan(rows) {

@@ -1,21 +1,24 @@
 /** Keeps Docker's network `weave` in existence wherever Docker runs: `docker system prune` removes it, for example. */
 import type { Millis } from "../../base/time.ts";
-import { ensureDockerNetwork, installDockerPlugin } from "../../host/docker-network.ts";
+import { ensureDockerNetwork, installDockerPlugin } from "../../host/runtimes/docker-network.ts";
 
 const retryMs: Millis = 10_000;
 
 export class DockerNetworkKeeper {
   /** A problem that the user must fix, as a sentence. */
   problem: string | undefined;
-  /** The subnet of the last attempt, and when another one is due. */
+  /** The subnet of the last attempt to create the network, and when the next attempt is due. */
   #tried: { readonly subnet: string; readonly againAt: Millis } | undefined;
 
-  /** Docker has started, or has removed a network. */
+  /** Makes the next `keep` check the network again. Call it when Docker has started, or has removed a network. */
   doubt(): void {
     this.#tried = undefined;
   }
 
-  /** Asks Docker only when there is a reason. Returns true if it created the network. */
+  /**
+   * Creates the network `weave` if it is missing, and returns true if it did. It asks Docker only after `doubt`, a
+   * change of the subnet or a failure.
+   */
   async keep(subnet: string, socket: string): Promise<boolean> {
     if (this.#tried?.subnet === subnet && performance.now() < this.#tried.againAt) return false;
     const tried = { subnet, againAt: performance.now() + retryMs };

@@ -1,14 +1,15 @@
 /**
- * Lets a container be on `weave` and on separate networks, whose subnets lie inside that of `weave`. Docker refuses an address
- * whose subnet overlaps a route of the container. So the routes of `weave` leave the other subnets out (decision 0077).
+ * Lets a container be on `weave` and on separate networks, whose subnets lie inside that of `weave`. Docker refuses an
+ * address whose subnet overlaps a route of the container. So the routes of `weave` leave the other subnets out
+ * (features/docker/README.md#routes-beside-separate-networks).
  */
 import { type Cidr, formatCidr, subnetOf } from "../../base/address.ts";
 import type { Prefix } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { sandboxOf } from "../../host/attachment.ts";
+import { sandboxOf } from "../../host/containers/attachment.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
 import { alignedBlocks, joined, rangeOf, without } from "../../ipam-crdt/range.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Entered, NamespaceOwner } from "../containers/namespaces.ts";
@@ -19,8 +20,9 @@ interface Plan {
   /** The bridge port of the container's interface on `weave`. */
   readonly port: string;
   readonly isInside: boolean;
-  /** The subnet of `weave` in each family, whole and without the subnets of the container's other networks. */
+  /** The subnet of the network `weave`, in each family. */
   readonly whole: readonly Prefix[];
+  /** The same subnet as prefixes that leave out the subnets of the container's other networks. */
   readonly parts: readonly Prefix[];
 }
 
@@ -28,7 +30,7 @@ export class NetworkRoutes implements NamespaceOwner<Plan> {
   readonly name = "the routes of the network weave";
   readonly #overlay: Overlay;
   readonly #networks: Pick<KnownNetworks, "names">;
-  /** The sandboxes for which Docker waits in its call `Join`. */
+  /** The containers (by sandbox key) for which Docker is waiting for the response to its call `Join`. */
   readonly #waiting = new Set<string | undefined>();
 
   constructor(overlay: Overlay, networks: Pick<KnownNetworks, "names">) {
@@ -36,19 +38,27 @@ export class NetworkRoutes implements NamespaceOwner<Plan> {
     this.#networks = networks;
   }
 
-  /** The subnets of the separate networks that this host's Docker has. A container that starts may be on any of them. */
+  /**
+   * The subnets of the separate networks that this host's Docker has. A container that starts may be on any of them.
+   */
   separateSubnets(): readonly Cidr[] {
     const names = this.#networks.names();
     return this.#overlay.networks.separate().flatMap(({ name, subnet }) => (names.includes(name) ? [subnet] : []));
   }
 
-  /** The routes that Docker adds to a new interface. None if its address has the subnet's prefix, which implies the route. */
+  /**
+   * Returns the routes that Docker must add to a new interface. None are needed if its address has the subnet's prefix
+   * length, which implies the route.
+   */
   firstRoutesOf(row: EndpointRow): readonly Prefix[] {
     const others = row.network === defaultNetwork ? this.separateSubnets() : [];
     return others.length === 0 ? [] : this.#routesAround(others, row);
   }
 
-  /** Docker fails if it finds a route that it wants to add. While it waits, the routes of a container that is still starting may change too. */
+  /**
+   * Runs `configure` while Docker waits in `Join`. Only then may the routes of a container that is still starting
+   * change, because Docker fails if a route that it wants to add exists already.
+   */
   async whileDockerWaits(sandbox: string, configure: () => Promise<void>): Promise<void> {
     this.#waiting.add(sandbox);
     await configure().finally(() => this.#waiting.delete(sandbox));

@@ -1,17 +1,17 @@
 /**
- * Removes Docker's networks while no router runs. Docker reports each step to the driver, and waits 15 seconds for each answer that
- * does not come. So a driver that agrees to every removal serves the router's socket meanwhile.
+ * Removes Docker's networks while no router runs. Docker reports each step to the driver, and waits 15 seconds for each
+ * answer that does not come. So a stub driver that agrees to every removal serves the router's socket meanwhile.
  */
 import { once } from "node:events";
 import { chmodSync, mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { isWaiting, listPorts } from "../../host/attachment.ts";
-import { isDockerRunning } from "../../host/docker-daemon.ts";
-import { installDockerPlugin, removeDockerNetworks } from "../../host/docker-network.ts";
+import { isWaiting, listPorts } from "../../host/containers/attachment.ts";
 import { deleteLink } from "../../host/netlink/link.ts";
+import { isDockerRunning } from "../../host/runtimes/docker-daemon.ts";
+import { installDockerPlugin, removeDockerNetworks } from "../../host/runtimes/docker-network.ts";
 import { driverDescription } from "./answer.ts";
 
-// Not `import`, which would eagerly load all the module's dependencies (decision 0007).
+// Load the module without `import`, which would eagerly load all the module's dependencies (decision 0007).
 const { createServer } = process.getBuiltinModule("node:http");
 
 const removals: ReadonlySet<string> = new Set([
@@ -21,12 +21,16 @@ const removals: ReadonlySet<string> = new Set([
   "NetworkDriver.DeleteNetwork",
   "IpamDriver.ReleaseAddress",
   "IpamDriver.ReleasePool",
-  // A container that leaves one network may get its gateway from the next.
+  // Docker makes this call during a removal too, when a container that leaves one network gets its gateway from the
+  // next.
   "NetworkDriver.ProgramExternalConnectivity",
 ]);
 const refusal = "weave is being removed from this host";
 
-/** `socket`: the path of the router's API, which no router may be serving. */
+/**
+ * Removes weave's networks from Docker. `socket` is the path of the router's API socket; no router may be listening
+ * there.
+ */
 export async function leaveDockerOffline(socket: string): Promise<void> {
   if (!isDockerRunning()) return;
   const server = createServer((request, response) => {
@@ -41,7 +45,7 @@ export async function leaveDockerOffline(socket: string): Promise<void> {
     chmodSync(socket, 0o600);
     installDockerPlugin(socket);
     await removeDockerNetworks();
-    // Docker has brought the containers' interfaces back to the host.
+    // Delete the containers' interfaces, which Docker has moved back to the host.
     for (const port of await listPorts()) if (isWaiting(port)) await deleteLink(port.name);
   } finally {
     server.close().closeAllConnections();

@@ -1,5 +1,5 @@
 /** The parts of the router that Docker's calls use. */
-import type { DockerApi } from "../../host/docker.ts";
+import type { DockerApi } from "../../host/runtimes/docker.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -18,11 +18,17 @@ export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "
   readonly routes: NetworkRoutes;
   readonly pools: PoolLock;
   readonly firstQueries: FirstQueries;
-  /** The last IPv6 address of each pool. Docker's request for it does not name the IPv4 address that it follows. */
+  /**
+   * For each pool, the IPv6 address derived from its last IPv4 allocation. Docker's request for an IPv6 address does
+   * not name the IPv4 address.
+   */
   readonly latestIpv6: Map<string, string>;
 }
 
-/** Nothing runs until the caller begins `egressPorts` and starts the tasks of `follower`. */
+/**
+ * Builds the parts of Docker's plugin. Nothing runs until the caller begins `egressPorts` and starts the tasks of
+ * `follower`.
+ */
 export function dockerOverlay(
   context: FeatureContext,
   overlay: Overlay,

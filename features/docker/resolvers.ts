@@ -1,15 +1,16 @@
 /**
- * Puts this host's DNS server in front of Docker's resolver, in each container that is on a network of weave (decision 0075).
+ * Puts this host's DNS server in front of Docker's resolver, in each container that is on a network of weave
+ * (features/dns/README.md#dns-inside-dockers-containers).
  *
- * Since Docker 28 the container's namespace exists when Docker calls the plugin. Older releases create it later, so the server gets
- * there only when the container has started, and may miss its first queries.
+ * Since Docker 28 the container's namespace exists when Docker calls the plugin. Older releases create it later, so the
+ * server gets there only when the container has started, and may miss its first queries.
  */
-import { ignoreError } from "../../base/ignored-errors.ts";
-import { dockerPartOf, sandboxOf } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
+import { dockerPartOf, sandboxOf } from "../../host/containers/attachment.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { succeeds } from "../../host/kernel/table-changes.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
 import { queuesByName } from "../../host/serialize.ts";
 import { allowlistOf } from "../containers/allowlist.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
@@ -21,25 +22,30 @@ import type { DnsServer } from "../dns/server.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 import type { DockerOverlay } from "./plugin.ts";
 
-/** Docker's resolver has no names on these networks. */
+/** Docker's resolver resolves no container names on these built-in networks. */
 const withoutNames = ["bridge", "host", "none"];
 
-/** The warning is about the first second of a container, so it ends like the other warnings about single events. */
+/**
+ * How long `weave status` warns that a container may have failed to resolve names in its first second. Like other
+ * warnings about single events, this one expires.
+ */
 const lateStartShownMs = 600_000;
 
-/** Its plan is the container's `Sandbox.key`. */
+/**
+ * Redirects DNS queries inside each container to this host's DNS server. The plan for a container is its `Sandbox.key`.
+ */
 export class DockerResolvers implements NamespaceOwner<string> {
   readonly name = "the redirection of DNS queries";
-  /** Called when the kernel has refused the redirection in a further container. */
+  /** Called when the kernel refuses the redirection in a container for the first time. */
   onFailure = (): void => {};
   readonly #server: DnsServer;
   readonly #overlay: DockerOverlay;
-  /** By sandbox, why the server is not there. */
+  /** For each sandbox in which the DNS server could not be set up, the reason. */
   readonly #failures = new Map<string, string>();
-  /** By sandbox, when this router first saw it. */
+  /** For each sandbox, the time (`performance.now`) at which this router first saw it. */
   readonly #startedAt = new Map<string, number>();
   readonly #bySandbox = queuesByName();
-  /** Docker has reported the containers on its own networks. */
+  /** Whether Docker has reported the containers on its own networks, so that their names are known. */
   #hasLocalNames = false;
 
   constructor(server: DnsServer, overlay: DockerOverlay) {
@@ -53,7 +59,8 @@ export class DockerResolvers implements NamespaceOwner<string> {
       sandboxes = this.#sandboxes();
       for (const key of before.difference(sandboxes)) this.#leave(key);
       for (const key of sandboxes.difference(before)) this.#startedAt.set(key, performance.now());
-      // A container that was restarted with Docker shows its labels only now.
+      // Stop serving in containers that turn out to have an allowlist. A container that restarted with dockerd reveals
+      // its labels only now.
       for (const key of put.filter(allowlistOf).flatMap((row) => sandboxOf(row) ?? []))
         void this.#bySandbox(key, () => this.#server.stopIn(key));
       this.#answer(put);
@@ -62,8 +69,9 @@ export class DockerResolvers implements NamespaceOwner<string> {
   }
 
   /**
-   * Takes over the previous router's sockets, which are closed if they are not taken within seconds. Their rules are still in force.
-   * Call it also when Docker has started: the path of a namespace may have led through the process of the previous dockerd.
+   * Takes over the previous router's DNS sockets in containers, which are closed unless they are taken within seconds.
+   * Their redirection rules are still in force. Call it also when Docker has started, because the path of a namespace
+   * may have led through the process of the previous dockerd.
    */
   async takeOver(): Promise<void> {
     const shut = new Set(this.#overlay.endpoints.all().filter(allowlistOf).map(sandboxOf));
@@ -74,26 +82,38 @@ export class DockerResolvers implements NamespaceOwner<string> {
     }
   }
 
-  /** Serves in a namespace that Docker has not mounted yet. A failure shows when the container has started, and the rules are written again. */
+  /**
+   * Starts serving DNS in a namespace that Docker has not mounted yet. Errors are ignored here: the rules are written
+   * again when the container has started, which reports a failure.
+   */
   async enter(key: string, namespace: Namespace): Promise<void> {
     const { kernel } = this.#overlay.containers;
-    const states = await this.states(key, namespace).catch(() => []);
+    const states = await this.states(key, namespace).catch(fallBackTo([], "dns-rules-are-written-after-the-start"));
     for (const state of states) if (await succeeds(kernel.writeInside(namespace.netns, this.name, state))) return;
   }
 
-  /** While this is false, containers on Docker's own networks get no responses from the mesh, because a name there may be missing. */
+  /**
+   * Records whether the names on Docker's own networks are known. Until they are, containers on those networks get no
+   * responses from the mesh, because a local name must take precedence.
+   */
   setHasLocalNames(hasLocalNames: boolean): void {
     this.#hasLocalNames = hasLocalNames;
     this.#answer(this.#overlay.endpoints.all());
   }
 
-  /** The queries of a container with an allowlist go to the server on the host (allowlist-guards.ts). */
+  /**
+   * Returns no plan for a container with an allowlist, whose queries go to the server on the host instead
+   * (allowlist-guards.ts).
+   */
   plan(rows: readonly EndpointRow[]): string | undefined {
     if (rows.some(allowlistOf)) return undefined;
     return rows.map(sandboxOf).find((key) => key !== undefined);
   }
 
-  /** The table ends with the server's sockets, so there is nothing to remove without a plan. */
+  /**
+   * Opens the DNS server's sockets in the container, and returns the redirection table. If `key` is undefined, there is
+   * nothing to clean up, because the kernel deletes the table when the sockets close.
+   */
   async states(key: string | undefined, { netns, identity }: Namespace): Promise<readonly KernelState[]> {
     if (key === undefined) return [];
     const tables = await this.#bySandbox(key, async () => this.#server.serveIn(key, netns, identity));
@@ -121,7 +141,10 @@ export class DockerResolvers implements NamespaceOwner<string> {
     return [...bySandbox].flatMap(([key = "", rows]) => this.#warningOf(key, rows) ?? []);
   }
 
-  /** The redirection on the host knows only the default network's names. */
+  /**
+   * Returns a warning if a container depends on the redirection on the host, and that is not enough: it serves only the
+   * default network's names.
+   */
   #warningOf(key: string, rows: readonly EndpointRow[]): string | undefined {
     const needy = rows.find((row) => row.inside && this.needsRedirection(row));
     const container = needy && this.#overlay.adapter.containers.get(idOf(needy));
@@ -137,16 +160,23 @@ export class DockerResolvers implements NamespaceOwner<string> {
     return `the container ${container.name} ${problem}. ${remedy}`;
   }
 
-  /** Whether the container is new to this router, and began on a separate network. One that is connected later finds the server in place. */
+  /**
+   * Whether the container started recently on a separate network, before the DNS server could enter it. A container
+   * that joins the network later finds the server in place.
+   */
   #hasStartedLate(key: string, rows: readonly EndpointRow[]): boolean {
     const isLate = rows.some((row) => row.network !== defaultNetwork && this.needsRedirection(row));
     return isLate && performance.now() - (this.#startedAt.get(key) ?? Number.NEGATIVE_INFINITY) < lateStartShownMs;
   }
 
-  /** Lets the mesh's responses pass for those containers whose own names and networks are known. */
+  /**
+   * Enables the mesh's DNS responses for each of these containers whose local names, those on Docker's own networks,
+   * are known.
+   */
   #answer(rows: readonly EndpointRow[]): void {
     for (const row of rows) {
-      const [key, id] = [sandboxOf(row), idOf(row)];
+      const key = sandboxOf(row);
+      const id = idOf(row);
       const container = this.#overlay.adapter.containers.get(id);
       if (key === undefined || !row.inside || container === undefined) continue;
       if (this.#hasLocalNames || container.ownMemberships.every(({ network }) => withoutNames.includes(network)))
@@ -154,7 +184,10 @@ export class DockerResolvers implements NamespaceOwner<string> {
     }
   }
 
-  /** O(containers) for a container that has a network of Docker's own. */
+  /**
+   * Looks a name up among the container's links and on its networks of Docker's own drivers. O(containers) if it has
+   * such a network.
+   */
   #lookUp(id: string, name: string): ReturnType<LocalLookUp> {
     const { containers } = this.#overlay.adapter;
     const { networks = [], ownMemberships = [] } = containers.get(id) ?? {};
@@ -162,15 +195,20 @@ export class DockerResolvers implements NamespaceOwner<string> {
     if (networks.some(({ links }) => links.some(isName))) return "link";
     const searched = ownMemberships.filter(({ network }) => !withoutNames.includes(network));
     for (const { network } of inNetworkOrder(searched, (membership) => membership.network)) {
-      const named = [...containers.values()].flatMap((other) =>
-        other.ownMemberships.filter((on) => on.network === network && (isName(other.name) || on.aliases.some(isName))),
+      const named = [...containers.values()].flatMap((candidate) =>
+        candidate.ownMemberships.filter(
+          (on) => on.network === network && (isName(candidate.name) || on.aliases.some(isName)),
+        ),
       );
       if (named.length > 0) return named.flatMap(({ addresses }) => addresses);
     }
     return undefined;
   }
 
-  /** Our sockets would keep the namespace of a container alive that is not on the mesh any more. */
+  /**
+   * Stops serving a container that has left the mesh. The DNS server's sockets would otherwise keep its namespace
+   * alive.
+   */
   #leave(key: string): void {
     this.#failures.delete(key);
     this.#startedAt.delete(key);

@@ -1,21 +1,29 @@
 /**
- * Finds the container for which Docker asks for an address, so that it gets its last one (decision 0113). Docker 29 names it to an
- * address plugin. Otherwise it is the one that Docker has locked. A wrong answer is caught before the container's port opens.
+ * Finds the container for which Docker requests an address, so that the container gets its previous address again
+ * (ipam-crdt/README.md#leases). Docker 29 names the container in the request. With older releases, it is the container
+ * whose lock Docker holds. A wrong guess is caught before the container's port opens.
  */
 import type { Reported } from "../containers/descriptions.ts";
 import { leaseKeyOn } from "../containers/stored-containers.ts";
 import { reportedOf } from "./adapter.ts";
 import type { DockerOverlay } from "./plugin.ts";
 
-/** A Docker that starts does not answer. Each of its containers waits this long. */
+/**
+ * The timeout for listing containers while dockerd starts. Its API does not answer then, so the start of each container
+ * is delayed by this timeout.
+ */
 const startingMs = 300;
 const busyMs = 5_000;
-/** How much longer than other requests the answer about an unlocked container may take. */
+/** A container counts as locked if its inspection takes this much longer than a request that needs no lock. */
 const lockedMs = 150;
-/** Inspecting more containers takes longer than `lockedMs`. */
+/** The most containers that can be inspected within `lockedMs`. */
 const fewContainers = 32;
 
-/** As in `Joining`. `name`: the container's, if Docker sent it. Undefined: the container is unknown, or has no lease. */
+/**
+ * Returns the lease key, for `Joining.leaseKey`, of the container that Docker is starting. Undefined if the container
+ * is unknown, or has no lease.
+ * @param name the container's name, if Docker sent it
+ */
 export async function leaseKeyOfStarting(
   overlay: DockerOverlay,
   network = "weave",
@@ -44,10 +52,14 @@ async function findLeaseKey(overlay: DockerOverlay, network: string, name: strin
   return stored.leaseKeyFor(container);
 }
 
-/** Undefined also if the locked container has no lease. Most starts are of new containers, and then this does not wait. */
+/**
+ * Guesses which stopped container is starting: the only one whose lock Docker holds. Returns undefined if none or
+ * several are locked, or if the locked one has no lease on an address. Most starts are of new containers, and then this
+ * function does not wait.
+ */
 async function onlyLocked(stopped: readonly Reported[], overlay: DockerOverlay): Promise<Reported | undefined> {
   const { stored } = overlay.containers;
-  // The cause of a wrong answer may last: `docker cp` locks a container too.
+  // Stop guessing after a wrong guess, because its cause may last. For example, `docker cp` locks a container too.
   if (stored.hasRefused) return undefined;
   const { known = [], others = [] } = Object.groupBy(stopped, (candidate) =>
     stored.mayHaveLease(candidate) ? "known" : "others",
@@ -57,7 +69,10 @@ async function onlyLocked(stopped: readonly Reported[], overlay: DockerOverlay):
   return only === undefined || more.length > 0 || (await locked(others, overlay)).length > 0 ? undefined : only;
 }
 
-/** Docker answers no question about a container while it holds its lock. */
+/**
+ * Returns the containers whose inspection does not answer in time. Docker blocks an inspection while it holds the
+ * container's lock.
+ */
 async function locked(
   containers: readonly Reported[],
   { adapter, clock }: DockerOverlay,
@@ -67,7 +82,8 @@ async function locked(
   const answers = containers.map(
     async (container) => (await adapter.answers(container.id)) && silent.delete(container),
   );
-  // On a busy host all answers are late, so the time begins with the answer to a question that needs no lock.
+  // Start the timeout only after Docker has answered a ping, which needs no lock, because on a busy host all answers
+  // are late.
   const patience = adapter.answers().then(() => clock.sleep(lockedMs + 2 * containers.length));
   await Promise.race([Promise.all(answers), patience]);
   return [...silent];

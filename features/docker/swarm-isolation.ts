@@ -1,15 +1,16 @@
 /**
- * Keeps foreign containers on docker_gwbridge, such as Swarm's, apart from each other, if the router has created that bridge without
- * Docker's own isolation (decision 0158). It does what Docker's option `enable_icc=false` does, but switches br_netfilter on only for
- * this bridge. The rule names no port, so it also holds for containers that start while no router runs.
+ * Keeps containers on docker_gwbridge that are not weave's, such as Swarm's, apart from each other, if the router has
+ * created that bridge without Docker's own isolation (docs/design/kernel.md#br_netfilter). It does what Docker's option
+ * `enable_icc=false` does, but switches br_netfilter on only for this bridge. The rule names no port, so it also holds
+ * for containers that start while no router runs.
  */
-import { filterForeignBridge } from "../../host/bridged-frames.ts";
-import { isEgressBridgeUnisolated } from "../../host/docker-network.ts";
+import { filterForeignBridge } from "../../host/devices/bridged-frames.ts";
+import { egressBridge } from "../../host/devices/network-devices.ts";
 import { type Kernel, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
-import { egressBridge } from "../../host/network-devices.ts";
 import { listChains } from "../../host/nftables/listing.ts";
 import { drop, match } from "../../host/nftables/rules.ts";
 import { splitFullName } from "../../host/nftables/transaction.ts";
+import { isEgressBridgeUnisolated } from "../../host/runtimes/docker-network.ts";
 import { coalesced } from "../../host/serialize.ts";
 
 const section = sectionOf("inet", "swarm");
@@ -18,7 +19,7 @@ export function swarmIsolationTable(isNeeded: boolean): TableSpec {
   const betweenPorts = [
     match("iifname", "==", egressBridge),
     match("oifname", "==", egressBridge),
-    // A container may connect to another one's published port.
+    // Exempt translated connections, so that a container may still connect to another container's published port.
     match("ct status", "!=", "dnat"),
     drop("isolated"),
   ];
@@ -29,7 +30,10 @@ export class SwarmIsolation {
   /** Why the last attempt failed. */
   problem: string | undefined;
   readonly #kernel: Kernel;
-  /** The interface index of the last bridge that had a foreign port. Docker creates the bridge again at each boot. */
+  /**
+   * The interface index of the last docker_gwbridge that had a foreign port. The index changes, because Docker
+   * recreates the bridge at each boot.
+   */
   #wantedFor: number | undefined;
   #doneFor: number | undefined;
 
@@ -37,7 +41,10 @@ export class SwarmIsolation {
     this.#kernel = kernel;
   }
 
-  /** Takes over the section of an earlier router. Until a section is declared, its base chain has no early exit. */
+  /**
+   * Declares the isolation rules again if an earlier router has left them in the kernel. Until they are declared, their
+   * base chain lacks its early exit, the first rule that lets unrelated packets skip the chain.
+   */
   async begin(): Promise<void> {
     const isInKernel = (await listChains()).some(({ name }) => splitFullName(name).section === section.section);
     if (isInKernel) await this.#declare(true);
@@ -47,12 +54,18 @@ export class SwarmIsolation {
     return this.#kernel.set("Swarm's isolation", { tables: [swarmIsolationTable(isNeeded)] });
   }
 
-  /** While this is true, call `update` again. */
+  /**
+   * Whether the isolation is not yet set up for the current bridge. While this is true, the caller must keep calling
+   * `update`.
+   */
   get isPending(): boolean {
     return this.#wantedFor !== this.#doneFor;
   }
 
-  /** Does not wait, because Docker may be waiting for the caller. `bridge`: the interface index; undefined: there is no foreign port. */
+  /**
+   * Starts setting up the isolation. It does not wait, because Docker may be waiting for the caller.
+   * @param bridge the interface index of docker_gwbridge, or undefined if the bridge has no foreign port
+   */
   update(bridge: number | undefined): void {
     this.#wantedFor = bridge ?? this.#doneFor;
     if (this.isPending) void this.#attempt();
@@ -64,7 +77,7 @@ export class SwarmIsolation {
     if (!this.isPending) return;
     try {
       const isUnisolated = await isEgressBridgeUnisolated();
-      // Docker does not answer while it starts its containers. Until it does, they are isolated.
+      // Docker does not answer while it starts its containers. Isolate them until it does, to be safe.
       const isNeeded = isUnisolated ?? true;
       await this.#declare(isNeeded);
       if (isNeeded) await filterForeignBridge(egressBridge);

@@ -1,29 +1,34 @@
 /**
- * The DNS servers that Docker's resolver asks from inside a container, where egress rules would apply (decision 0119). The container can
- * write its own resolv.conf, so that file is no source.
+ * Finds the DNS servers that Docker's resolver queries from inside a container, where egress rules would apply
+ * (decision 0119). The container's own resolv.conf is not used, because the container can write to it.
  */
 import { isLoopback, parseIp } from "../../base/ip.ts";
-import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
-import { resolvedConf } from "../../host/resolved.ts";
+import { resolvConf, serversIn } from "../../host/system/resolv-conf.ts";
+import { resolvedConf } from "../../host/system/resolved.ts";
 
-/** Docker's choice on a host without servers. */
+/** The public DNS servers that Docker uses if the host has none. */
 const fallback = ["8.8.8.8", "8.8.4.4", "2001:4860:4860::8888", "2001:4860:4860::8844"];
-/** From this release on, Docker asks the host's servers from the host's namespace. */
+/** From this major version on, Docker queries the host's DNS servers from the host's namespace. */
 const asksFromHostSince = 28;
 
-/** `chosen`: the container's `--dns`, or else the daemon's. `release` returns Docker's major version, or 0 if that is unknown. */
+/**
+ * Returns the DNS servers that Docker's resolver queries from the container's namespace.
+ * @param chosen the container's `--dns`, or else the daemon's
+ * @param release returns Docker's major version, or 0 if that is unknown
+ */
 export async function serversAskedInside(
   chosen: readonly unknown[],
   release: () => Promise<number>,
 ): Promise<readonly string[]> {
   if (chosen.length > 0) return withoutLoopback(chosen);
   const listed = serversIn(resolvConf);
-  // Docker looks behind systemd-resolved.
-  const ofHost = listed.join() === "127.0.0.53" ? [...listed, ...serversIn(resolvedConf)] : listed;
+  // If the host lists only systemd-resolved's stub, Docker uses the upstream servers of systemd-resolved.
+  const isStubOnly = listed.length === 1 && listed[0] === "127.0.0.53";
+  const ofHost = isStubOnly ? [...listed, ...serversIn(resolvedConf)] : listed;
   if (ofHost.length === 0) return fallback;
   return (await release()) >= asksFromHostSince ? [] : withoutLoopback(ofHost);
 }
 
 export function withoutLoopback(servers: readonly unknown[]): readonly string[] {
-  return servers.flatMap((one) => parseIp(String(one)) ?? []).filter((ip) => !isLoopback(ip));
+  return servers.flatMap((server) => parseIp(String(server)) ?? []).filter((ip) => !isLoopback(ip));
 }

@@ -1,8 +1,9 @@
 /**
- * The test packets that `weave doctor` and `weave trace` have announced, so that they do not become flows (decision 0177). Pure.
+ * The test packets that `weave doctor` and `weave trace` have announced, so that they do not become flows
+ * (features/flows/README.md#the-weeks-record). Pure.
  *
- * Nothing in a packet marks it as a probe, because a container could copy that. An announcement excuses a few small packets between
- * two addresses, to one port. If the kernel counts more, they all are a flow.
+ * Nothing in a packet marks it as a probe, because a container could copy the mark. Instead, an announcement exempts a
+ * few small packets between two addresses, to one port. If the kernel counts more, all of them are reported as a flow.
  */
 import type { Millis } from "../../base/time.ts";
 import { FairTable } from "./fair-table.ts";
@@ -10,34 +11,45 @@ import { type CountedFlow, type FlowKey, isReturn, textOfKey } from "./flow-coun
 
 interface Allowance {
   readonly at: Millis;
-  /** The client's packets that are still excused: those that open a TCP connection, and all others. */
+  /** How many more of the client's packets are exempt. `openings` counts TCP SYNs, and `others` all other packets. */
   openings: number;
   others: number;
 }
 
 const IPPROTO_TCP = 6;
-/** A TCP client repeats its SYN, and a bridge counts a flooded frame for each port. */
+/** The SYNs allowed per TCP probe. A client retransmits its SYN, and a bridge counts a flooded frame for each port. */
 const tcpOpenings = 8;
-/** A connection without data needs these for the handshake, a greeting of the server, and its end. */
+/** The other packets allowed per TCP probe: to finish the handshake, acknowledge a server's greeting, and close. */
 const tcpOthers = 4;
-/** A probe has no data, so its packets are no larger than these, after the IP header: a SYN with its options, and an ACK with timestamps. */
+/**
+ * The maximum size of a probe's packets after the IP header. A probe has no payload, so these are the sizes of a SYN
+ * with its options and of an ACK with timestamps.
+ */
 const bytesMax = { opening: 40, other: 32 };
 /** A probe is sent within this time after its announcement. */
 const sentWithinMs: Millis = 10_000;
-/** The server may close the connection much later, until the client has forgotten it after a minute. */
+/**
+ * How long an announcement is kept. The server may close the probe's connection late, and the client's kernel responds
+ * until it forgets the connection after a minute.
+ */
 const keptMs: Millis = 75_000;
-/** Announcements for one key add up to this many, so that a host cannot save them up for a long connection. */
+/**
+ * The allowances of repeated announcements for one flow add up to at most this many probes, so that a host cannot
+ * accumulate them to hide a long connection.
+ */
 const repeatsMax = 4;
 const keysMax = 2_048;
 
 export class AnnouncedProbes {
   readonly #allowances = new FairTable<Allowance>(keysMax);
 
-  /** `host`: the id of the host that sends the probe. */
+  /** Registers an announced probe. `host` is the id of the host that sends the probe. */
   add(now: Millis, host: string, probe: FlowKey): void {
     const key = textOfKey(probe);
     const before = this.#allowances.get(key);
-    const [openings, others] = probe.protocol === IPPROTO_TCP ? [tcpOpenings, tcpOthers] : [0, 1];
+    const isTcp = probe.protocol === IPPROTO_TCP;
+    const openings = isTcp ? tcpOpenings : 0;
+    const others = isTcp ? tcpOthers : 1;
     const allowance = {
       at: now,
       openings: Math.min(repeatsMax * openings, (before?.openings ?? 0) + openings),
@@ -46,12 +58,16 @@ export class AnnouncedProbes {
     this.#allowances.set(key, allowance, { owner: host, size: 1, isMinor: false });
   }
 
-  /** `grown`: the packets of one key since the last reading. Returns whether they all belong to probes, and uses up their allowance. */
+  /**
+   * Returns whether all new packets of a flow belong to announced probes, and deducts them from the flow's allowance.
+   * @param grown the increase of the flow's counters since the last reading
+   */
   excuse(key: string, grown: readonly CountedFlow[]): boolean {
     const allowance = this.#allowances.get(key);
     if (allowance === undefined) return false;
     const sent = grown.filter((counted) => !isReturn(counted));
-    // For a few seconds after br_netfilter was switched on, both tables count a packet.
+    // For a few seconds after br_netfilter is switched on, the nftables tables of both families count the same packet.
+    // So take the maximum over the tables, not the sum.
     const tables = [...Map.groupBy(sent, ({ family }) => family).values()];
     const packetsThat = (isWanted: (counted: CountedFlow) => boolean) =>
       Math.max(0, ...tables.map((all) => all.filter(isWanted).reduce((sum, { packets }) => sum + packets, 0)));
@@ -63,7 +79,7 @@ export class AnnouncedProbes {
     return isProbe;
   }
 
-  /** Call it after a reading. */
+  /** Removes old announcements. Call this method after the kernel's counters have been read. */
   expire(now: Millis): void {
     for (const [key, { at }] of this.#allowances.entries()) if (at + keptMs < now) this.#allowances.delete(key);
   }
@@ -73,7 +89,7 @@ function isTcpOpening({ protocol, kind }: CountedFlow): boolean {
   return protocol === IPPROTO_TCP && kind !== "sent";
 }
 
-/** Whether the client's packets came in time for a probe that was announced at `at`, and had no data. */
+/** Whether the client's packets carried no data, and came soon enough after a probe's announcement at time `at`. */
 function fitsProbe(counted: CountedFlow, at: Millis): boolean {
   const { client, protocol, packets, bytes, lastAt } = counted;
   const isLaterSegment = protocol === IPPROTO_TCP && !isTcpOpening(counted);

@@ -1,20 +1,23 @@
 /**
- * A table of limited size that its owners share with max-min fairness: when it is full, the owner that uses the most loses an entry.
- * So an owner can use all free room, but cannot take any from an owner that has less. Pure.
+ * A table of limited size that its owners share with max-min fairness: when it is full, the owner that uses the most
+ * loses an entry. So an owner can use all free room, but cannot take any from an owner that has less. Pure.
  */
 import { getOrCreate } from "../../base/maps.ts";
 
 export interface Claim {
   readonly owner: string;
-  /** In the unit of the table's capacity. */
+  /** The size of the entry, in the same unit as the table's capacity. */
   readonly size: number;
-  /** An owner loses its minor entries first. Among equals it loses the one that was set longest ago. */
+  /**
+   * Whether the entry is evicted before the owner's other (major) entries. Among minor entries, as among major ones,
+   * the entry that was set longest ago goes first.
+   */
   readonly isMinor: boolean;
 }
 
 interface Share {
   size: number;
-  /** Keys, in the order in which they were last set. */
+  /** The keys of the owner's minor and major entries, each in the order in which they were last set. */
   readonly minor: Set<string>;
   readonly major: Set<string>;
 }
@@ -38,12 +41,15 @@ export class FairTable<Value> {
     return this.#entries.get(key)?.value;
   }
 
-  /** In the order in which they were last set. */
+  /** Returns all entries, in the order in which they were last set. */
   entries(): readonly (readonly [key: string, value: Value])[] {
     return Array.from(this.#entries, ([key, { value }]) => [key, value]);
   }
 
-  /** Returns the values that were removed to make room, which may include the new one. O(owners) for each of these. */
+  /**
+   * Sets an entry, and returns the values evicted to make room, which may include the new value. O(owners) per
+   * eviction.
+   */
   set(key: string, value: Value, claim: Claim): readonly Value[] {
     this.delete(key);
     const share = getOrCreate(this.#shares, claim.owner, () => ({
@@ -71,7 +77,10 @@ export class FairTable<Value> {
     this.#entries.delete(key);
   }
 
-  /** `growing` loses a tie. */
+  /**
+   * Evicts one entry of the owner that uses the most room. In a tie it chooses `growing`, the owner that has just added
+   * an entry.
+   */
   #evict(growing: Share): Value {
     let largest = growing;
     for (const share of this.#shares.values()) if (share.size > largest.size) largest = share;

@@ -1,7 +1,8 @@
 /**
- * Connections of this host's containers. The kernel counts them (`flow-counters.ts`). The router reads its counters once a minute, for
- * each request, and when an address or the policies' rules change, so that one reading does not mix the packets before and after.
- * Each reading goes to the table of the last hour, and to the week's record.
+ * Records the connections of this host's containers. The kernel counts their packets (`flow-counters.ts`). The router
+ * reads the counters once a minute and for each API request. It also reads them when an address changes hands or the
+ * policy rules change, so that one reading does not mix packets from before and after the change. Each reading goes to
+ * the table of the last hour, and to the record of the last week.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { apiError } from "../../api/error.ts";
@@ -17,10 +18,10 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { FlowInput, FlowOutput } from "../../gossip/survey/survey-types.ts";
 import type { AnnouncedProbe, PageQuestion } from "../../gossip/survey/wire.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { dnsPort, serverPorts } from "../../host/dns-ports.ts";
-import type { Task } from "../../host/periodic.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
 import { coalesced, oneAtATime } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Judge } from "../policy/judge.ts";
@@ -37,16 +38,19 @@ import { readRecordFile, removeRecordFile, writePauseMs, writeRecordFile } from 
 import { dnsNameText, linesOf } from "./recorded-lines.ts";
 import { WeekRecord } from "./week-record.ts";
 
-/** Well within the time for which the kernel remembers a flow. */
+/** How often the kernel's counters are read. This is well within the time for which the kernel remembers a flow. */
 const readEveryMs: Millis = 60_000;
 const paceMs: Millis = 2_000;
 const keepEveryMs: Millis = 300_000;
 const freshMs: Millis = 1_000;
-/** The pause after a reading for a change, and its part for each counter. It limits their cost to a few percent of a processor. */
+/**
+ * The fixed part of the pause after a reading that a change has triggered. A further part is added for each counter.
+ * The pause limits the cost of these readings to a few percent of a processor.
+ */
 const pauseMs: Millis = 100;
 const pausePerCounterMs: Millis = 0.5;
 const shownMax = 1_000;
-/** The names under which one connection is recorded. A container can get one address for thousands. */
+/** The maximum number of DNS names recorded for one connection. Thousands of names can resolve to the same address. */
 const namesMax = 8;
 
 interface Deps extends HoldersDeps, Pick<FeatureContext, "event" | "clock" | "present" | "settings"> {
@@ -56,7 +60,7 @@ interface Deps extends HoldersDeps, Pick<FeatureContext, "event" | "clock" | "pr
   resolvedNames(containerId: string, address: string): readonly string[];
   /** The TCP port at which hosts probe the gateways of routes. */
   readonly gatewayProbePort: number;
-  /** The path of the week's record. */
+  /** The path of the file that stores the flows of the last week. */
   readonly file: string;
 }
 
@@ -73,7 +77,7 @@ export class HostFlows {
     "GET /v1/flows/week": ({ hosts = "self", ends }) => this.week(hosts, ends),
     "POST /v1/flows/probes": ({ probes }) => this.#announce(probes),
   };
-  /** Feeds the survey. The router sets it. */
+  /** Sends a message to other hosts by the survey protocol, in which hosts query each other. The router sets this. */
   survey = (_input: FlowInput): void => {};
   readonly #deps: Deps;
   readonly #isCounting: boolean;
@@ -96,11 +100,11 @@ export class HostFlows {
     await sleep(pauseMs + pausePerCounterMs * this.#reader.counters, undefined, { ref: false });
   });
   readonly #serializeWrites = oneAtATime();
-  /** The policies that were in force since the last reading, oldest first. */
+  /** A verdict function for each version of the policies that was in force since the last reading, oldest first. */
   #judges: readonly { readonly since: Millis; readonly judge: Judge }[] = [{ since: 0, judge: () => unjudged }];
-  /** As in `FlowCounts`, at the last reading. */
+  /** The value of `FlowCounts.lost` at the last reading of the kernel's counters. */
   #lost = 0;
-  /** The record has the file's content, and no later router has started, so this one may replace the file. */
+  /** Whether this router may overwrite the record's file: it has loaded the file, and no later router has started. */
   #ownsFile = false;
   #writtenAt: Millis | undefined;
   /** Why the file could not be read, written or removed. */
@@ -132,7 +136,7 @@ export class HostFlows {
     await this.#reader.begin();
   }
 
-  /** Writes the record with the last packets, before the router ends. Never fails. */
+  /** Reads the counters a last time and writes the week's record to disk, before the router exits. Never fails. */
   async end(): Promise<void> {
     if (this.#reader.problem === "")
       await this.#reader.readLast().catch(() => ignoreError("last-flows-are-not-watched"));
@@ -145,13 +149,13 @@ export class HostFlows {
     return this.#fileProblem === undefined ? [] : [this.#fileProblem];
   }
 
-  /** New rules of policies are in force. */
+  /** Notes that new policy rules are in force. `judge` gives the verdicts for flows from now on. */
   enforced(judge: Judge): void {
     this.#judges = [...(this.#reader.problem === "" ? this.#judges : []), { since: performance.now(), judge }];
     void this.#readForChange();
   }
 
-  /** The label `weave.egress` refused a container's DNS query for this name. */
+  /** Records a denied flow for a container's DNS query that its label `weave.egress` has refused. */
   refusedName(row: EndpointRow, name: string): void {
     if (this.#reader.problem !== "") return;
     const now = performance.now();
@@ -172,20 +176,27 @@ export class HostFlows {
     this.#week.add(recordedView(flow, now));
   }
 
-  /** Takes a message of another host. */
+  /**
+   * Handles a message from another host: a page of that host's recorded flows, a request for a page of this host's
+   * flows, or the announcement of a test packet (probe).
+   */
   surveyed(output: FlowOutput): void {
     if (output.kind === "flow-page-received") this.#others.received(output.host, output.page);
     else if (output.kind === "flow-page-wanted")
       this.#answer(output.host, output.question).catch(() => ignoreError("flow-page-is-asked-again"));
     else {
-      // A host can excuse only the packets of its own addresses.
+      // A host may announce probes only from its own addresses, so that it cannot hide the flows of other hosts.
       const sender = this.#deps.host(output.host)?.id;
       const { client } = keyOf(output.probe);
       if (sender !== undefined && this.#holders.now(client)?.host === sender) this.#expect(sender, output.probe);
     }
   }
 
-  /** The flows of the last hour, or the `limit` busiest. `ends`: as in `hasEnd`. @throws FLOWS_NOT_COUNTED */
+  /**
+   * Returns the flows of the last hour, at most the `limit` busiest.
+   * @param ends if not empty, selects flows by their client or server (see `hasEnd`)
+   * @throws FLOWS_NOT_COUNTED
+   */
   async busiest(limit: number, ends: readonly string[] = []): Promise<FlowsView> {
     await this.#readIfCounting();
     const { problem, beganAt } = this.#reader;
@@ -197,7 +208,10 @@ export class HostFlows {
     return { flows: shown, omitted, missed: this.#table.missed, countedMs: Math.round(now - beganAt) };
   }
 
-  /** The distinct connections that this host, or all hosts, have recorded. It may take 50 s. `ends`: as in `hasEnd`. */
+  /**
+   * Returns the distinct connections of the last week that this host, or all hosts, have recorded. It may take 50 s.
+   * @param ends if not empty, selects flows by their client or server (see `hasEnd`)
+   */
   async week(whose: "self" | "all", ends: readonly string[] = []): Promise<FlowRecordsView> {
     const { self, mac } = this.#deps;
     const others = whose === "all" ? this.#deps.hosts().filter(({ key }) => key !== self) : [];
@@ -210,7 +224,8 @@ export class HostFlows {
   }
 
   async #page(after: string, bytesMax?: number) {
-    // The cached reading may lack a connection that the user has just made, and a policy would then refuse it.
+    // Read the counters afresh for the first page. The cached reading may lack a connection that the user has just
+    // made, and a policy suggested from the record would then deny that connection.
     if (after === "" && this.#isCounting) await this.#reader.read();
     const isOff = this.#reader.problem !== "";
     const { flows, next } = isOff ? { flows: [], next: undefined } : this.#week.page(Date.now(), after, bytesMax);
@@ -239,7 +254,7 @@ export class HostFlows {
     if (this.#reader.problem === "") this.#probes.add(performance.now(), sender, keyOf(probe));
   }
 
-  /** The host that has an address, or the gateway to it. */
+  /** Returns the host that has the address, or else the gateway of the most specific route to the address. */
   #hostAt(address: string): PeerKey | undefined {
     const id = this.#holders.now(address)?.host;
     if (id !== undefined) return this.#deps.hosts().find((host) => host.id === id)?.key;
@@ -253,7 +268,9 @@ export class HostFlows {
   }
 
   #take({ counts, beganAt, weight, watchedMs, hasSkippedDatagrams }: Reading): void {
-    const [now, week, { mac }] = [performance.now(), this.#week, this.#deps];
+    const now = performance.now();
+    const week = this.#week;
+    const { mac } = this.#deps;
     const past: Past = {
       ends: this.#holders.endsFinder((client, address) => this.#nameOf(client, address)),
       decision: (flow, time) => {
@@ -265,7 +282,7 @@ export class HostFlows {
         this.#probes.excuse(key, grown),
     };
     week.advance(watchedMs);
-    // The hosts of the ends record the flows that only pass through this one.
+    // Flows that only pass through this host are not recorded here. The hosts of their client and server record them.
     for (const flow of this.#table.take(now, counts, weight, past))
       if (flow.from.host === mac || flow.to.host === mac) this.#record(flow, now);
     this.#probes.expire(now);
@@ -290,14 +307,16 @@ export class HostFlows {
   }
 
   /**
-   * Packets do not show which of the names of an address the client meant. So an answered connection is recorded under each,
-   * or a suggested allowlist would refuse the queries for the others.
+   * Adds a flow to the week's record. If several DNS names resolved to the server's address, the packets do not show
+   * which name the client meant. So an answered connection is recorded under each name. Otherwise a suggested allowlist
+   * would refuse the queries for the other names.
    */
   #record(flow: Flow, now: Millis): void {
-    const [{ from, to, answered }, view] = [flow, recordedView(flow, now)];
+    const { from, to, answered } = flow;
+    const view = recordedView(flow, now);
     if (to.type === "name" && answered && from.id !== undefined && to.address !== null) {
       const names = this.#deps.resolvedNames(from.id, to.address);
-      for (const name of names.slice(0, namesMax).filter((other) => other !== to.name))
+      for (const name of names.slice(0, namesMax).filter((candidate) => candidate !== to.name))
         this.#week.add({ ...view, to: { ...view.to, name: dnsNameText(name) } });
       if (names.length > namesMax)
         this.#week.miss(
@@ -307,7 +326,11 @@ export class HostFlows {
     this.#week.add(view);
   }
 
-  /** A container gains nothing by imitating these: only weave's DNS server has those ports, and only hosts have hosts' addresses. */
+  /**
+   * Whether a flow is weave's own traffic: a query to its DNS server, or a host's probe of a gateway. A container
+   * cannot hide traffic this way, because only weave's DNS server has these ports, and only hosts have hosts'
+   * addresses.
+   */
   #isOwnService({ client, server, protocol, port }: FlowKey): boolean {
     if (server === linkLocalAddress) return port === dnsPort || serverPorts.includes(port ?? 0);
     const isHost = (address: string) => this.#deps.directory.at(address)?.kind === "host";
@@ -315,8 +338,9 @@ export class HostFlows {
   }
 
   /**
-   * Before Docker 28, and with `--dns`, Docker's resolver asks its servers from inside the container, which policies always permit.
-   * A server that may be a container needs a policy that admits the queries, so those stay flows.
+   * Whether a flow is a query of Docker's resolver, which is not reported. Before Docker 28, and with `--dns`, that
+   * resolver sends its queries from inside the container, and egress policies always permit them. Queries to a server
+   * that may be a container are still reported, because that server needs a policy that admits them.
    */
   #isResolverQuery(flow: CountedFlow, past: Past): boolean {
     const { server, port, lastAt } = flow;
@@ -345,7 +369,10 @@ export class HostFlows {
     await this.#serializeWrites(() => this.#useFile("write", () => writeRecordFile(this.#deps.file, text)));
   }
 
-  /** The record is not worth a router that fails to start or to end. */
+  /**
+   * Runs an operation on the record's file. A failure is only a warning: it must not keep the router from starting or
+   * stopping.
+   */
   async #useFile(verb: string, work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -358,8 +385,9 @@ export class HostFlows {
   }
 }
 
-/** As the kernel counts the probe. */
+/** Returns the flow key under which the kernel will count the probe's packets. */
 function keyOf({ from, to, protocol, port }: AnnouncedProbe): FlowKey {
-  const [client, server] = [parseIp(from) ?? from, parseIp(to) ?? to];
+  const client = parseIp(from) ?? from;
+  const server = parseIp(to) ?? to;
   return { client, server, protocol: protocolNumber(protocol, to), port: protocol === "icmp" ? undefined : port };
 }

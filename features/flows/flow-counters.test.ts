@@ -1,7 +1,7 @@
 /** The kernel counts the flows between containers on a bridge: initiator, replies and duration. */
 
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { namePrefix } from "../../host/attachment.ts";
+import { namePrefix } from "../../host/containers/attachment.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { type CountedFlow, countFlows, endCountingFlows, hookFlows, isReturn } from "./flow-counters.ts";
 import type { Counting } from "./flow-rules.ts";

@@ -1,6 +1,6 @@
 /**
- * Which addresses communicate on this host, as the kernel counts it (`flow-rules.ts`). The sections are ours alone, and
- * without them packets pass as before.
+ * Installs the nftables rules that count flows on this host (`flow-rules.ts`), and reads their counters. No other
+ * feature uses these rules, and removing them does not change which packets pass.
  */
 
 import type { Millis } from "../../base/time.ts";
@@ -14,20 +14,23 @@ import { excessSets } from "./spare-rules.ts";
 export interface FlowKey {
   readonly client: string;
   readonly server: string;
-  /** As in the IP header. */
+  /** The protocol number, as in the IP header. */
   readonly protocol: number;
-  /** The server's; undefined where the protocol has none, and for the later fragments of a packet. */
+  /** The server's port. Undefined for a protocol without ports, and for the later fragments of a packet. */
   readonly port: number | undefined;
 }
 
 export interface CountedFlow extends FlowKey {
   readonly kind: Kind;
-  /** The family of the table that counted it. */
+  /** The family of the nftables table that counted the flow. */
   readonly family: Table["family"];
-  /** Counted since the kernel first saw this flow in that table. */
+  /** The number of packets since the kernel first saw this flow in that table. */
   readonly packets: number;
   readonly bytes: number;
-  /** The time of its last packet, or in a spare set of its first, by `performance.now`. */
+  /**
+   * The time of the flow's last packet, by `performance.now`. A spare (overflow) set knows only the first packet's
+   * time.
+   */
   readonly lastAt: Millis;
 }
 
@@ -35,9 +38,11 @@ export interface FlowCounts {
   readonly flows: readonly CountedFlow[];
   /** Packets that were not counted because a set was full. */
   readonly missed: number;
-  /** Packets whose connections may be missing altogether, and whose clients are unknown. */
+  /** The uncounted packets of which no set shows even the client. Their connections may be missing altogether. */
   readonly lost: number;
-  /** The clients that opened too many connections for the spare sets, and when they last did. */
+  /**
+   * The clients that opened connections too fast for the spare (overflow) sets, each with the last time that happened.
+   */
   readonly excessive: readonly { readonly client: string; readonly lastAt: Millis }[];
 }
 
@@ -48,7 +53,10 @@ export function textOfKey({ client, server, protocol, port }: FlowKey): string {
   return `${client} ${server} ${protocol} ${port}`;
 }
 
-/** Begins to count, or changes which packets count. The counters stay. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Starts counting flows, or changes which packets are counted. Existing counters are kept.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export function hookFlows(counting: Counting, netns?: string): Promise<void> {
   return kernelOf(netns).set("flows", { tables: flowRules(counting) });
 }
@@ -57,7 +65,7 @@ export function endCountingFlows(netns?: string): Promise<void> {
   return kernelOf(netns).set("flows", { tables: flowTables.map((table) => ({ ...table, chains: [] })) });
 }
 
-/** Undefined: nothing counts; others flush a host's rules. */
+/** Reads all flow counters. Returns undefined if the rules are missing, as after another program has flushed them. */
 export async function countFlows(netns?: string): Promise<FlowCounts | undefined> {
   const counts = { flows: [] as CountedFlow[], missed: 0, lost: 0, excessive: [] as FlowCounts["excessive"][number][] };
   for (const table of flowTables) {
@@ -90,7 +98,7 @@ function renewedAt(now: Millis, remainingMs = 0): Millis {
   return now - Math.max(0, timeoutMs - remainingMs);
 }
 
-/** Multicast and broadcast, which have no single receiver. */
+/** Whether the address is a multicast or broadcast address, which has no single receiver. */
 function isGroup(address: string): boolean {
   return /^(22[4-9]|23\d|255)\.|^ff[0-9a-f]{2}:/.test(address);
 }

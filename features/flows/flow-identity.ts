@@ -1,18 +1,26 @@
-/** When two flows are the same connection, although addresses and container ids have changed. Pure. */
+/**
+ * Decides when two flows are the same connection, even if addresses and container ids have changed. The module is pure.
+ */
 import type { FlowEndView, FlowView } from "../../api/mesh-map.ts";
 import type { Labels } from "../../api/policy-types.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import { composeService } from "../../host/container-labels.ts";
+import { composeService } from "../../host/runtimes/container-labels.ts";
 
 export type Connection = Pick<FlowView, "from" | "to" | "protocol" | "port" | "verdict">;
 
-/** Kubernetes' controllers and Swarm give each instance or revision other values of these labels, and also another name. */
+/**
+ * Matches the labels whose values Kubernetes' controllers and Docker Swarm change for each instance or revision of a
+ * service. The containers that have these labels also get a new name each time.
+ */
 const instanceLabel =
   /^(pod-template-(hash|generation)|controller-(revision-hash|uid)|job-name|batch\.kubernetes\.io\/.*|com\.docker\.swarm\.(task(\..*)?|service\.id))$/;
 
 const services = new WeakMap<Labels, { readonly labels: string; readonly isReplicated: boolean }>();
 
-/** The replicas and successors of a service on one host have the same identity. Other containers are told apart by their names too. */
+/**
+ * Returns a key that identifies a flow's client or server over time. The replicas and successors of a service on one
+ * host get the same key. For other containers the name is part of the key.
+ */
 export function identityOf({ type, host, name, address, namespace, labels }: FlowEndView): string {
   if (labels === undefined) return JSON.stringify([type, host, name ?? address]);
   const service = getOrCreate(services, labels, () => {
@@ -27,7 +35,10 @@ export function connectionKeyOf({ from, to, protocol, port, verdict }: Connectio
   return [identityOf(from), identityOf(to), protocol, port, verdict === "denied"].join(" ");
 }
 
-/** The end whose share of a table the connection uses: the client, unless it is outside the mesh and can have any address. */
+/**
+ * Returns the end that a connection is charged to when a flow table shares its room fairly. That is the client, unless
+ * the client is outside the mesh and so can use any number of addresses. Then it is the server.
+ */
 export function ownerOf({ from, to }: Pick<Connection, "from" | "to">): FlowEndView {
   return from.type === "container" || from.type === "host" ? from : to;
 }

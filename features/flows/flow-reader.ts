@@ -1,9 +1,13 @@
-/** Keeps the kernel counting, and reads its counters. On a busy host it counts only a sample of the packets (decision 0023). */
+/**
+ * Keeps the kernel's rules for counting flows installed, and reads their counters. On a busy host only a sample of the
+ * packets is counted (features/flows/README.md#counting-flows).
+ */
 import { setTimeout as sleep } from "node:timers/promises";
+import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { countAttachedPackets } from "../../host/attachment.ts";
-import { areBridgedFramesFiltered } from "../../host/bridged-frames.ts";
+import { countAttachedPackets } from "../../host/containers/attachment.ts";
+import { areBridgedFramesFiltered } from "../../host/devices/bridged-frames.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { FeatureContext } from "../feature.ts";
 import { countFlows, endCountingFlows, type FlowCounts, hookFlows, isSpare } from "./flow-counters.ts";
@@ -14,11 +18,11 @@ export interface Reading {
   readonly counts: FlowCounts;
   /** When the reading began. */
   readonly beganAt: Millis;
-  /** Each packet that was counted since the last reading represents this many. */
+  /** The sampling factor: each packet that was counted since the last reading represents this many packets. */
   readonly weight: number;
-  /** The time since the last reading for which the counts are whole. */
+  /** For how much of the time since the last reading the counts are complete. */
   readonly watchedMs: Millis;
-  /** The kernel did not look at all switched datagrams in that time. */
+  /** Whether some bridged UDP or SCTP datagrams were not examined since the last reading. */
   readonly hasSkippedDatagrams: boolean;
 }
 
@@ -28,14 +32,14 @@ interface Deps extends Pick<FeatureContext, "event"> {
   take(reading: Reading): void;
 }
 
-/** Counting every packet at this rate takes one percent of a processor. */
+/** The packets per second above which the host samples. Counting every packet at this rate takes 1% of a processor. */
 const allCountedMax = 20_000;
-/** On a busy host, all packets are counted only for this long after each call of `pace`. */
+/** The length of a sample. On a busy host, all packets are counted only for this long after each call of `pace`. */
 const sampleMs: Millis = 150;
 const IPPROTO_TCP = 6;
 
 export class FlowReader {
-  /** Why nothing is counted. Empty: the kernel counts. */
+  /** The reason why no flows are counted. The string is empty while the kernel counts. */
   problem = "the router is launched with --flows off";
   /** When the counting began, or resumed after a failure. */
   beganAt: Millis = 0;
@@ -44,13 +48,13 @@ export class FlowReader {
   readonly #deps: Deps;
   readonly #serialize = oneAtATime();
   #host: Omit<Counting, "packets"> = { switched: versions, range: "" };
-  /** The packets that the kernel counts outside the samples. */
+  /** Which packets the kernel currently counts. On a busy host it counts all packets only during a sample. */
   #packets: Counting["packets"] = "all";
   #readAt: Millis = 0;
   /** When the last sample ended. */
   #sampledAt: Millis = 0;
   #passed: { readonly at: Millis; readonly packets: number } | undefined;
-  /** The sum of the main counters of switched datagrams, at the last reading. */
+  /** The total number of bridged non-TCP packets in the main sets at the last reading. */
   #datagrams = 0;
   #hasManyDatagrams = false;
   #hasSkippedDatagrams = false;
@@ -60,7 +64,7 @@ export class FlowReader {
     this.#deps = deps;
   }
 
-  /** Begins with empty counters. A failure becomes the `problem`. */
+  /** Starts counting with empty counters. A failure is stored in `problem` and not thrown. */
   async begin(): Promise<void> {
     if (this.#hasEnded) return;
     try {
@@ -74,23 +78,29 @@ export class FlowReader {
       const { message } = error as Error;
       if (message !== this.problem) this.#deps.event(event("warn", "flows-not-counted", { reason: message }));
       this.problem = message;
-      // The kernel may lack an option permanently, so the reconciler must not retry.
+      // Withdraw the rules. The kernel may permanently lack an option that they need, so the reconciler must not retry.
       await endCountingFlows();
     }
   }
 
-  /** Passes a reading to `take`. @throws HOST_NFTABLES_REFUSED */
+  /** Reads the kernel's counters, and passes the result to the callback `take`. @throws HOST_NFTABLES_REFUSED */
   read(): Promise<void> {
     return this.#serialize(() => this.#take());
   }
 
-  /** As `read`, but no later call changes the kernel's rules. */
+  /**
+   * Reads the counters a last time, before the router exits. Afterwards this object no longer changes the kernel's
+   * rules.
+   */
   readLast(): Promise<void> {
     this.#hasEnded = true;
     return this.read();
   }
 
-  /** Call it every few seconds. On a busy host, it counts the packets of a short time as a sample of all (RFC 5475, 5.1). */
+  /**
+   * Measures the host's packet rate, and switches between counting all packets and sampling. On a busy host each call
+   * counts the packets of a short interval as a sample (RFC 5475, 5.1). Call this method every few seconds.
+   */
   async pace(): Promise<void> {
     if (this.problem !== "") return;
     const passed = { at: performance.now(), packets: countAttachedPackets() };
@@ -99,7 +109,7 @@ export class FlowReader {
     if (before === undefined) return;
     const perSecond = (1_000 * (passed.packets - before.packets)) / (passed.at - before.at);
     const isSampling = this.#packets !== "all";
-    // Hysteresis, so that the mode does not change at each check.
+    // The threshold for leaving sampling is lower (hysteresis), so that the mode does not change at each check.
     const isBusy = perSecond > (isSampling ? allCountedMax / 2 : allCountedMax);
     if (!(await this.#hasHostChanged()) && !isBusy && !isSampling) return;
     await this.#serialize(async () => {
@@ -111,7 +121,7 @@ export class FlowReader {
     const before = this.#host;
     const areFiltered = await Promise.all(versions.map(areBridgedFramesFiltered));
     this.#host = { switched: versions.filter((_, at) => !areFiltered[at]), range: this.#deps.range() };
-    return this.#host.switched.join() !== before.switched.join() || this.#host.range !== before.range;
+    return !areSameItems(this.#host.switched, before.switched) || this.#host.range !== before.range;
   }
 
   async #count(packets: Counting["packets"]): Promise<void> {
@@ -138,7 +148,7 @@ export class FlowReader {
     const beganAt = performance.now();
     const counts = await countFlows();
     if (counts === undefined) return this.begin();
-    // The kernel has forgotten the flows that ended earlier.
+    // The counts cover at most the sets' timeout, because the kernel has forgotten the flows that ended before that.
     const watchedMs = Math.min(timeoutMs, beganAt - this.#readAt);
     this.#readAt = beganAt;
     this.counters = counts.flows.length;

@@ -1,18 +1,20 @@
 /**
- * The rules that count which addresses communicate: elements that packets create themselves, with counters, keyed by
- * client, server, protocol and the server's port. Each packet counts once, with the addresses of the real ends: after destination NAT
- * and before source NAT. The hooks of IP count all that they see, and the bridge only the frames that it switches past them.
+ * The nftables rules that count flows. Packets add elements with counters to dynamic sets, keyed by client, server,
+ * protocol and server port. Each packet is counted once, with its real addresses: after destination NAT and before
+ * source NAT. The IP hooks count all packets that they see, and the bridge counts only the frames that bypass them.
  *
- * For the hooks of IP, connection tracking knows the server. For the bridge it is the end whose port is below the range of clients'
- * ports (Linux: 32768 on). Where both ports are above or below it, `services` remembers the end that received the first packet.
+ * In the IP hooks, connection tracking tells which end is the server. In the bridge, the server is the end whose port
+ * is below the ephemeral range (on Linux from 32768). If both ports are above or both below that limit, the set
+ * `services` remembers the end that received the first packet.
  *
- * Where many packets pass, only the first packets of connections are counted for most of the time (decision 0023). These, and the
- * packets that find a set full, go to the spare sets (`spare-rules.ts`).
+ * On a busy host, only the first packets of connections are counted for most of the time
+ * (features/flows/README.md#counting-flows). These packets, and those for which a set is full, go to the spare
+ * (overflow) sets of `spare-rules.ts`.
  */
-import { namePrefix } from "../../host/attachment.ts";
-import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
+import { namePrefix } from "../../host/containers/attachment.ts";
+import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host/devices/bridge.ts";
+import { anyBridge, egressBridge } from "../../host/devices/network-devices.ts";
 import { type ChainSpec, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
-import { anyBridge, egressBridge } from "../../host/network-devices.ts";
 import { accept, counter, counterNamed, goto, match, type Rule, set, update } from "../../host/nftables/rules.ts";
 import type { Selector } from "../../host/nftables/selectors.ts";
 import {
@@ -35,18 +37,21 @@ const clientPorts = 32_768;
 const protocolsWithPorts = ["tcp", "udp", "sctp"];
 
 export interface Counting {
-  /** The versions of IP whose bridged frames do not pass the hooks of IP. */
+  /**
+   * The IP versions whose bridged frames bypass the IP hooks (br_netfilter is off), and so are counted in the bridge.
+   */
   readonly switched: readonly Version[];
   /** The mesh's IPv4 range, as a prefix. */
   readonly range: string;
   /**
-   * `openings`: only the packets that begin a connection or first answer it, all packets without ports, and all switched datagrams, because the bridge cannot tell
-   * the first of these. `tracked openings`: without those datagrams.
+   * Which packets are counted. `openings` counts the packets that open a connection or first answer it, and all packets
+   * without ports. It also counts all bridged datagrams, because the bridge cannot recognize the first of a flow.
+   * `tracked openings` is the same without these bridged datagrams.
    */
   readonly packets: "all" | "openings" | "tracked openings";
 }
 
-/** How connection tracking tells the kind of a packet with ports. */
+/** For each kind of packet with ports, the connection tracking matches that recognize it. */
 const trackedKinds = [
   ["returned", [match("ct direction", "==", "reply")]],
   ["sent", [match("ct state", "==", "established"), match("ct direction", "==", "original")]],
@@ -64,7 +69,7 @@ export function flowRules({ switched, range, packets }: Counting): readonly Tabl
   return flowTables.map((table) => {
     const isBridge = table.family === "bridge";
     const counted = (isBridge ? switched : versions).map((version) => [isVersion(version), goto(`counted${version}`)]);
-    // Even an empty chain in a stage would cost each packet something.
+    // Install no hook chains if there is nothing to count, because even an empty chain costs time for each packet.
     const stages = counted.length === 0 ? [] : isBridge ? frameStages : packetStages;
     const chains = [
       ...versions.flatMap((version) => [
@@ -80,7 +85,10 @@ export function flowRules({ switched, range, packets }: Counting): readonly Tabl
 }
 
 const laterSegment: Rule = [match("tcp flags", "!=", "syn"), accept];
-/** Connection tracking confirms a connection after its first packet, and assures it after the handshake. */
+/**
+ * Rules that skip all but the first packets of a connection. Connection tracking marks a connection as confirmed after
+ * its first packet, and as assured after the handshake.
+ */
 const laterPackets: readonly Rule[] = [
   [match("ct status", "==", "assured"), accept],
   [
@@ -97,8 +105,8 @@ const countIpv4 = (kind: MainKind): Rule => [update(`${kind}4`, keysOf(4)[kind],
 const isUnicast = match("meta pkttype", "==", "host");
 
 /**
- * Count tracked TCP, UDP and SCTP of IPv4 in one rule each, because most packets are of this kind. If a set is full, the packet goes
- * on to the other chains, which take it to the spare sets.
+ * A fast path that counts tracked IPv4 packets of TCP, UDP and SCTP with a single rule, because most packets are of
+ * this kind. If a set is full, the packet continues to the other chains, which count it in the spare (overflow) sets.
  */
 const trackedShortcuts: readonly Rule[] = trackedKinds.map(([kind, isOfKind]) => [
   ...isOfKind,
@@ -109,14 +117,14 @@ const trackedShortcuts: readonly Rule[] = trackedKinds.map(([kind, isOfKind]) =>
 const isFromServer = [match("th sport", "<", clientPorts), match("th dport", ">=", clientPorts)];
 const isToServer = [match("th sport", ">=", clientPorts), match("th dport", "<", clientPorts)];
 
-/** As `trackedShortcuts`, for frames whose ports show which end is the server. */
+/** A fast path that counts bridged IPv4 frames with a single rule, if their ports show which end is the server. */
 const switchedShortcuts: readonly Rule[] = [
   [...isFromServer, match("meta l4proto", "==", protocolsWithPorts), ...countIpv4("returned")],
   [match("meta l4proto", "==", "udp"), ...isToServer, ...countIpv4("sent")],
   [match("tcp flags", "!=", "syn"), ...isToServer, ...countIpv4("sent")],
 ];
 
-/** The ports of containers, of other hosts, and of LANs. The frames of other bridges are not ours to count. */
+/** Counts the frames from bridge ports of containers, other hosts and LANs. Frames on other bridges are not counted. */
 const frameStages = stageChains({
   frame_accounting: [
     match("iifname", "==", `${namePrefix}*`),
@@ -134,17 +142,21 @@ function onOurBridges(field: "iifname" | "oifname", ...then: Rule): readonly Rul
 
 const packetStages = stageChains({
   input_accounting: onOurBridges("iifname", count),
-  // A flooded frame passes this stage once for each port.
+  // Count only unicast frames, because a flooded frame passes the forward hook once for each bridge port.
   forward_accounting: [
     [match("iifname", "==", overlayBridge), isUnicast, count],
     ...onOurBridges("iifname", isUnicast, count),
     ...onOurBridges("oifname", isUnicast, count),
   ],
-  // Forwarded packets have an incoming interface, and the gate's rules in the bridge have marked the bridged ones.
+  // Count only the host's own packets here. Bridged packets have `acceptedMark` from the bridge's rules, and the chain
+  // `own` skips forwarded packets, which have an incoming interface.
   output_accounting: [[match("meta mark &", "==", acceptedMark), accept], ...onOurBridges("oifname", goto("own"))],
 });
 
-/** The host's own packets are counted after source NAT, so a translated one gets the real ends from connection tracking. */
+/**
+ * The rules for packets that the host itself sends. They are counted after source NAT, so the real addresses of a
+ * translated packet are taken from connection tracking.
+ */
 const ownPacketRules: readonly Rule[] = [
   [match("meta iif", "!=", 0), accept],
   [match("fib saddr type", "!=", "local"), accept],
@@ -167,10 +179,15 @@ const ownPacketRules: readonly Rule[] = [
   [count],
 ];
 
-/** `isTracked`: connection tracking has seen the packets. `isAll`: the main sets count the packets with ports. */
+/**
+ * Builds the chains that classify and count the packets of one IP version.
+ * @param isTracked whether connection tracking has seen the packets
+ * @param isAll whether packets with ports are counted in the main sets, and not only in the spare (overflow) sets
+ */
 function countingChains(version: Version, isTracked: boolean, isAll: boolean): readonly ChainSpec[] {
   const ip = version === 4 ? "ip" : "ip6";
-  const [source, destination] = [`${ip} saddr`, `${ip} daddr`] as const;
+  const source = `${ip} saddr` as const;
+  const destination = `${ip} daddr` as const;
   const keys = keysOf(version);
   const name = (what: string) => `${what}${version}`;
   const tracked = trackedKinds.map(([kind, isOfKind]) => [...isOfKind, goto(name(kind))]);
@@ -188,7 +205,8 @@ function countingChains(version: Version, isTracked: boolean, isAll: boolean): r
     ...protocolsWithPorts.map((protocol) => [match("meta l4proto", "==", protocol), goto(name("ports"))]),
     [match(icmpType, "==", "echo-reply"), goto(name("answered"))],
     [match(icmpType, "==", "echo-request"), goto(name("portless"))],
-    // Errors and neighbour discovery are not connections, and policies do not judge them. Later fragments have no type.
+    // Skip all other ICMP. Errors and neighbour discovery are not connections, and policies do not apply to them. Later
+    // fragments are skipped too, because they have no ICMP type.
     [match("meta l4proto", "==", version === 4 ? "icmp" : "icmpv6"), accept],
     [goto(name("portless"))],
   ];

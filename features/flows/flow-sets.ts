@@ -1,34 +1,45 @@
-/** The kernel's sets and counters in which packets count themselves. `flow-rules.ts` fills them, and `flow-counters.ts` reads them. */
+/**
+ * The nftables sets and counters in which flows are counted. `flow-rules.ts` fills them, and `flow-counters.ts` reads
+ * them.
+ */
 import type { NamedSet } from "../../host/nftables/rules.ts";
 import type { Selector } from "../../host/nftables/selectors.ts";
 
-/** Elements of each set; one takes about 200 bytes of the kernel's memory. */
+/** The maximum number of elements in each set. An element takes about 200 bytes of kernel memory. */
 const size = 4_096;
-/** A flow expires this long after its last packet, and in a spare set after its first. */
+/** A flow's element expires this long after its last packet, or in a spare (overflow) set after its first packet. */
 export const timeoutMs = 180_000;
 
 export const versions = [4, 6] as const;
 export type Version = (typeof versions)[number];
 
-/** Each of these has a set, and a chain that counts in it. `opening`: packets that begin a connection, which policies judge. */
+/**
+ * The kinds of counted packets. Each kind has a set, and a chain that counts in that set. `opening` packets begin a
+ * connection, and are those that policies judge. `sent` are the client's later packets, and `returned` the server's.
+ * `portless` are packets of protocols without ports, and `answered` are ICMP echo replies.
+ */
 export const kinds = ["opening", "sent", "returned", "portless", "answered"] as const;
 export type MainKind = (typeof kinds)[number];
-/** `asked` stands in for `opening` and `sent`, and `replied` for `returned` without TCP's resets. */
+/**
+ * The kinds of packets in the spare (overflow) sets. `asked` covers the main kinds `opening` and `sent`, and `replied`
+ * covers `returned` without TCP resets.
+ */
 export const spareKinds = ["asked", "replied"] as const;
 export type Kind = MainKind | (typeof spareKinds)[number];
 
 /**
- * These count packets. `spared`: it went to the spare sets. `missed`: no set counted it. `lost`: the same, and no set shows whose
- * connection is missing.
+ * The names of three packet counters. `spared` counts the packets that went to the spare (overflow) sets. `missed`
+ * counts those that no set has counted. `lost` counts the uncounted packets of which no set shows even the client.
  */
 export const flowCounters = ["spared", "missed", "lost"] as const;
 
 export const isPortless = (kind: Kind) => kind === "portless" || kind === "answered";
 
-/** Each key begins with the client and the server. */
+/** Returns the packet fields that form the set key for each kind of packet. Each key begins with client and server. */
 export function keysOf(version: Version) {
   const ip = version === 4 ? "ip" : "ip6";
-  const [source, destination] = [`${ip} saddr`, `${ip} daddr`] as const;
+  const source = `${ip} saddr` as const;
+  const destination = `${ip} daddr` as const;
   const toServer = [source, destination, "meta l4proto", "th dport"] as const;
   const toClient = [destination, source, "meta l4proto", "th sport"] as const;
   return {

@@ -1,9 +1,11 @@
 /**
- * Which ends communicated within the last hour. Each reading of the kernel's counters adds the difference to the
- * current slice of time, and slices older than an hour are removed. Pure. Limit: `flowsMax` flows in a slice, which their clients
- * share fairly; flows beyond it are only counted.
+ * The flows of the last hour. Each reading of the kernel's counters adds their increase to the current time slice, and
+ * slices older than an hour are removed. A slice holds at most `flowsMax` flows, which their clients share fairly. The
+ * packets of further flows are only added to `missed`. The module is pure.
  *
- * A flow keeps the ends and the verdict of its beginning. New connections with other ones are another flow (decision 0133).
+ * A flow keeps the client, the server and the verdict that it had when it began. A new connection for which any of
+ * these differs is a separate flow
+ * (features/flows/README.md#names-verdicts-and-drops).
  */
 import type { FlowView } from "../../api/mesh-map.ts";
 import type { Millis } from "../../base/time.ts";
@@ -20,21 +22,24 @@ export interface Amount {
   readonly bytes: number;
 }
 
-/** Ends and policies at a time since the last reading. */
+/** Tells who had a flow's addresses, and what the policies decided, at a given time since the last reading. */
 export interface Past {
   ends(flow: FlowKey, time: Millis): Ends;
   decision(flow: FlowKey, time: Millis): Decision;
-  /** Whether the packets of one key since the last reading are weave's own, and so not a flow. */
+  /** Whether a flow key's new packets are weave's own traffic, such as probes, which is not reported as a flow. */
   isOwn(key: string, grown: readonly CountedFlow[]): boolean;
 }
 
 type Beginning = Decision & Ends;
 
 export interface Flow extends Beginning, Pick<FlowView, "protocol" | "port" | "answered"> {
-  /** From client to server, and back. */
+  /** The traffic from the client to the server. `in` is the traffic in the opposite direction. */
   readonly out: Amount;
   readonly in: Amount;
-  /** The times of the first and last packet, on the clock of `take`. The first is only as exact as the interval of readings. */
+  /**
+   * The times of the first and the last packet, on the same clock as the `now` that is passed to `FlowTable.take`.
+   * `firstAt` is only as exact as the interval between readings.
+   */
   readonly firstAt: Millis;
   readonly lastAt: Millis;
 }
@@ -44,16 +49,22 @@ interface Slice {
   readonly flows: FairTable<Flow>;
 }
 
-/** The counters of one key, with only the packets since the last reading. */
+/** The kernel's counters for one flow key, reduced to the packets since the last reading. */
 type Grown = readonly (CountedFlow & { readonly firstAt: Millis })[];
 
 const sliceMs: Millis = 600_000;
 const keptMs: Millis = 3_600_000;
 const flowsMax = 4_096;
-/** The kernel keeps times in ticks, and its sets are read one after the other. */
+/**
+ * The tolerance for comparing packet times. The kernel keeps time in ticks, and its sets are not read at the same
+ * instant.
+ */
 const inexactMs: Millis = 20;
 const IPPROTO_TCP = 6;
-/** The sizes of a TCP reset: with IPv4, the same with Ethernet's padding, and with IPv6. A SYN-ACK has options, and so is larger. */
+/**
+ * The sizes of a TCP reset in bytes, by IP version. For IPv4 the second size includes Ethernet padding. A SYN-ACK has
+ * TCP options, and so is larger.
+ */
 const resetBytes = { 4: [40, 46], 6: [60] };
 export const none: Amount = { packets: 0, bytes: 0 };
 const allowedEarlier: Decision = { verdict: "allowed", policies: [] };
@@ -61,17 +72,21 @@ const allowedEarlier: Decision = { verdict: "allowed", policies: [] };
 export class FlowTable {
   /** The kernel's counters at the last reading. */
   #before = new Map<string, Amount>();
-  /** By key, the latest flow that passed, while the kernel counts packets with that key. */
+  /**
+   * For each flow key, the ends and the verdict of its latest allowed flow. Kept while the kernel has a counter for the
+   * key.
+   */
   #passed = new Map<string, Beginning>();
   #missedBefore = 0;
   #readAt: Millis | undefined;
   #slices: readonly Slice[] = [];
-  /** Packets of flows that found no room here or in the kernel. */
+  /** The number of packets whose flows found no room in this table or in the kernel's sets. */
   missed = 0;
 
   /**
-   * Takes the kernel's counts at `now`, and returns the flows that had packets since the last call, also those that found no room.
-   * Each counted packet represents `weight` packets.
+   * Adds a reading of the kernel's counters, taken at `now`. Returns the flows that had packets since the last call,
+   * including those that found no room in the table.
+   * @param weight the sampling factor: each counted packet represents this many packets
    */
   take(now: Millis, counts: Pick<FlowCounts, "flows" | "missed">, weight: number, past: Past): readonly Flow[] {
     const { flows: counted, missed } = counts;
@@ -80,7 +95,8 @@ export class FlowTable {
     for (const [key, grown] of Map.groupBy(this.#growthOf(counted), textOfKey)) {
       if (past.isOwn(key, grown)) continue;
       for (const flow of this.#flowsOf(grown, hasClient.has(key), weight, past)) {
-        // The addresses of one name stay apart here, because each may have other names too.
+        // Flows to different addresses of one DNS name stay separate here, because each address may have other names
+        // too.
         const name = `${nameOf(flow)} ${flow.to.address}`;
         seen.set(name, merged(seen.get(name), flow));
       }
@@ -95,7 +111,8 @@ export class FlowTable {
   }
 
   add(now: Millis, flow: Flow): void {
-    const [flows, name] = [this.#sliceAt(now), nameOf(flow)];
+    const flows = this.#sliceAt(now);
+    const name = nameOf(flow);
     const sum = merged(flows.get(name), flow);
     const claim = { owner: identityOf(ownerOf(flow)), size: 1, isMinor: !sum.answered };
     for (const removed of flows.set(name, sum, claim)) this.missed += removed.out.packets + removed.in.packets;
@@ -120,22 +137,27 @@ export class FlowTable {
       const name = `${family} ${kind} ${textOfKey(counter)}`;
       this.#before.set(name, { packets, bytes });
       const known = before.get(name) ?? none;
-      // The flow expired and restarted meanwhile.
+      // A counter that has decreased belongs to an element that expired and was created again, so it counts from zero.
       const earlier = known.packets > packets ? none : known;
       if (packets === earlier.packets) return [];
       const readAt = this.#readAt ?? counter.lastAt;
-      // A spare set knows only the time of the first packet.
+      // A spare (overflow) set knows only the time of the first packet, so use at least the time of the last reading.
       const lastAt = isSpare(counter) ? Math.max(counter.lastAt, readAt) : counter.lastAt;
       const firstAt = packets === 1 ? lastAt : Math.min(lastAt, readAt);
       return { ...counter, packets: packets - earlier.packets, bytes: bytes - earlier.bytes, firstAt, lastAt };
     });
   }
 
-  /** `hasClient`: the kernel has counted a packet of the client too. */
+  /**
+   * Converts one key's new packets to flows. `hasClient` is whether the kernel has counted any packet of the client.
+   */
   #flowsOf(grown: Grown, hasClient: boolean, weight: number, past: Past): readonly Flow[] {
     const returnedAt = Math.max(...grown.filter(isReturn).map(({ lastAt }) => lastAt));
-    // The other packets belong to the flow that these open.
-    const inOrder = grown.toSorted((a, b) => Number(b.kind === "opening") - Number(a.kind === "opening"));
+    // Process the opening packets first, because the other packets belong to the flow that they open.
+    const inOrder = [
+      ...grown.filter(({ kind }) => kind === "opening"),
+      ...grown.filter(({ kind }) => kind !== "opening"),
+    ];
     return inOrder.map((counter) => {
       const { protocol, port, packets, bytes, firstAt, lastAt } = counter;
       const factor = factorOf(counter, weight);
@@ -153,20 +175,24 @@ export class FlowTable {
     });
   }
 
-  /** `hasReturn`: a packet came back, which may be a reset. */
+  /**
+   * Returns the ends and the verdict of the flow to which the counted packets belong.
+   * @param hasReturn whether the server has sent a packet back, which may be a reset
+   */
   #beginningOf(counted: CountedFlow, hasReturn: boolean, past: Past): Beginning {
     const { kind, family, protocol, lastAt } = counted;
     const { from, to } = past.ends(counted, lastAt);
     const passed = this.#passed.get(textOfKey(counted));
     const earlier = passed?.from.id === from.id && passed?.to.id === to.id ? passed : undefined;
-    // The bridge cannot tell a first datagram from later ones, so there only an answer shows a connection.
+    // In the bridge, a flow's first datagram looks like later ones, so only a reply shows that it is established.
     const isEstablished =
       kind !== "opening" && (hasReturn || (kind === "sent" && (family === "inet" || protocol === IPPROTO_TCP)));
     if (isEstablished && earlier !== undefined) return earlier;
     const decision = past.decision(counted, lastAt);
     const hasPassed = isEstablished || (hasReturn && earlier === undefined);
     if (decision.verdict === "denied" && !hasPassed) return { from, to, ...decision };
-    // It is older than the rules that would deny it, or the other end's host does not have them yet.
+    // A flow that passed although the policies deny it is shown as allowed. Either it is older than the denying rules,
+    // or the host at the other end does not have these rules yet.
     const beginning = { from, to, ...(decision.verdict === "denied" ? allowedEarlier : decision) };
     this.#passed.set(textOfKey(counted), beginning);
     return beginning;
@@ -181,18 +207,18 @@ export class FlowTable {
   }
 }
 
-/** How many packets each counted one represents. */
+/** Returns the number of real packets that each counted packet represents, given the sampling factor `weight`. */
 function factorOf(counted: CountedFlow, weight: number): number {
-  // These are counted also between the samples.
+  // Packets without ports are always counted, even between the samples, so they are not scaled.
   if (isPortless(counted.kind)) return 1;
-  // A sample stands also for the packets that the spare sets took between the samples.
+  // While sampling, ignore the packets in the spare (overflow) sets, because the scaled sample already includes them.
   return isSpare(counted) && weight > 1 ? 0 : weight;
 }
 
-/** A closed TCP port returns packets too, but only resets. */
+/** Whether the counter shows that the server has answered. The resets that a closed TCP port returns are no answer. */
 function showsAnswer(counted: CountedFlow): boolean {
   const { kind, family, protocol, server, packets, bytes } = counted;
-  // Connection tracking calls a connection established only after an answer.
+  // Tracked TCP packets are of the kind `sent` only in the state "established", which requires a reply from the server.
   if (kind === "sent") return family === "inet" && protocol === IPPROTO_TCP;
   if (kind !== "returned" || protocol !== IPPROTO_TCP) return isReturn(counted);
   return !resetBytes[server.includes(":") ? 6 : 4].includes(bytes / packets);
@@ -213,7 +239,10 @@ function sumOf(a: Amount, b: Amount): Amount {
   return { packets: a.packets + b.packets, bytes: a.bytes + b.bytes };
 }
 
-/** The hour tells replicas and addresses apart, except that a DNS name and the visitors have one flow for both IP families. */
+/**
+ * Returns a flow's key in the table of the last hour. Each replica and each address gets a separate row, with two
+ * exceptions: all addresses of a DNS name share a row, and so do all clients from the internet, in both IP families.
+ */
 function nameOf(flow: Flow): string {
   const { from, to, verdict, policies } = flow;
   const addresses = to.type === "name" || from.address === null ? [] : [from.address, to.address];

@@ -7,7 +7,8 @@ import type { End, Holders } from "./holders.ts";
 export function recordedView(flow: Flow, now: Millis): RecordedFlowView {
   const { protocol, port, verdict, policies, answered } = flow;
   const viewOf = ({ id: _id, ...end }: End): FlowEndView => end;
-  const [firstMs, lastMs] = [Math.round(Math.max(0, now - flow.firstAt)), Math.round(Math.max(0, now - flow.lastAt))];
+  const firstMs = Math.round(Math.max(0, now - flow.firstAt));
+  const lastMs = Math.round(Math.max(0, now - flow.lastAt));
   return { from: viewOf(flow.from), to: viewOf(flow.to), protocol, port, firstMs, lastMs, verdict, policies, answered };
 }
 
@@ -26,14 +27,17 @@ export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
   };
 }
 
-/** Whether the name or address of an end contains one of the texts. Without texts: true. */
+/** Whether the name or address of the flow's client or server contains one of the texts. True if `texts` is empty. */
 export function hasEnd({ from, to }: Pick<FlowView, "from" | "to">, texts: readonly string[]): boolean {
   const ends = [from.address, to.address, from.name, to.name];
   return texts.length === 0 || texts.some((text) => ends.some((end) => end?.includes(text)));
 }
 
-/** The first `limit` of flows that are sorted by traffic. Refused flows have almost none, so they get up to half of the places. */
-export function listed<One extends Pick<FlowView, "verdict">>(flows: readonly One[], limit: number): readonly One[] {
+/**
+ * Selects the first `limit` flows of a list that is sorted by traffic. Denied flows have almost no traffic, so up to
+ * half of the places are reserved for them.
+ */
+export function listed<Item extends Pick<FlowView, "verdict">>(flows: readonly Item[], limit: number): readonly Item[] {
   const refused = flows.filter(({ verdict }) => verdict === "denied").slice(0, limit / 2);
   const chosen = new Set([...new Set([...refused, ...flows])].slice(0, limit));
   return flows.filter((flow) => chosen.has(flow));

@@ -1,4 +1,7 @@
-/** The ends of a flow: which container, host or name has an address, or had it at an earlier time. Times are those of `performance.now`. */
+/**
+ * Identifies the client and the server of a flow: which container, host or DNS name has an address, or had it at an
+ * earlier time. All times are those of `performance.now`.
+ */
 import { isDeepStrictEqual } from "node:util";
 import type { FlowEndView } from "../../api/mesh-map.ts";
 import { type Cidr, cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
@@ -7,9 +10,9 @@ import { isPrivate, linkLocalIpv6, prefixContains } from "../../base/ip.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
 import { getOrCreate, setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
-import { isClosed } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { ownAddresses } from "../../host/underlay-devices.ts";
+import { isClosed } from "../../host/containers/attachment.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
@@ -19,7 +22,7 @@ import type { FlowKey } from "./flow-counters.ts";
 import { identityOf } from "./flow-identity.ts";
 
 export interface End extends Omit<FlowEndView, "ended"> {
-  /** The container's id. Undefined: the address is not a container's, and not a host's in the mesh. */
+  /** The id of the container, or of the host's directory entry. Undefined if the address belongs to neither. */
   readonly id: string | undefined;
 }
 
@@ -33,7 +36,7 @@ type Holder = Omit<End, "address">;
 export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam" | "host" | "clusterOf"> {
   readonly directory: DirectoryView;
   readonly endpoints: EndpointsView<EndpointRow>;
-  /** The networks behind hosts, with the default route. */
+  /** Returns the subnet routes to networks behind gateway hosts, including the default route. */
   routes(): readonly { readonly network: Cidr; readonly gateway: PeerKey }[];
 }
 
@@ -43,20 +46,24 @@ const unknown = { id: undefined, name: null, host: null };
 const visitors: End = { ...unknown, type: "internet", address: null };
 
 export class Holders {
-  /** Each change of a row reads all rows, so their addresses are formatted once. */
+  /** Caches each container's formatted addresses, because all endpoint rows are read again whenever one changes. */
   readonly #addressesByRow = new WeakMap<EndpointRow, readonly string[]>();
   #holdersByRow = new WeakMap<EndpointRow, Holder>();
-  /** This host's name in the label `weave.host` of `#holdersByRow`. */
+  /** This host's name when `#holdersByRow` was filled. The cached entries contain it in the label `weave.host`. */
   #hostName = "";
   readonly #deps: HoldersDeps;
-  /** This host's containers, also at their addresses outside the mesh's range, such as those on Docker's egress interface. */
+  /**
+   * This host's containers by address, including addresses outside the mesh's range, as on Docker's egress interface.
+   */
   #local = new Map<string, Holder>();
   /** The addresses that containers have or had on Docker's egress interface. */
   readonly #egressAddresses = new Map<string, true>();
-  /** Addresses, and the holders of each, are in the order in which they were given up. */
+  /**
+   * The previous holders of each address. Both the map and each list are ordered by the time of release, oldest first.
+   */
   readonly #former = new Map<string, readonly { readonly holder: Holder; readonly until: Millis }[]>();
 
-  /** `left` is called after a holder has given up an address, or has got other labels. */
+  /** @param left called after a container or host has released an address, or after its labels have changed */
   constructor(deps: HoldersDeps, left: () => void) {
     this.#deps = deps;
     const leave = (address: string, holder: Holder) => {
@@ -72,7 +79,8 @@ export class Holders {
       for (const [address, holder] of before) if (isReplaced(holder, this.#local.get(address))) leave(address, holder);
     };
     deps.directory.watch(({ host, added, removed }) => {
-      // Neither the labels of a pod nor the host's name are in a row.
+      // A pod's labels and the host's name are not in the endpoint rows, so their changes are only seen in the
+      // directory.
       const isNews = ({ asPod, hostName }: DirectoryEntry) => asPod !== undefined || hostName !== this.#hostName;
       if (host === deps.self && added.some(isNews)) readLocal();
       for (const entry of host === deps.self ? [] : removed)
@@ -83,8 +91,9 @@ export class Holders {
   }
 
   /**
-   * Returns a function that gives the ends of flows their types. It reads the host's addresses and routes once, so use it for one reading.
-   * `nameOf`: the DNS name for which one of this host's containers got an address.
+   * Returns a function that identifies a flow's client and server. The function caches the host's addresses and routes,
+   * so use it for only one reading of the counters.
+   * @param nameOf returns the DNS name that resolved to an address for one of this host's containers
    */
   endsFinder(nameOf: (client: End, address: string) => string | undefined): (flow: FlowKey, time: Millis) => Ends {
     let own: ReadonlySet<string> | undefined;
@@ -106,8 +115,9 @@ export class Holders {
     };
     const isOutside = ({ type, host }: End) => (type === "route" || type === "internet") && host === null;
     return ({ client, server }, time) => {
-      const [from, to] = [endAt(client, time), endAt(server, time)];
-      // Only a published port leads to a container's address on Docker's egress interface.
+      const from = endAt(client, time);
+      const to = endAt(server, time);
+      // A connection to a container's address on Docker's egress interface can only have come through a published port.
       const isPublished = to.type === "container" && this.#egressAddresses.has(server);
       if (from.type === "internet" || (isOutside(from) && isPublished)) return { from: visitors, to };
       const isLocal = from.type === "container" && from.host === this.#deps.mac;
@@ -116,7 +126,7 @@ export class Holders {
     };
   }
 
-  /** The container as the client of a DNS query. */
+  /** Describes a container of this host as the client of a flow, for a DNS query that was refused. */
   endOf(row: EndpointRow): End {
     return { ...this.#holderOfRow(row), address: addressesOn(row)[0] ?? null };
   }
@@ -134,19 +144,25 @@ export class Holders {
 
   now(address: string): Holder | undefined {
     const { directory, ipam } = this.#deps;
-    // A host's record has only its IPv4 addresses.
+    // A host's directory entry has only its IPv4 addresses, so also look up the IPv4 equivalent of an IPv6 address.
     const ipv4 = parseAsIpv4(ipam().ipv6Prefix, address);
     const entry = directory.at(address) ?? (ipv4 === undefined ? undefined : directory.at(formatIpv4(ipv4)));
     return this.#local.get(address) ?? (entry === undefined || entry.isWithheld ? undefined : this.#holderOf(entry));
   }
 
-  /** An address that nothing had at `time` belongs to its next holder, or else to its last one. */
+  /**
+   * Returns the holder of an address at `time`. If the address was free then, returns its next holder, or else its
+   * last.
+   */
   #at(address: string, time: Millis): Holder | undefined {
     const former = this.#former.get(address);
     return former?.find(({ until }) => until >= time)?.holder ?? this.now(address) ?? former?.at(-1)?.holder;
   }
 
-  /** An address of the mesh that no known container has, such as that of a device behind a LAN port. Undefined: it is another one. */
+  /**
+   * Describes an address in the mesh's range that no known container has, such as that of a device behind a LAN port.
+   * Returns undefined if the address is outside the range.
+   */
   #inRange(address: string): Holder | undefined {
     const { ipv6Prefix, range, ownerOf } = this.#deps.ipam();
     const ipv4 = parseAsIpv4(ipv6Prefix, address);
@@ -160,10 +176,16 @@ export class Holders {
     return { id: undefined, type: "host", name: this.#deps.host(self)?.name ?? mac, host: mac };
   }
 
-  /** Until its runtime has described a container, it has only an id. */
+  /**
+   * Maps the addresses of this host's containers to their holders. A container whose port is still closed is skipped
+   * until its runtime has described it, because only its id is known before that.
+   */
   #readLocal(): Map<string, Holder> {
     const hostName = this.#deps.directory.of(this.#deps.self)[0]?.hostName ?? this.#hostName;
-    if (hostName !== this.#hostName) [this.#hostName, this.#holdersByRow] = [hostName, new WeakMap()];
+    if (hostName !== this.#hostName) {
+      this.#hostName = hostName;
+      this.#holdersByRow = new WeakMap();
+    }
     const rows = this.#deps.endpoints.all().filter((row) => !isClosed(row) || row.description);
     const addressesOf = (row: EndpointRow) => {
       const egress = row.egressInterface?.addresses ?? [];
@@ -205,7 +227,9 @@ export class Holders {
 
 const policyFacts = new WeakMap<DirectoryEntry, Partial<Holder>>();
 
-/** As `podOf` gives them to policies. */
+/**
+ * Returns the namespace, labels and other facts of a container as policies see them. It mirrors the policies' `podOf`.
+ */
 function policyFactsOf(entry: DirectoryEntry): Partial<Holder> {
   const { asPod, labelled, cluster, resolvers } = entry;
   if (asPod !== undefined) return { ...asPod, labels: withOwner(asPod.labels, entry), ...(cluster && { cluster }) };
@@ -214,7 +238,10 @@ function policyFactsOf(entry: DirectoryEntry): Partial<Holder> {
   return { namespace, labels: withOwner(labels, entry), ...(resolvers && { resolvers }) };
 }
 
-/** A container's first labels count also for its earlier packets. */
+/**
+ * Whether an address has passed to another holder, or its holder's labels have changed. The arrival of a container's
+ * first labels does not count as a change, so that these labels also describe the container's earlier packets.
+ */
 function isReplaced(before: Holder, after: Holder | undefined): boolean {
   if (after?.id !== before.id) return true;
   if (before.labels === undefined || after?.labels === before.labels) return false;

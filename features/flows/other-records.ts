@@ -1,6 +1,7 @@
 /**
- * Fetches the week's records of other hosts, page by page (`gossip/survey/flow-messages.ts`). A host may lie, so its pages are limited
- * in number and size, and it speaks only for the connections that have an end on it.
+ * Fetches other hosts' records of last week's connections, page by page (`gossip/survey/flow-messages.ts`). A host may
+ * lie, so the number and size of its pages are limited, and only connections with a client or server on that host are
+ * accepted.
  */
 import * as v from "valibot";
 import type { FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
@@ -19,7 +20,7 @@ export interface NamedHost {
 }
 
 interface Deps extends QuestionDeps {
-  /** Asks a host for the page that follows `after`. `received` gets the answer. */
+  /** Requests the page after the cursor `after` from a host. The reply arrives through `OtherRecords.received`. */
   ask(host: PeerKey, after: string): void;
 }
 
@@ -28,15 +29,17 @@ const pageHeading = v.object({
   state: v.picklist(["answered", "off"]),
   watchedMs: v.pipe(milliseconds, v.maxValue(weekMs)),
   incomplete: listOf(sentence, reasonsMax),
-  /** Absent on the last page. */
+  /** The cursor with which to request the next page. It is absent on the last page. */
   next: v.optional(v.pipe(v.string(), v.maxLength(cursorLengthMax))),
 });
 
-/** For the connections of a page. The rest is for its heading. */
+/** The maximum bytes for the connections in one page. The remainder of the page is reserved for its heading. */
 export const pageFlowBytesMax = pageBytesMax - 32_768;
-/** Twice what a full record needs, because it may change between the pages. */
+/**
+ * The most pages to fetch from one host: twice what a full record needs, because the record may change between pages.
+ */
 const pagesMax = 2 * Math.ceil(recordBytesMax / (pageFlowBytesMax - lineBytesMax));
-/** For all hosts together, and less than a client of the API accepts. */
+/** The maximum bytes fetched from all hosts together. It is below the response size that an API client accepts. */
 const answerBytesMax = 48 * 1_024 * 1_024;
 const patienceMs: Millis = 4_000;
 
@@ -55,15 +58,19 @@ export class OtherRecords {
     this.#questions = new HostQuestions(deps, patienceMs);
   }
 
-  /** Never fails. A host that is down costs no time, and one that is silent 12 seconds. */
+  /**
+   * Fetches the hosts' records, and never fails. It does not wait for a host that is known to be down, and waits 12
+   * seconds for a host that does not answer.
+   */
   fetch(hosts: readonly NamedHost[]): Promise<readonly FlowRecordView[]> {
-    // A request for this host's record alone must not wait for another one's silent hosts.
+    // Return at once, so that a request for only this host's record does not queue behind one that waits for silent
+    // hosts.
     if (hosts.length === 0) return Promise.resolve([]);
     const budget = { bytes: answerBytesMax };
     return this.#questions.round(hosts, (host, ask) => this.#recordOf(host, ask, budget));
   }
 
-  /** `page` undefined: the host refuses. */
+  /** Takes a host's reply to a request for a page. `page` is undefined if the host has refused the request. */
   received(host: PeerKey, page: Uint8Array | undefined): void {
     this.#questions.received(host, page ?? "refused");
   }
@@ -71,7 +78,8 @@ export class OtherRecords {
   async #recordOf(host: NamedHost, ask: Ask<Page>, budget: { bytes: number }): Promise<FlowRecordView> {
     const flows: RecordedFlowView[] = [];
     const own = new Set<string>();
-    for (let [after, pages] = ["", 1]; ; pages++) {
+    let after = "";
+    for (let pages = 1; ; pages++) {
       const page = (await ask(host.key, () => this.#deps.ask(host.key, after))) ?? "silent";
       if (typeof page === "string") return emptyRecord(host, page);
       const { heading, flows: read, invalid } = readLines(new TextDecoder().decode(page), pageHeading);

@@ -1,11 +1,11 @@
-/** A flow's protocol as the kernel, the API and policies name it. */
+/** Converts a flow's protocol between the kernel's numbers and the names that the API and policies use. */
 import type { Protocol } from "../../api/policy-types.ts";
 import type { Service } from "../policy/verdict.ts";
 import type { FlowKey } from "./flow-counters.ts";
 
 const protocolNames: Readonly<Record<number, string>> = { 1: "icmp", 6: "tcp", 17: "udp", 58: "icmpv6", 132: "sctp" };
 
-/** Undefined for a protocol without ports. */
+/** Returns a flow's protocol and port in the form that policies use, or undefined for a protocol without ports. */
 export function serviceOf({ protocol, port }: FlowKey): Service | undefined {
   return port === undefined ? undefined : { protocol: protocolNames[protocol]?.toUpperCase() as Protocol, port };
 }
@@ -14,7 +14,7 @@ export function protocolName(protocol: number): string {
   return protocolNames[protocol] ?? String(protocol);
 }
 
-/** `server` decides between the two versions of ICMP. */
+/** Returns the IP protocol number. For `icmp`, the family of the address `server` selects ICMP or ICMPv6. */
 export function protocolNumber(name: "tcp" | "udp" | "icmp", server: string): number {
   return { tcp: 6, udp: 17, icmp: server.includes(":") ? 58 : 1 }[name];
 }

@@ -1,16 +1,18 @@
 /**
- * The week's record as text, for its file and for other hosts: a line of JSON with a heading, then a line for each connection. A line
- * that is damaged or invalid costs only itself. Users copy names from the record into policies and commands, so each text is checked. Pure.
+ * The text format of the week's record, for its file and for other hosts: one JSON line with a heading, then one line
+ * for each connection. A damaged or invalid line is skipped, and the other lines are still read. Every string is
+ * validated, because users copy names from the record into policies and commands. The module is pure.
  */
 import * as v from "valibot";
 import { FlowEndView, FlowView, type RecordedFlowView } from "../../api/mesh-map.ts";
-import { labels, wholeNumber } from "../../api/schema.ts";
-import { fieldsIn } from "../../base/fields.ts";
+import { labels } from "../../api/schema.ts";
 import { parseIp } from "../../base/ip.ts";
+import { wholeNumber } from "../../base/json/schema.ts";
+import { fieldsIn } from "../../base/json/values.ts";
 import { isLabelKey, isNamespace } from "../../base/labels.ts";
 import { listOf, printableUpTo } from "../../base/wire-fields.ts";
 
-/** For one connection, with the labels of both ends. */
+/** The maximum length of one connection's line, which includes the labels of its client and its server. */
 export const lineBytesMax = 16_384;
 export const nameBytesMax = 512;
 
@@ -56,16 +58,19 @@ const flow = v.object({
   answered: v.boolean(),
 });
 
-/** A DNS name may contain any byte. This replaces those that have a meaning in a shell, a terminal or the label `weave.egress`. */
+/**
+ * Makes a queried DNS name safe to show. A name may contain any byte, so the characters that could have a meaning in a
+ * shell, a terminal or the label `weave.egress` are replaced by `?`.
+ */
 export function dnsNameText(queried: string): string {
   return queried.toLowerCase().replace(/^-|[^a-z0-9_.-]/g, "?");
 }
 
 export interface Lines<Heading> {
-  /** Undefined: it is damaged or invalid. */
+  /** The parsed first line, or undefined if that line is damaged or invalid. */
   readonly heading: Heading | undefined;
   readonly flows: readonly RecordedFlowView[];
-  /** The number of other lines that are damaged or invalid. */
+  /** The number of connection lines that were skipped because they are damaged or invalid. */
   readonly invalid: number;
 }
 
@@ -73,7 +78,10 @@ export function linesOf(heading: object, flows: readonly RecordedFlowView[]): st
   return [heading, ...flows].map((line) => `${JSON.stringify(line)}\n`).join("");
 }
 
-/** Never throws. */
+/**
+ * Parses the text of a record, whose heading must match `schema`. Invalid lines are counted, and never cause an
+ * exception.
+ */
 export function readLines<Heading>(text: string, schema: v.GenericSchema<unknown, Heading>): Lines<Heading> {
   const [first = "", ...lines] = text.split("\n").filter((line) => line !== "");
   const heading = v.safeParse(schema, fieldsIn(first));

@@ -1,7 +1,8 @@
 /**
- * The rules of the spare sets, which keep a connection from being lost when a port scan or a crowd of visitors has filled the main
- * sets (decision 0177). Each client may add elements only at a limited rate, and they expire whether packets follow or not, so
- * one client gets less than a quarter of a set. Clients with public addresses are visitors, who share a rate for each port.
+ * The rules of the spare sets. These overflow sets record a connection when a port scan or many clients from the
+ * internet have filled the main sets (features/flows/README.md#the-weeks-record). Each client may add elements only at
+ * a limited rate, and elements expire even if more packets follow, so one client gets less than a quarter of a set.
+ * Clients with public addresses are called visitors, and share one rate limit for each server port.
  *
  * The main sets have no such limits, because a second look-up would slow every packet down.
  */
@@ -22,12 +23,15 @@ import {
 } from "../../host/nftables/rules.ts";
 import { filledByPackets, keysOf, spareKinds, type Version, versions } from "./flow-sets.ts";
 
-/** An answered connection takes two elements, one in each set. */
+/** The rate at which one client may add elements. An answered connection takes two elements, one in each spare set. */
 const clientRate = limitPerSecond({ packets: 4, burst: 256 });
-/** One visitor is enough to record that a port has visitors. */
+/**
+ * The rate limit that all clients with public addresses share for one server port. It is low, because recording one of
+ * these clients suffices to show that the port is used.
+ */
 const isOverVisitorRate = limitPerSecond({ packets: 1, burst: 4, isOver: true });
 
-/** The clients that exceeded their rate. */
+/** The sets, one for each IP version, of the clients that have exceeded their rate limit. */
 export const excessSets = versions.map((version) => filledByPackets(`excess${version}`, `ipv${version}_addr`));
 
 export const quotaSets: readonly NamedSet[] = [
@@ -40,11 +44,16 @@ export const quotaSets: readonly NamedSet[] = [
   ]),
 ];
 
-/** `range`: the mesh's IPv4 range, which may be a public one. `isAll`: all packets are counted now. */
+/**
+ * Builds the chains that count packets in the spare (overflow) sets.
+ * @param range the mesh's IPv4 range, which may consist of public addresses
+ * @param isAll whether all packets are being counted, and not only samples
+ */
 export function spareChains(version: Version, range: string, isAll: boolean): readonly ChainSpec[] {
   const name = (what: string) => `${what}${version}`;
   const inside = privatePrefixes.filter((prefix) => familyOf(prefix) === `IPv${version}`);
-  // Between the samples no packet is missed, because the samples stand for it.
+  // While only samples are counted, a packet that is left out is not reported as missed. The sampled counts are scaled
+  // up, and so account for it.
   const missed = isAll ? [counterNamed("missed")] : [];
   const lost = counterNamed("lost");
   return spareKinds.flatMap((kind) => {
@@ -57,7 +66,7 @@ export function spareChains(version: Version, range: string, isAll: boolean): re
     const rules: readonly Rule[] = [
       ...resets,
       [counterNamed("spared")],
-      // The look-up counts the packet in its element.
+      // If the flow has an element already, this look-up also increments the element's counter.
       [match(key, "==", set(name(kind))), accept],
       [...isVisitor, update(visitors, service, isOverVisitorRate), ...missed, accept],
       [...isVisitor, adding],

@@ -5,7 +5,7 @@ import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { pageBytesMax } from "../../gossip/survey/wire.ts";
-import { systemClock } from "../../host/clock.ts";
+import { systemClock } from "../../host/system/clock.ts";
 import { OtherRecords, pageFlowBytesMax } from "./other-records.ts";
 import { writePauseMs } from "./record-file.ts";
 import { linesOf } from "./recorded-lines.ts";

@@ -1,8 +1,9 @@
 /**
- * The distinct connections of the last week (decision 0177). Pure.
+ * The distinct connections of the last week (features/flows/README.md#the-weeks-record). Pure.
  *
- * Its clock is the *watched time*, which runs only while the router counts. The host's date only adds the pauses to the ages that
- * users see, so a wrong date, as on a host without a battery clock, cannot remove a connection or lengthen the watched time.
+ * The record's clock is the *watched time*, which advances only while the router counts flows. The host's date is used
+ * only to add the router's downtimes to the ages that users see. So a wrong date, as on a host without a battery-backed
+ * clock, cannot remove a connection or lengthen the watched time.
  */
 import { hash } from "node:crypto";
 import * as v from "valibot";
@@ -15,25 +16,28 @@ import { connectionKeyOf, identityOf, ownerOf } from "./flow-identity.ts";
 import { lineBytesMax, linesOf, milliseconds, readLines, sentence } from "./recorded-lines.ts";
 
 export const weekMs: Millis = 7 * 24 * 3_600_000;
-/** For the lines of all connections. */
+/** The size limit of the record: the sum of the serialized lines of all connections. */
 export const recordBytesMax = 4 * 1_024 * 1_024;
 export const reasonsMax = 16;
 const pausesMax = 256;
-/** A longer pause shows a wrong date rather than a router that did not run. */
+/**
+ * The longest downtime of the router that counts as plausible. A longer gap since the file was saved more likely means
+ * that the host's date is wrong, and is ignored.
+ */
 const pauseMsMax: Millis = 52 * weekMs;
-/** For the two ages and the marks of ended containers, which a line gets when it is written. */
+/** The bytes reserved for what is added to a connection's line when it is written: two ages, and the `ended` flags. */
 const laterBytes = 96;
 const furtherReasons = "further connections are missing for similar reasons";
 
 interface Row {
   readonly flow: Omit<RecordedFlowView, "firstMs" | "lastMs">;
-  /** In watched time. */
+  /** When the connection was first and last seen, on a clock that advances only while the router counts flows. */
   readonly firstAt: Millis;
   readonly lastAt: Millis;
 }
 
 const heading = v.object({
-  /** Milliseconds since 1970. */
+  /** When the file was saved, in milliseconds since 1970. */
   savedAt: v.number(),
   watchedMs: milliseconds,
   pauses: listOf(v.object({ agoMs: milliseconds, lengthMs: milliseconds }), pausesMax),
@@ -41,7 +45,7 @@ const heading = v.object({
 });
 
 interface Deps {
-  /** Whether an end is a container that no longer has its address. */
+  /** Whether a flow's client or server is a container that no longer has its address. */
   hasEnded(end: FlowEndView): boolean;
   /** Whether an address is in the mesh's range. */
   isInRange(address: string): boolean;
@@ -50,16 +54,16 @@ interface Deps {
 export class WeekRecord {
   readonly #rows: FairTable<Row>;
   readonly #deps: Deps;
-  /** The watched time. It is 0 when the router starts, so restored times are negative. */
+  /** The time for which this router has counted flows. It starts at 0, so times restored from the file are negative. */
   #now: Millis = 0;
   #watchedBeforeMs: Millis = 0;
-  /** The date of the restored file. */
+  /** When the restored file was saved, in milliseconds since 1970. Undefined if no file was restored. */
   #savedAt: number | undefined;
-  /** The times in which no router ran, oldest first, without the one before this router. */
+  /** The periods in which no router ran, oldest first. The period just before this router's start is not included. */
   #pauses: readonly { readonly at: Millis; readonly lengthMs: Millis }[] = [];
   /** Why connections are missing, and when each reason last applied. */
   readonly #reasons = new Map<string, Millis>();
-  /** The DNS names of the connections, by client and latest address. */
+  /** The DNS name of each recorded connection, keyed by the client's identity and the name's latest address. */
   readonly #names = new Map<string, string>();
 
   constructor(deps: Deps, bytesMax = recordBytesMax) {
@@ -71,7 +75,7 @@ export class WeekRecord {
     return Math.round(Math.min(weekMs, this.#watchedBeforeMs + this.#now));
   }
 
-  /** At least the size of the connections' lines. */
+  /** An upper bound on the size of all connections' serialized lines, in bytes. */
   get bytes(): number {
     return this.#rows.size;
   }
@@ -81,17 +85,18 @@ export class WeekRecord {
     return [...this.#reasons.keys()];
   }
 
-  /** The router has counted for this much longer. */
+  /** Advances the record's clock by the time for which the router has counted flows since the last call. */
   advance(watchedMs: Millis): void {
     this.#now += watchedMs;
   }
 
-  /** The flow's ages are in watched time. */
+  /** Records a flow. Its ages `firstMs` and `lastMs` must be in watched time, which excludes the router's downtimes. */
   add({ firstMs, lastMs, ...seen }: RecordedFlowView): void {
     const kinds = [seen.from, seen.to].map((end) => this.#addressKindOf(end));
     const key = hash("sha256", `${connectionKeyOf(seen)} ${kinds.join(" ")}`, "base64");
     const before = this.#rows.get(key);
-    const [firstAt, lastAt] = [this.#now - firstMs, this.#now - lastMs];
+    const firstAt = this.#now - firstMs;
+    const lastAt = this.#now - lastMs;
     const latest = before !== undefined && before.lastAt > lastAt ? before.flow : seen;
     this.#set(key, {
       flow: { ...latest, answered: seen.answered || before?.flow.answered === true },
@@ -100,13 +105,16 @@ export class WeekRecord {
     });
   }
 
-  /** Notes for a week that connections are missing. */
+  /** Notes a reason why connections are missing from the record. The note expires after a week. */
   miss(reason: string): void {
     const hasRoom = this.#reasons.has(reason) || this.#reasons.size < reasonsMax - 1;
     this.#reasons.set(hasRoom ? reason : furtherReasons, this.#now);
   }
 
-  /** Removes all that is older than a week, and moves the connections of ended containers to their common share. O(connections). */
+  /**
+   * Removes everything that is older than a week. Connections whose container has stopped are charged from now on to
+   * the one quota that all stopped containers share. O(connections).
+   */
   tidy(): void {
     const oldest = this.#now - weekMs;
     const rows = this.#rows.entries();
@@ -117,15 +125,19 @@ export class WeekRecord {
     this.#pauses = this.#pauses.filter(({ at }) => at >= oldest);
   }
 
-  /** The name under which the client last connected to an address. A quiet connection may outlast the DNS response by days. */
+  /**
+   * Returns the DNS name under which the client last connected to an address. The record has to supply it, because an
+   * idle connection may outlast the DNS response by days.
+   */
   recordedName(client: FlowEndView, address: string): string | undefined {
     return this.#names.get(`${identityOf(client)} ${address}`);
   }
 
   /**
-   * The connections whose keys follow `after`, in the order of the keys, up to `bytesMax`. So pages neither skip nor repeat a
-   * connection while the record changes. `next` is the `after` of the next page; undefined: there is none.
-   * @param date milliseconds since 1970
+   * Returns one page of at most `bytesMax` bytes: the connections whose keys follow the cursor `after`, sorted by key.
+   * With this order, pages neither skip nor repeat a connection while the record changes. The result's `next` is the
+   * cursor for the next page, or undefined on the last page.
+   * @param date the current time in milliseconds since 1970
    */
   page(date: number, after = "", bytesMax = Number.POSITIVE_INFINITY) {
     const rows = this.#rows.entries().filter(([key]) => key > after);
@@ -134,7 +146,8 @@ export class WeekRecord {
       pauses.reduce((sum, { at, lengthMs }) => (at > time ? sum + lengthMs : sum), this.#ago(time));
     const marked = (end: FlowEndView) => (this.#deps.hasEnded(end) ? { ...end, ended: true } : end);
     const flows: RecordedFlowView[] = [];
-    let [bytes, last] = [0, after];
+    let bytes = 0;
+    let last = after;
     for (const [key, { flow, firstAt, lastAt }] of rows.toSorted(([a], [b]) => (a < b ? -1 : 1))) {
       bytes += bytesOf(flow);
       if (bytes > bytesMax) return { flows, next: last };
@@ -150,7 +163,7 @@ export class WeekRecord {
     return { flows, next: undefined };
   }
 
-  /** The text of the file. `date`: milliseconds since 1970. */
+  /** Serializes the record for its file. `date` is the current time in milliseconds since 1970. */
   saved(date: number): string {
     const stored: v.InferOutput<typeof heading> = {
       savedAt: date,
@@ -164,10 +177,10 @@ export class WeekRecord {
     return linesOf(stored, flows);
   }
 
-  /** Takes the text of `saved` into a new record. */
+  /** Loads the text that `saved` has produced. Call this method only on a new, empty record. */
   restore(text: string): void {
     const { heading: stored, flows, invalid } = readLines(text, heading);
-    // A millisecond earlier, so that all restored times precede the pause before this router.
+    // Set the clock back by a millisecond, so that all restored times precede the last downtime, which is at time 0.
     this.#now = -1;
     this.#savedAt = stored?.savedAt;
     this.#watchedBeforeMs = stored?.watchedMs ?? 0;
@@ -182,7 +195,10 @@ export class WeekRecord {
     return Math.max(0, Math.round(this.#now - time));
   }
 
-  /** The pause before this router is computed anew each time, because the host may learn the date long after its boot. */
+  /**
+   * Returns the periods in which no router ran. The period just before this router's start is computed on each call,
+   * because the host may learn the correct date long after it has booted.
+   */
   #pausesAt(date: number) {
     const lengthMs = Math.round(date - this.#now - (this.#savedAt ?? date));
     if (lengthMs <= 0 || lengthMs > pauseMsMax) return this.#pauses;
@@ -190,9 +206,13 @@ export class WeekRecord {
   }
 
   /**
-   * The part of an end's address on which a verdict can depend, although the end is the same. A rule names each address of a host by
-   * itself, and each private address of a DNS name. An `ipBlock` has one family.
-   * Selectors do not recognize a container at an address outside the range, as behind `docker run -p`.
+   * Returns what a policy can distinguish about the address of a client or server. Connections that differ in this
+   * result get separate rows, because they may get different verdicts.
+   *
+   * For a host, and for a DNS name with a private address, the result is the whole address, because a rule lists each
+   * of these addresses separately. For a container it is the IP family, because an `ipBlock` covers one family, and
+   * whether the address is in the mesh's range. Selectors do not match a container at an address outside that range, as
+   * behind `docker run -p`.
    */
   #addressKindOf({ type, address }: FlowEndView): string {
     if (address === null || (type === "name" && !isPrivate(address))) return "";
@@ -210,7 +230,8 @@ export class WeekRecord {
     const { type, address, name } = row.flow.to;
     if (type === "name" && address !== null && name !== null)
       this.#names.set(`${identityOf(row.flow.from)} ${address}`, name);
-    // Jobs with ever new names would otherwise get a share each, and displace the containers that run.
+    // All stopped containers share one quota. Otherwise short jobs with ever new names would each get a share of the
+    // table, and displace the connections of running containers.
     const claim = { owner: this.#deps.hasEnded(owner) ? "" : identityOf(owner), size, isMinor: !row.flow.answered };
     for (const { flow } of this.#rows.set(key, row, claim)) {
       const loser = ownerOf(flow);

@@ -1,16 +1,17 @@
 /**
- * Beacons: the broadcasts by which a member tells others on its LAN where it listens (docs/design/protocol-sleeve.md, "Beacons").
+ * Beacons: the broadcasts by which a member tells others on its LAN where it listens (docs/design/protocol-sleeve.md,
+ * "Beacons").
  *
  *     0 version, 1 type, 2 kind, 3 reserved, 4 index 0, 8 nonce, 24 the sender's key and port, encrypted, 58 MAC
  *
- * The first eight bytes are the same in all meshes, and without the mesh's key all others look random.
+ * The first eight bytes are the same in all meshes. Without the mesh's key, all other bytes look random.
  */
 import { bytesEqual, concatBytes, secretsEqual, toHex, utf8Encode } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { type Ip, ipBytes } from "../../base/ip.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 
-/** As in datapath/native/wire.h. */
+/** The first eight bytes of every beacon. They must match datapath/native/wire.h. */
 const header = new Uint8Array([1, 3, 5, 0, 0, 0, 0, 0]);
 export const nonceBytes = 16;
 const contentAt = header.length + nonceBytes;
@@ -24,19 +25,25 @@ export interface Beacon {
   readonly port: number;
 }
 
-/** `secret`: that of the mesh's handshakes. The mesh id is random, so a recorded beacon does not help to guess a password. */
+/**
+ * Derives the key for beacons from the secret of the mesh's handshakes. The salt is the random mesh id, so a recorded
+ * beacon does not help to guess a password.
+ */
 export function beaconKeyOf(crypto: Crypto, secret: Uint8Array, meshId: Uint8Array): Uint8Array {
   return crypto.hkdf(secret, meshId, utf8Encode("weave beacon 1"), 32);
 }
 
-/** The beacon is valid only from the address `source`, so a replay cannot lead members to another one. */
+/**
+ * Encrypts and authenticates a beacon. The MAC covers the address `source`, so a replay from elsewhere cannot lead
+ * members to another address.
+ */
 export function encodeBeacon(crypto: Crypto, key: Uint8Array, source: Ip, { nonce, sender, port }: Beacon): Uint8Array {
   const content = concatBytes(keyBytes(sender), new Uint8Array([port >> 8, port & 255]));
   const body = concatBytes(header, nonce, applyKeyStream(crypto, key, nonce, content));
   return concatBytes(body, macOf(crypto, key, source, body));
 }
 
-/** Undefined: the datagram is malformed, or was not made with this key for this source. */
+/** Returns undefined if the datagram is malformed, or was not made with this key for this source address. */
 export function decodeBeacon(crypto: Crypto, key: Uint8Array, source: Ip, datagram: Uint8Array): Beacon | undefined {
   const body = datagram.subarray(0, -macBytes);
   if (body.length !== contentAt + contentBytes || !bytesEqual(body.subarray(0, header.length), header))
@@ -48,7 +55,10 @@ export function decodeBeacon(crypto: Crypto, key: Uint8Array, source: Ip, datagr
   return port === 0 ? undefined : { nonce, sender: peerKeyOf(content.slice(0, -2)), port };
 }
 
-/** Whether a datagram in hex begins like a beacon. The datapath process passes on other probes too. */
+/**
+ * Whether a datagram, given in hexadecimal, has a beacon's header. The datapath process also passes on other kinds of
+ * probes.
+ */
 export function looksLikeBeacon(datagram: string): boolean {
   return datagram.startsWith(toHex(header));
 }

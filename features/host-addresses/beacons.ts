@@ -1,7 +1,8 @@
 /**
- * Finds members on this host's LANs without any other host (decision 0172). While a member is missing, this host broadcasts beacons.
- * A member that hears one offers its source to the mesh as a spare address, so a control connection proves who is there. No beacon
- * is answered.
+ * Finds members on this host's LANs without the help of any other host (features/host-addresses/README.md#beacons).
+ * While a member is missing, this host broadcasts beacons. A member that hears a beacon uses its source as a spare
+ * address, which is an address to dial as a fallback. The control connection then proves who is there. Beacons get no
+ * reply.
  *
  * Pure. Costs O(members) for each call of `due`.
  */
@@ -18,25 +19,30 @@ import {
   prefixOf,
   rangeOf,
 } from "../../base/ip.ts";
+import { areSameItems } from "../../base/lists.ts";
 import { setLatest } from "../../base/maps.ts";
 import { type Random, randomFraction } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import type { UsableAddress } from "../../host/underlay-devices.ts";
+import type { UsableAddress } from "../../host/underlay/underlay-devices.ts";
 import type { SpareAddress } from "../../mesh/mesh-types.ts";
 import { decodeBeacon, encodeBeacon, nonceBytes } from "./beacon-wire.ts";
 
 /**
- * Beacons are a fifth of the absence apart, within these limits. Each host multiplies that by the number of hosts that it reaches, so
- * together they send as much as one. A host that returns reaches none, and the others hear it at once.
+ * The interval between beacons is a fifth of the time for which a member has been missing, within these limits. Each
+ * host multiplies it by the number of hosts that it reaches, so that together they send as much as one host. A host
+ * that has just come back reaches no others, so its interval stays short and they hear it at once.
  */
 export const intervalMsMin: Millis = 5_000;
 const intervalMsMax: Millis = 300_000;
-/** Spare addresses are dialled in turn, so the source of a beacon may wait for the timeouts of others. */
+/**
+ * How long a beacon's source stays a spare address, which the router dials as a fallback. Spare addresses are dialled
+ * one after the other, so this address may have to wait until the attempts at others have timed out.
+ */
 const offeredMs: Millis = 60_000;
 const offeredMax = 64;
 const noncesMax = 4_096;
-/** All nodes of a link (RFC 4291, 2.7.1). Switches pass it without a membership report. */
+/** The IPv6 all-nodes multicast group (RFC 4291, 2.7.1). Switches forward it without a membership report. */
 const allNodes = "ff02::1" as Ip;
 
 export interface BeaconsDeps {
@@ -45,7 +51,10 @@ export interface BeaconsDeps {
   readonly self: PeerKey;
   /** This host's control port. */
   readonly port: number;
-  /** Keys from `beaconKeyOf`; the first is for sending. None while this host must not look for members. */
+  /**
+   * Returns the keys from `beaconKeyOf`; the first is used for sending. Empty while this host must not look for
+   * members.
+   */
   keys(): readonly Uint8Array[];
   addresses(): readonly UsableAddress[];
   isEjected(host: PeerKey): boolean;
@@ -62,15 +71,15 @@ export interface Lan {
 export class Beacons {
   readonly #deps: BeaconsDeps;
   #missing: ReadonlySet<PeerKey> = new Set();
-  /** This host's addresses in its LANs, joined. */
-  #sources = "";
+  /** This host's addresses in its LANs, as last seen. */
+  #sources: readonly Ip[] = [];
   /** When a member last went missing, or the LANs changed. */
   #since: Millis = 0;
-  /** Undefined: no beacon was sent since then. */
+  /** When the last beacon was sent. Undefined if none was sent after `#since`. */
   #sentAt: Millis | undefined;
-  /** Uniform in [0, 1). It keeps hosts that miss the same member from sending together. */
+  /** A random number, uniform in [0, 1). It keeps hosts that miss the same member from sending at the same time. */
   #jitter = 0;
-  /** By target, the latest last. */
+  /** The senders of recent beacons, keyed by address and port. The most recent entry is last. */
   readonly #offered = new Map<string, { readonly peer: PeerKey; readonly until: Millis }>();
   readonly #nonces = new Map<string, true>();
 
@@ -78,7 +87,10 @@ export class Beacons {
     this.#deps = deps;
   }
 
-  /** The beacons to send now. `reached`: the number of other members that are not missing. Call it every `intervalMsMin`. */
+  /**
+   * Returns the beacons to send now. Call it every `intervalMsMin`.
+   * @param reached the number of other members that are not missing
+   */
   due(
     now: Millis,
     missing: ReadonlySet<PeerKey>,
@@ -90,9 +102,11 @@ export class Beacons {
     const [key] = missing.size > 0 ? this.#deps.keys() : [];
     if (key === undefined) return [];
     const lans = lansOf(this.#deps.addresses());
-    const sources = lans.map(({ source }) => source).join();
-    if (isNewlyMissing || sources !== this.#sources) {
-      [this.#since, this.#sentAt, this.#sources] = [now, undefined, sources];
+    const sources = lans.map(({ source }) => source);
+    if (isNewlyMissing || !areSameItems(sources, this.#sources)) {
+      this.#since = now;
+      this.#sentAt = undefined;
+      this.#sources = sources;
       this.#jitter = randomFraction(random);
     }
     if (now < this.#dueAt(reached)) return [];
@@ -104,23 +118,24 @@ export class Beacons {
     }));
   }
 
-  /** True if the datagram is a new beacon of another host of this mesh. */
+  /** Handles a received datagram. Returns true if it is a new beacon from another host of this mesh. */
   received(now: Millis, datagram: Uint8Array, source: Ip, destination: string): boolean {
     const { crypto, self } = this.#deps;
-    // Routers do not forward these destinations, so an ejected host, which knows the key, cannot send a beacon from afar.
+    // Accept only a LAN's broadcast destination. IP routers do not forward it, so an ejected host, which still knows
+    // the key, cannot send a beacon from afar.
     const isOnLink = ({ network, broadcast }: Lan) => destination === broadcast && prefixContains(network, source);
     if (!lansOf(this.#deps.addresses()).some(isOnLink)) return false;
     const [beacon] = this.#deps.keys().flatMap((key) => decodeBeacon(crypto, key, source, datagram) ?? []);
     if (!beacon || beacon.sender === self || this.#nonces.has(toHex(beacon.nonce))) return false;
     setLatest(this.#nonces, toHex(beacon.nonce), true, noncesMax);
-    // An unknown sender counts, because it may have joined while this host was off.
+    // Refuse only ejected hosts. An unknown sender is accepted, because it may have joined while this host was off.
     if (this.#deps.isEjected(beacon.sender)) return false;
     const target = formatEndpoint({ host: source, port: beacon.port });
     setLatest(this.#offered, target, { peer: beacon.sender, until: now + offeredMs }, offeredMax);
     return true;
   }
 
-  /** Where members were heard lately. */
+  /** Returns the addresses from which members have recently sent beacons. */
   heard(now: Millis): readonly SpareAddress[] {
     return [...this.#offered].flatMap(([target, { peer, until }]) => (now < until ? { target, peer } : []));
   }
@@ -132,7 +147,10 @@ export class Beacons {
   }
 }
 
-/** One for each network. An IPv4 address of /31 or /32 has no broadcast address. DHCPv6 assigns a /128 on a link that has a /64. */
+/**
+ * Returns one LAN for each network among the addresses. It skips IPv4 /31 and /32, which have no broadcast address.
+ * IPv6 prefixes are cut to /64, because DHCPv6 assigns a /128 on a link that has a /64.
+ */
 function lansOf(addresses: readonly UsableAddress[]): readonly Lan[] {
   const lans = new Map<Prefix, Lan>();
   for (const { address: source, prefixLength, device, isTunnel } of addresses) {

@@ -1,31 +1,41 @@
-/** Shares the addresses that this host's user gave, and hands those of other members to the mesh (decision 0092). */
+/**
+ * Shares the addresses of hosts that this host's user has given. The addresses that other members share become spare
+ * addresses, which the router dials as a fallback (features/host-addresses/README.md#shared-addresses).
+ */
 
 import * as v from "valibot";
 import type { SharedAddressView } from "../../api/status.ts";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { formatTarget, parseTarget } from "../../base/dial-target.ts";
-import { jsonIn } from "../../base/fields.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { isIp } from "../../base/ip.ts";
+import { jsonIn } from "../../base/json/values.ts";
+import { areSameItems } from "../../base/lists.ts";
 import type { MeshInput, SpareAddress } from "../../mesh/mesh-types.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { type Address, chosen, hostAddresses, isShareable, perAuthorMax, type Statement } from "./statements.ts";
 
 export interface HostAddressesParts {
-  /** This host's targets, each with the host that answered there since the launch. */
+  /**
+   * Returns the addresses that this router dials, each with the host that has answered there since the launch, if any.
+   */
   targets(): ReadonlyMap<string, PeerKey | undefined>;
   /** The addresses of the interfaces that lead to other hosts. */
   ownAddresses(): readonly string[];
+  /** Returns this host's address and port on the outside of its home router, if a port mapping exists. */
   mapped(): Endpoint | undefined;
-  /** Where members were heard on this host's LANs. */
+  /** Returns the addresses on this host's LANs from which members have sent beacons. */
   heard(): readonly SpareAddress[];
   isMember(host: PeerKey): boolean;
   feed(input: Extract<MeshInput, { readonly kind: "spare-addresses" }>): void;
 }
 
-/** Durable lists, the latest first: the addresses of `weave invite --address`, and those that this host has or had. */
+/**
+ * The store keys of two address lists, with their maximum lengths: the addresses of `weave invite --address`, and those
+ * that this host has or had. In each list the newest comes first.
+ */
 const lengthsMax = { "addresses/invited": 4, "addresses/own": 8 };
 type ListKey = keyof typeof lengthsMax;
 
@@ -46,17 +56,21 @@ export class HostAddresses implements Feature {
   }
 
   begin(): void {
-    // The task tries again, and reports the failure.
+    // Ignore an error here, because the periodic task tries again and reports it.
     this.reconcile().catch(() => ignoreError("host-addresses-are-retried"));
   }
 
   update(names: ReadonlySet<string>): void {
-    // UDP to a new peer needs its mapped port at once. Other changes wait for the task.
+    // If a peer has a port mapping on its home router, pass it on at once, because UDP to a new peer needs that port.
+    // Other changes wait for the periodic task.
     if (this.#shared.update(names).some((key) => this.#shared.get(key)?.mapped))
       this.#context.clock.after(0, () => this.feed());
   }
 
-  /** A host that was reset must not be dialled: it would join again at its next launch. */
+  /**
+   * Updates the spare addresses soon after a host has left. A host that was reset must not be dialled, or it would join
+   * again at its next launch.
+   */
   presentChanged(): void {
     if (this.#isFeedDue) return;
     this.#isFeedDue = true;
@@ -70,12 +84,12 @@ export class HostAddresses implements Feature {
     this.#isClosed = true;
   }
 
-  /** The user gave these addresses for a token. */
+  /** Records the addresses that the user gave with `weave invite --address`, so that they are shared. */
   invited(targets: readonly string[]): void {
     this.#prepend("addresses/invited", this.#withPorts(targets).filter(isShareable));
   }
 
-  /** False: the user gave none of them for a token. */
+  /** Removes addresses that `invited` has recorded. Returns false if none of them was recorded. */
   forget(targets: readonly string[]): boolean {
     const gone = this.#withPorts(targets);
     const before = this.#list("addresses/invited");
@@ -94,7 +108,10 @@ export class HostAddresses implements Feature {
     }));
   }
 
-  /** @throws SHARED_VALUES_FULL, STORE_FULL */
+  /**
+   * Updates the addresses to dial as a fallback, and those that this host shares.
+   * @throws SHARED_VALUES_FULL, STORE_FULL
+   */
   async reconcile(): Promise<void> {
     const { self, confinement } = this.#context;
     this.feed();
@@ -105,7 +122,7 @@ export class HostAddresses implements Feature {
     if (!this.#shared.has({ host: self }, value)) await this.#shared.set({ host: self }, value);
   }
 
-  /** Hands the spare addresses to the mesh, if they changed. */
+  /** Gives the mesh its spare addresses, which it dials as a fallback, and the port mappings, if either changed. */
   feed(): void {
     const { self, port } = this.#context;
     const own = this.#parts.ownAddresses();
@@ -114,7 +131,7 @@ export class HostAddresses implements Feature {
     const addresses = [
       ...former.map((host) => ({ target: formatEndpoint({ host, port }), peer: undefined })),
       ...this.#ofOthers().filter(({ peer, target }) => peer !== self && !targets.has(target)),
-      // Last, so that it replaces an older statement about the same address.
+      // Beacons come last, so that they replace an older statement about the same address.
       ...this.#parts.heard().filter(({ target }) => !targets.has(target)),
     ];
     const mapped = this.#shared
@@ -128,15 +145,16 @@ export class HostAddresses implements Feature {
   #ofOthers(): readonly Statement[] {
     const all = this.#shared
       .all()
-      .flatMap(([{ host: author }, { addresses }]) => addresses.map((one) => ({ ...one, author })));
+      .flatMap(([{ host: author }, { addresses }]) => addresses.map((address) => ({ ...address, author })));
     const belongs = this.#membership();
     const counts = ({ author, peer }: Statement) => author !== this.#context.self && belongs(author) && belongs(peer);
     return chosen(all.filter(counts), this.#context.isAdmin);
   }
 
   /**
-   * A host that was reset stays in the list of members. It must not be dialled, because with a password it would join again. It has left
-   * when it is in neither the topology nor the ring.
+   * Returns a function that tells whether a host still belongs to the mesh: it must be a member, and be in the topology
+   * or own a part of the address range. A host that was reset stays in the list of members, but must not be dialled,
+   * because in a mesh with a password it would join again.
    */
   #membership(): (host: PeerKey) => boolean {
     const { ipam, peers } = this.#context;
@@ -149,29 +167,34 @@ export class HostAddresses implements Feature {
     const mapped = this.#parts.mapped();
     const own = new Set([...(mapped ? [formatEndpoint(mapped)] : []), ...this.#list("addresses/invited")]);
     const answered = this.#answered();
-    // A token may carry the address of another member.
+    // An address given for an invitation may be that of another member. If another member answered there, it is not
+    // this host's.
     for (const { target } of answered) own.delete(target);
     const given = [...Array.from(own, (target) => ({ target, peer: self })), ...answered];
-    const statements = given.slice(0, perAuthorMax).map((one) => ({ ...one, author: self }));
-    // All hosts of a large mesh have the same few targets, and one statement for each is enough.
+    const statements = given.slice(0, perAuthorMax).map((address) => ({ ...address, author: self }));
+    // Leave out statements that other hosts already share. All hosts of a large mesh have the same few targets, and one
+    // statement for each is enough.
     const used = chosen([...statements, ...this.#ofOthers()], isAdmin);
-    return statements.filter((one) => one.peer === self || used.includes(one));
+    return statements.filter((statement) => statement.peer === self || used.includes(statement));
   }
 
-  /** The targets at which a member answered, also before this launch. Names come first, because they outlast addresses. */
+  /**
+   * Returns the targets at which a member has answered, even before this launch. DNS names come first, because they
+   * outlast IP addresses.
+   */
   #answered(): readonly Address[] {
     const before = this.#shared.get({ host: this.#context.self })?.addresses ?? [];
     const answered = [...this.#parts.targets()].flatMap(([given, answering]) => {
       const [target = ""] = this.#withPorts([given]);
-      const peer = answering ?? before.find((one) => one.target === target)?.peer;
+      const peer = answering ?? before.find((address) => address.target === target)?.peer;
       if (peer === undefined || peer === this.#context.self) return [];
       return isShareable(target) && this.#parts.isMember(peer) ? [{ target, peer }] : [];
     });
     const isLiteral = ({ target }: Address) => isIp(parseTarget(target, 1)?.host ?? "");
-    return [...answered.filter((one) => !isLiteral(one)), ...answered.filter(isLiteral)];
+    return [...answered.filter((address) => !isLiteral(address)), ...answered.filter(isLiteral)];
   }
 
-  /** Other hosts may have another default port. */
+  /** Adds this host's default port to targets without one, because other hosts may have another default. */
   #withPorts(targets: readonly string[]): readonly string[] {
     return targets.flatMap((text) => parseTarget(text, this.#context.port) ?? []).map(formatTarget);
   }
@@ -185,7 +208,7 @@ export class HostAddresses implements Feature {
   }
 
   #store(key: ListKey, list: readonly string[]): void {
-    if (list.join() !== this.#list(key).join())
+    if (!areSameItems(list, this.#list(key)))
       this.#context.store.write([{ key, value: utf8Encode(JSON.stringify(list)) }]);
   }
 }

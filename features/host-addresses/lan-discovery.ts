@@ -1,4 +1,7 @@
-/** Runs `Beacons` in the router. They leave from a socket of their own, and arrive through the datapath process, which has the port. */
+/**
+ * Runs `Beacons` in the router. Beacons leave from a socket of their own, and arrive through the datapath process,
+ * which owns the UDP port.
+ */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { defaultPort } from "../../api/defaults.ts";
@@ -14,10 +17,13 @@ import { beaconKeyOf, looksLikeBeacon } from "./beacon-wire.ts";
 import { Beacons, type BeaconsDeps, intervalMsMin, type Lan } from "./beacons.ts";
 
 interface LanDiscoveryParts extends Pick<BeaconsDeps, "addresses" | "isEjected"> {
-  /** The secrets of the mesh's handshakes, the current one first. None while this host must not look for members. */
+  /**
+   * Returns the secrets of the mesh's handshakes, the current one first. Empty while this host must not look for
+   * members.
+   */
   secrets(): readonly Uint8Array[];
   members(): readonly PeerKey[];
-  /** `heard` has a new address. */
+  /** Called when a beacon has arrived, so that `heard` may have a new address. */
   changed(): void;
 }
 
@@ -27,7 +33,7 @@ export class LanDiscovery implements Feature {
   readonly #context: FeatureContext;
   readonly #parts: LanDiscoveryParts;
   readonly #beacons: Beacons;
-  /** A mesh never gets another id, and asking for it costs O(hosts). */
+  /** The mesh's id. It is cached, because it never changes and reading it costs O(hosts). */
   #meshId: Uint8Array | undefined;
 
   constructor(context: FeatureContext, parts: LanDiscoveryParts) {
@@ -43,7 +49,8 @@ export class LanDiscovery implements Feature {
 
   processMessage(message: FromProcess): void {
     if (message.kind !== "probe" || !looksLikeBeacon(message.datagram)) return;
-    const [datagram, source] = [fromHex(message.datagram), parseIp(message.endpoint.host)];
+    const datagram = fromHex(message.datagram);
+    const source = parseIp(message.endpoint.host);
     if (!datagram || !source || message.local === undefined) return;
     if (this.#beacons.received(this.#context.clock.now(), datagram, source, message.local)) this.#parts.changed();
   }
@@ -59,13 +66,17 @@ export class LanDiscovery implements Feature {
     const peers = this.#context.peers();
     const others = this.#parts.members().filter((member) => member !== self);
     const missing = others.filter((member) => peers?.get(member)?.reachable !== true || peers.get(member)?.stale);
-    // A firewall may refuse the datagram, or the address may be gone. Neither concerns the other LANs.
+    // Ignore a failed send, so that the other LANs still get their beacons. A firewall may refuse the datagram, or the
+    // address may be gone.
     for (const { datagram, ...lan } of this.#beacons.due(clock.now(), new Set(missing), others.length - missing.length))
       await broadcast(lan, new Set([port, defaultPort]), datagram).catch(() => ignoreError("beacon-is-repeated"));
   }
 }
 
-/** Sends nothing on a point-to-point link, or to a modem that imitates Ethernet: both may be metered. */
+/**
+ * Broadcasts a beacon on one LAN. It skips point-to-point links and cellular modems that imitate Ethernet, because both
+ * may be metered.
+ */
 async function broadcast(lan: Lan, ports: ReadonlySet<number>, datagram: Uint8Array): Promise<void> {
   if (lan.device.startsWith("ww") || (await getLink(lan.device))?.isBroadcast !== true) return;
   const isIpv4 = familyOf(lan.source) === "IPv4";

@@ -1,17 +1,20 @@
-/** The addresses of hosts that members share, and which of them a router uses (decision 0092). Pure. */
+/**
+ * The addresses of hosts that members share, and which of them a router uses
+ * (features/host-addresses/README.md#shared-addresses). Pure.
+ */
 
 import * as v from "valibot";
-import { wholeNumber } from "../../api/schema.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { parseIp } from "../../base/ip.ts";
+import { wholeNumber } from "../../base/json/schema.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 
 export const perAuthorMax = 8;
 const perHostMax = 6;
 const usedMax = 64;
 
-/** False for an address that means another machine on each host. */
+/** Returns false for a loopback, link-local or unspecified address, which means a different machine on each host. */
 export function isShareable(target: string): boolean {
   const host = parseTarget(target, 1)?.host;
   const local = /^(localhost\.?$|(::ffff:)?(0|127|169\.254)\.[\d.]+$|::1?$|fe80:)/i;
@@ -19,31 +22,42 @@ export function isShareable(target: string): boolean {
 }
 
 const Address = v.object({
-  /** With its port. */
+  /** The IP address or DNS name to dial, with its port. */
   target: v.pipe(v.string(), v.check(isShareable)),
   peer: v.custom<PeerKey>((key) => typeof key === "string" && /^[0-9a-f]{64}$/.test(key)),
 });
 export type Address = v.InferOutput<typeof Address>;
 
-/** A confined host may not share it, because other hosts would dial where it says. */
+/**
+ * The addresses of members that each host shares. A confined host may not share this value, because it would control
+ * where other hosts dial.
+ */
 export const hostAddresses = new SharedValue({
   name: "KEY/addresses",
   schema: v.object({
     addresses: validItems(Address, perAuthorMax),
-    /** The author's TCP and UDP port on the outside of its home router. */
+    /** The sharing host's address and port (TCP and UDP) on the outside of its home router. */
     mapped: v.optional(v.object({ host: v.pipe(v.string(), v.ipv4()), port: wholeNumber(1, 65_535) })),
   }),
   toJson: (value) => (value.addresses.length === 0 ? undefined : value),
 });
 
+/** A claim by the host `author` that the host `peer` listens at `target`. */
 export interface Statement extends Address {
   readonly author: PeerKey;
 }
 
-/** One statement for each target, within the limits. No other member can displace those of admins, or of a host about itself. */
+/**
+ * Selects at most one statement for each target, within the limits for each host and in total. Statements by admins
+ * come first, and then those of a host about itself, so other members cannot displace them.
+ */
 export function chosen(all: readonly Statement[], isAdmin: (host: PeerKey) => boolean): readonly Statement[] {
   const rank = ({ author, peer }: Statement) => (isAdmin(author) ? 0 : 2) + (author === peer ? 0 : 1);
-  const ranked = all.toSorted((a, b) => rank(a) - rank(b) || Number(a.author > b.author) - Number(a.author < b.author));
+  const ranked = all.toSorted((a, b) => {
+    if (rank(a) !== rank(b)) return rank(a) - rank(b);
+    if (a.author === b.author) return 0;
+    return a.author < b.author ? -1 : 1;
+  });
   const used = new Map<string, Statement>();
   const counts = new Map<PeerKey, number>();
   for (const statement of ranked) {

@@ -1,22 +1,30 @@
 /**
- * Elects the one port that forwards between a LAN and the mesh (decision 0045). Pure; one for each port, for as long as it has a link.
+ * Elects the only port that forwards between a LAN and the mesh (features/lan/README.md#electing-a-forwarder). The
+ * module is pure. Each LAN port has its own election, which starts again when the port loses its link.
  *
- * A port listens first. If no other port forwards, the best one claims the LAN, and forwards when no port has contradicted it. A port
- * that forwards stops as soon as another one claims or forwards, whichever is better: the other one may be unable to receive. A better
- * port takes over only if its host reaches more of the mesh, so a host that returns interrupts nothing.
+ * A port listens first. If no other port forwards, the best port claims the LAN, and forwards when no port has
+ * contradicted the claim. A forwarding port stops as soon as another port claims or forwards, even if that port is
+ * worse: the other port may be unable to receive hellos. A better port takes over only if its host reaches more hosts
+ * of the mesh, so a host that comes back interrupts no traffic.
  */
 import type { Millis } from "../../base/time.ts";
 import type { Hello } from "./hello.ts";
 import { type LanRole, leaseMs } from "./lan-rules.ts";
 
 export const helloEveryMs = 100;
-/** A port that was silent for this time is gone. Its lease has ended, so its kernel blocks it at the first claim. */
+/**
+ * A port that has sent no hello for this time counts as gone. By then the lease that its hellos renew has expired
+ * (lan-rules.ts), so its host's kernel blocks the port as soon as another port claims the LAN.
+ */
 export const silenceMs = 2 * leaseMs;
-/** Hellos with a claim before a port forwards. */
+/** The number of hellos with the role `claiming` that a port sends before it forwards. */
 const claimsMin = 3;
-/** Hosts learn of a change of the mesh at different times. */
+/**
+ * A port preempts the forwarder only after its host has reached more hosts than the forwarder's host for this long. The
+ * delay is needed because hosts learn of a topology change at different times.
+ */
 const preemptAfterMs = 1_000;
-/** Sessions whose last sequence number is remembered, against replays. */
+/** The number of sessions whose last sequence number is remembered in order to reject replayed hellos. */
 const sessionsMax = 1_024;
 
 type Candidate = Pick<Hello, "host" | "session" | "reach">;
@@ -30,22 +38,22 @@ function isBetter(a: Candidate, b: Candidate): boolean {
 
 export class Election {
   readonly #self: Pick<Hello, "host" | "session">;
-  /** The newest hello of each session, the most recent one last. */
+  /** The newest hello of each other port's session, by `idOf`. The session that was heard most recently comes last. */
   readonly #heard = new Map<string, { readonly hello: Neighbour; readonly at: Millis }>();
   #role: LanRole;
   #listensUntil: Millis;
   #claims = 0;
-  /** The time since which this host has reached more hosts than the forwarder. */
+  /** The time since which this host has reached more hosts than the forwarder's host. Undefined if it does not. */
   #aheadSince: Millis | undefined;
 
-  /** `isForwarding`: the port still forwards for an earlier router. */
+  /** `isForwarding` is true if the kernel still forwards on the port, as it did before the router restarted. */
   constructor(now: Millis, self: Pick<Hello, "host" | "session">, isForwarding: boolean) {
     this.#self = self;
     this.#role = isForwarding ? "forwarding" : "standby";
     this.#listensUntil = now + silenceMs;
   }
 
-  /** Takes an authentic hello. False: it is a replay, or this port's own. */
+  /** Records a hello whose signature has been verified. Returns false if the hello is a replay or this port's own. */
   receive(now: Millis, hello: Neighbour): boolean {
     const id = idOf(hello);
     if (id === idOf(this.#self) || hello.sequence <= (this.#heard.get(id)?.hello.sequence ?? -1)) return false;
@@ -57,29 +65,37 @@ export class Election {
     return true;
   }
 
-  /** Hellos may have been lost, so silence proves nothing. A port that forwards goes on. */
+  /**
+   * Restarts the listening period. Call it when hellos may have been lost, so that silence does not prove that other
+   * ports are gone. A forwarding port keeps forwarding.
+   */
   distrustSilence(now: Millis): void {
     this.#listensUntil = now + silenceMs;
   }
 
-  /** The port has no link, or its kernel blocked it. */
+  /** Returns to standby and listens again. Call it when the port has no link, or when the kernel has blocked it. */
   restart(now: Millis): void {
     this.#role = "standby";
     this.distrustSilence(now);
   }
 
-  /** The other ports on the LAN. */
+  /** Returns the last hello of each other port on the LAN that was heard within `silenceMs`. */
   neighbours(now: Millis): readonly Neighbour[] {
     return [...this.#heard.values()].filter(({ at }) => now - at < silenceMs).map(({ hello }) => hello);
   }
 
-  /** The role for the hello that the port sends now. Call it every `helloEveryMs`, after `receive` for all hellos that arrived. */
+  /**
+   * Advances the election, and returns the role for the hello that the port sends now. Call it every `helloEveryMs`,
+   * after passing all hellos that have arrived to `receive`.
+   */
   next(now: Millis, reach: number): LanRole {
     if (this.#role === "forwarding") return this.#role;
     const neighbours = this.neighbours(now);
     if (!this.#shouldForward(now, { ...this.#self, reach }, neighbours)) this.#role = "standby";
-    else if (this.#role === "standby") [this.#role, this.#claims] = ["claiming", 1];
-    else if (this.#claims < claimsMin) this.#claims++;
+    else if (this.#role === "standby") {
+      this.#role = "claiming";
+      this.#claims = 1;
+    } else if (this.#claims < claimsMin) this.#claims++;
     else if (neighbours.every(({ role }) => role === "standby")) this.#role = "forwarding";
     return this.#role;
   }
@@ -88,7 +104,7 @@ export class Election {
     const forwarders = neighbours.filter(({ role }) => role === "forwarding");
     const isAhead = forwarders.length > 0 && forwarders.every(({ reach }) => self.reach > reach);
     this.#aheadSince = isAhead ? (this.#aheadSince ?? now) : undefined;
-    if (now < this.#listensUntil || neighbours.some((other) => isBetter(other, self))) return false;
+    if (now < this.#listensUntil || neighbours.some((neighbour) => isBetter(neighbour, self))) return false;
     return forwarders.length === 0 || now - (this.#aheadSince ?? now) >= preemptAfterMs;
   }
 }

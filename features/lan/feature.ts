@@ -1,4 +1,6 @@
-/** LAN ports: `weave lan add`. */
+/**
+ * The feature behind `weave lan add`, which bridges the LAN at an Ethernet port of the host to a network of the mesh.
+ */
 import { changing } from "../../api/changes.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -6,10 +8,10 @@ import type { Networks } from "../networks/host-networks.ts";
 import { HostLan } from "./host-lan.ts";
 import { lanKernel } from "./lan-kernel.ts";
 
-/** The status costs time for each host of the mesh. */
+/** How long the count of reachable hosts is cached, because reading the datapath's status takes O(hosts). */
 const reachEveryMs = 300;
 const checkEveryMs = 1_000;
-/** The datapath process reports once a second. */
+/** The datapath process reports once a second. After this time without a report, the host counts as cut off. */
 const processSilentMsMax = 2_500;
 
 export function lanFeature(
@@ -40,11 +42,14 @@ export function lanFeature(
   return Object.assign(lan, { handlers });
 }
 
-/** The datapath notices a dead uplink within seconds, and the topology much later. */
+/**
+ * Returns the number of hosts that this host reaches, or 0 if the datapath has no working path. The datapath is asked
+ * because it notices a dead uplink within seconds, and the topology only much later.
+ */
 function reachOf({ datapath, clock, present }: FeatureContext): number {
   const { asOf, process, peers } = datapath.status();
   const silentMs = clock.now() - asOf + (process?.answeredMs ?? Number.POSITIVE_INFINITY);
-  // Each relayed path begins with a direct one.
+  // Only direct paths are checked, because the first hop of each relayed path is a direct path.
   const hasDirectPath = peers.some(({ candidates }) =>
     candidates.some(({ kind, state }) => kind === "sleeve" && (state === "in-use" || state === "ready")),
   );

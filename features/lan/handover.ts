@@ -1,7 +1,7 @@
 /**
- * Tracks on which side each MAC is, so that a port can take over a LAN. Switches learn a MAC's new place only from its frames, so
- * the new forwarder sends one in the name of each. Without that, frames for a device that only receives would still go to the old
- * forwarder.
+ * Tracks whether each MAC is on the LAN or in the mesh, so that a standby port can take over the LAN. Switches learn a
+ * MAC's new location only from frames with that source, so the new forwarder sends a frame from each MAC. Otherwise
+ * frames for a device that only receives would still go to the old forwarder.
  */
 import type { Clock, Millis } from "../../base/time.ts";
 import { announcementOf, groupQueries, macsPerHelloMax } from "./hello.ts";
@@ -11,11 +11,17 @@ import { lanMacsMax } from "./lan-rules.ts";
 import type { LanFrames } from "./lan-socket.ts";
 
 const listEveryMs = 500;
-/** Longer than the hellos take to list all MACs (5.5 s), and a takeover. */
+/**
+ * How long a MAC from the forwarder's hellos is kept. The time must cover one cycle of hellos through all MACs (5.5 s),
+ * plus the time that this port needs to take over.
+ */
 const rememberMs = 15_000;
-/** The old forwarder's datapath refuses to move a MAC for two seconds (datapath/native/mac_table.h). */
+/**
+ * MACs are announced a second time after this delay, because the old forwarder's datapath refuses to move a MAC for two
+ * seconds (datapath/native/tables/mac_table.h).
+ */
 const againAfterMs = 2_200;
-/** A queue of the TAP device holds 500 frames. */
+/** The number of announcements between two pauses. A queue of the TAP device holds only 500 frames. */
 const framesAtOnce = 200;
 const pauseMs = 20;
 
@@ -23,7 +29,7 @@ export class Handover {
   readonly #port: string;
   readonly #clock: Clock;
   readonly #machine: LanKernel;
-  /** From the forwarder's hellos, the most recent one last. */
+  /** The MACs that the forwarder has listed in its hellos. The most recently listed MAC comes last. */
   readonly #heard = new Map<string, LanMac & { readonly at: Millis }>();
   #unsent: readonly LanMac[] = [];
   #listedAt: Millis = 0;
@@ -34,7 +40,9 @@ export class Handover {
     this.#port = port;
   }
 
-  /** For the next hello of a port that forwards: each MAC in turn. */
+  /**
+   * Returns the MACs for the next hello of a forwarding port. Successive calls cycle through all MACs that it knows.
+   */
   async nextPage(now: Millis): Promise<readonly LanMac[]> {
     if (this.#unsent.length === 0 && now - this.#listedAt >= listEveryMs) {
       this.#listedAt = now;
@@ -45,11 +53,11 @@ export class Handover {
     return page;
   }
 
-  /** Takes the MACs of another port's hello. */
+  /** Records the MACs that another port listed in a hello, and drops expired entries. */
   remember(now: Millis, macs: readonly LanMac[]): void {
-    for (const one of macs) {
-      this.#heard.delete(one.mac);
-      this.#heard.set(one.mac, { ...one, at: now });
+    for (const entry of macs) {
+      this.#heard.delete(entry.mac);
+      this.#heard.set(entry.mac, { ...entry, at: now });
     }
     for (const [mac, { at }] of this.#heard) {
       if (now - at < rememberMs && this.#heard.size <= 2 * lanMacsMax) break;
@@ -57,21 +65,25 @@ export class Handover {
     }
   }
 
-  /** Call it before the port forwards, so that its rules start with the last forwarder's MACs. */
+  /** Loads the previous forwarder's MACs into the port's nftables sets. Call it before the port begins to forward. */
   async prepare(now: Millis): Promise<void> {
     this.remember(now, []);
     this.#unsent = [];
     await this.#machine.setLanMacs(this.#port, [...this.#heard.values()]);
   }
 
-  /** When the port has begun to forward: announces devices to the mesh, and the others to the LAN. Ends when `goesOn` is false. */
+  /**
+   * Announces the MACs of the LAN's devices to the mesh, and all other MACs to the LAN. Call it when the port has begun
+   * to forward. It stops sending when `goesOn` returns false.
+   */
   async announce(socket: LanFrames, tap: string, goesOn: () => boolean): Promise<void> {
     const tapIndex = (await this.#machine.getLink(tap))?.index ?? 0;
     const macs = await this.#machine.listLanMacs(this.#port);
-    const send = async (some: readonly LanMac[]) => {
-      // The mesh sends a group's frames to this host only after a device has reported it here.
+    const send = async (announced: readonly LanMac[]) => {
+      // Queries make the devices report their multicast groups. The mesh sends a group's frames to this host only after
+      // such a report.
       for (const query of groupQueries) if (goesOn()) socket.send(query);
-      for (const [index, { mac, isDevice }] of some.entries()) {
+      for (const [index, { mac, isDevice }] of announced.entries()) {
         if (index % framesAtOnce === framesAtOnce - 1) await this.#clock.sleep(pauseMs);
         if (goesOn()) socket.send(announcementOf(mac), isDevice ? tapIndex : undefined);
       }

@@ -1,5 +1,6 @@
 /**
- * The frames that a LAN port sends by itself (docs/design/protocol-lan.md): its hellos, announcements of MACs, and multicast queries. Pure.
+ * The frames that a LAN port sends by itself (docs/design/protocol-lan.md): its hellos, announcements of MACs, and
+ * multicast queries. Pure.
  *
  * A hello is a signed record (gossip/signed-record.ts) behind a header that the kernel's rules can read.
  */
@@ -14,31 +15,34 @@ import { helloEtherType, helloHeader, type LanRole, lanRoles } from "./lan-rules
 
 export interface Hello {
   readonly host: PeerKey;
-  /** 32 random bits, new each time that the router starts to use the port. */
+  /** Identifies one run of the port: 32 random bits that are chosen each time the router starts to use the port. */
   readonly session: number;
-  /** Grows with each hello of a session. */
+  /** Increases with each hello of a session, so that receivers can reject replays. */
   readonly sequence: number;
   readonly role: LanRole;
-  /** 0 to 65,535: the number of hosts that the host reaches, itself included; 0 if it reaches no other. */
+  /**
+   * The number of hosts that the sender's host reaches, itself included, or 0 if it reaches no other. At most 65,535.
+   */
   readonly reach: number;
+  /** The number of the network to which the sender bridges the LAN. */
   readonly network: number;
-  /** The interface's name. */
+  /** The name of the sender's interface. */
   readonly port: string;
-  /** From a forwarding port: a part of the MACs that it knows, at most `macsPerHelloMax`. */
+  /** Up to `macsPerHelloMax` of the MACs that the sender has seen. Only a forwarding port lists MACs. */
   readonly macs: readonly LanMac[];
 }
 
-/** A hello then has 1,191 bytes. */
+/** A hello with this many MACs is 1,191 bytes long. */
 export const macsPerHelloMax = 149;
 
 const domain: SignatureDomain = { kind: "lan-hello", context: new Uint8Array(0) };
-/** A locally administered group address. */
+/** The destination MAC of all hellos: a locally administered multicast address. */
 const helloGroup = "03:77:65:61:76:65";
 const headerAt = 14;
 const lengthAt = 18;
 const recordAt = 20;
 const nameBytes = 16;
-/** In the record's content: role, reach, network, name, number of MACs. */
+/** The offset of the MACs in the record's content. Before them are role, reach, network, port name and MAC count. */
 const macsAt = 1 + 2 + 2 + nameBytes + 1;
 const macBytes = 7;
 
@@ -46,7 +50,7 @@ const bytesOfMac = (mac: string) => fromHex(mac.replaceAll(":", "")) ?? new Uint
 const bigEndian = (value: number) => Uint8Array.of(value >> 8, value);
 const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** `source`: the port's MAC. */
+/** Returns the Ethernet frame of a signed hello. `source` is the MAC of the sending port. */
 export function encodeHello(
   crypto: Crypto,
   identity: Identity,
@@ -68,7 +72,10 @@ export function encodeHello(
   return concatBytes(...ethernet, header, bigEndian(bytes.length), bytes);
 }
 
-/** Undefined: not a valid hello of a host that `isKnown`. Bytes behind the MACs are for later versions. */
+/**
+ * Parses and verifies a hello frame. Returns undefined if the frame is malformed, its signature is wrong, or `isKnown`
+ * rejects its sender. Bytes after the MACs are ignored, so that later versions can add fields.
+ */
 export function decodeHello(
   crypto: Crypto,
   frame: Uint8Array,
@@ -86,7 +93,7 @@ export function decodeHello(
   if (!interfaceNamePattern.test(port) || content.length < macsAt + count * macBytes) return undefined;
   if (!isKnown(host, fields.getUint16(3)) || !isSigned(crypto, domain, record)) return undefined;
   const macs = Array.from({ length: count }, (_, index) => macsAt + index * macBytes)
-    // A group address is not a source.
+    // Skip multicast MACs, which are never the source of a frame.
     .filter((at) => (fields.getUint8(at) & 1) === 0)
     .map((at) => ({
       mac: toHex(content.subarray(at, at + 6)).replace(/..(?!$)/g, "$&:"),
@@ -95,7 +102,10 @@ export function decodeHello(
   return { host, session, sequence, role, reach: fields.getUint16(1), network: fields.getUint16(3), port, macs };
 }
 
-/** A broadcast from `mac` that teaches switches where it is, and that hosts ignore: a RARP request (RFC 903), as hypervisors send. */
+/**
+ * Returns a broadcast frame from `mac` that teaches switches where that MAC is, and that hosts ignore. It is a RARP
+ * request (RFC 903), as hypervisors send it.
+ */
 export function announcementOf(mac: string): Uint8Array {
   const hardwareAndIp = concatBytes(bytesOfMac(mac), new Uint8Array(4));
   const request = Uint8Array.of(0x80, 0x35, 0, 1, 0x08, 0, 6, 4, 0, 3);
@@ -104,11 +114,12 @@ export function announcementOf(mac: string): Uint8Array {
 }
 
 /**
- * General queries of IGMPv3 (RFC 3376) and MLDv2 (RFC 3810), to be answered within a second. They have the sender of the datapath's own
- * queries (decision 0044), of which the next one may be two minutes away.
+ * General queries of IGMPv3 (RFC 3376) and MLDv2 (RFC 3810) with a maximum response time of one second. They have the
+ * same source addresses as the datapath's own queries (features/multicast/README.md#the-multicast-querier). The port
+ * sends them itself, because the datapath's next queries may be two minutes away.
  */
 export const groupQueries: readonly Uint8Array[] = [
-  // Ethernet, IP with a router alert, the query.
+  // Each frame has three parts: the Ethernet header, the IP header with the Router Alert option, and the query.
   ["01005e000001 027765617665 0800", "46c00024000000000102441300000000e000000194040000", "110aeef50000000000000000"],
   [
     "ffffffffffff 027765617665 86dd",

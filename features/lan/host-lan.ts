@@ -1,10 +1,12 @@
-/** The LAN ports of this host: stores the settings of `weave lan add`, and runs each port while its interface is usable. */
+/**
+ * The LAN ports of this host: stores the settings of `weave lan add`, and runs each port while its interface is usable.
+ */
 
 import { apiError } from "../../api/error.ts";
 import type { LanPortView } from "../../api/lan.ts";
 import { event } from "../../base/machine.ts";
+import { bridgeOf } from "../../host/devices/network-devices.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
-import { bridgeOf } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -24,7 +26,7 @@ interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "kee
 
 const pauseMs = 2_000;
 const routedRefusal = "a routed mesh (--mode routed) has no shared Ethernet. Use weave route add";
-/** Routers of a LAN may share a MAC of VRRP with a container (RFC 9568, 7.3). */
+/** Matches VRRP's virtual MACs (RFC 9568, 7.3), which a router on the LAN may share with a container. */
 const virtualRouterMac = /^00:00:5e:00:0[12]:/;
 const holderOf = (port: string) => `LAN port ${port}`;
 
@@ -37,11 +39,11 @@ export class HostLan {
   readonly #ends: ReturnType<typeof tunnelEnds.on>;
   #settings: readonly PortSetting[];
   readonly #working = new Map<string, LanPort>();
-  /** By port, why it does not work. */
+  /** For each configured port that does not work, the reason. */
   readonly #unusable = new Map<string, string>();
-  /** By port, the JSON of the filter that its rules have. */
+  /** For each port, the JSON text of the `LanFilter` from which its present nftables rules were built. */
   readonly #written = new Map<string, string>();
-  /** A reconciliation is queued, and will see all changes until then. */
+  /** True while a reconciliation is queued. It will see all changes made until it runs, so no second one is needed. */
   #isFilterDue = false;
   #hasBegun = false;
   #isClosed = false;
@@ -53,13 +55,18 @@ export class HostLan {
     this.#settings = this.#shared.get({ host: parts.self })?.ports ?? [];
   }
 
-  /** Announces the MTU, also after each change. Devices would remember the smaller MTU of an ICMP error for minutes. */
+  /**
+   * Tells other hosts that this host accepts packets of the LAN's MTU, as long as it has a LAN port. This is done
+   * before connecting, and again after each change of the ports. Otherwise the LAN's devices would get ICMP errors for
+   * large packets, and cache the smaller MTU for minutes.
+   */
   beforeConnect(): void {
     this.#parts.datapath.acceptMtu(this.#settings.length > 0 ? lanMtu : undefined);
   }
 
   async begin(): Promise<void> {
-    // The router may have ended in the middle of `weave lan add` or `weave lan rm`.
+    // Release interfaces that are not in the settings: the previous router may have stopped in the middle of
+    // `weave lan add` or `weave lan rm`.
     await this.#parts.machine.releaseLanPorts(this.#settings.map(({ port }) => port));
     this.#hasBegun = true;
     this.#parts.directory.watch(({ added, removed }) => {
@@ -71,7 +78,10 @@ export class HostLan {
     this.#inBackground(() => this.#shareEnds());
   }
 
-  /** Shares this host's tunnel ends, or withdraws them. @throws SHARED_VALUES_FULL */
+  /**
+   * Shares this host's underlay addresses (tunnel-ends.ts) while the mesh has a LAN port, and withdraws them otherwise.
+   * @throws SHARED_VALUES_FULL
+   */
   async #shareEnds(): Promise<void> {
     if (this.#isClosed) return;
     const { self: host, machine, port } = this.#parts;
@@ -80,12 +90,12 @@ export class HostLan {
     if (!this.#ends.has({ host }, value)) await this.#ends.set({ host }, value);
   }
 
-  /** The filter depends on the ring's range. */
+  /** Rebuilds the ports' filters, because they depend on the mesh's address range, which the ring defines. */
   ownersChanged(): void {
     this.#filterChanged();
   }
 
-  /** A host's id is the MAC of its bridges. */
+  /** Rebuilds the ports' filters, because they list each member's id, which is also the MAC of its bridges. */
   membersChanged(): void {
     this.#filterChanged();
   }
@@ -103,7 +113,7 @@ export class HostLan {
     const changedPorts = this.#shared.update(names);
     const haveEndsChanged = this.#ends.update(names).length > 0;
     if (!this.#hasBegun) return;
-    // After a host's disk was put back to an earlier day, the mesh returns the settings that the host stored since.
+    // If this host was restored from an older backup, the mesh sends it the settings that it stored after the backup.
     if (changedPorts.some(({ host }) => host === this.#parts.self)) this.#inBackground(() => this.#readSettings());
     if (changedPorts.length > 0) this.#inBackground(() => this.#shareEnds());
     if (haveEndsChanged) this.#filterChanged();
@@ -112,7 +122,7 @@ export class HostLan {
   async #readSettings(): Promise<void> {
     const stored = this.#shared.get({ host: this.#parts.self })?.ports ?? [];
     for (const { port, network } of this.#settings)
-      if (!this.#isClosed && !stored.some((one) => one.port === port && one.network === network))
+      if (!this.#isClosed && !stored.some((setting) => setting.port === port && setting.network === network))
         await this.#release(port);
     this.#settings = stored;
     this.beforeConnect();
@@ -125,7 +135,7 @@ export class HostLan {
     );
   }
 
-  /** The kernel goes on forwarding. */
+  /** Stops the ports' loops. The kernel keeps forwarding, so that a restart of the router loses no frames. */
   close(): void {
     this.#isClosed = true;
     for (const port of this.#working.values()) void port.stop();
@@ -140,17 +150,20 @@ export class HostLan {
     const ofPorts = this.list().flatMap(({ port, network, reason, neighbours }) => [
       ...(reason === null ? [] : [`the LAN port ${port} does not work: ${reason}`]),
       ...neighbours
-        .filter((other) => other.network !== network)
+        .filter((neighbour) => neighbour.network !== network)
         .map(
-          (other) =>
-            `the LAN at ${port} is bridged to the network ${network} here, and to ${other.network} at ${other.host}:${other.port}. Only one port forwards. Remove one with weave lan rm`,
+          (neighbour) =>
+            `the LAN at ${port} is bridged to the network ${network} here, and to ${neighbour.network} at ${neighbour.host}:${neighbour.port}. Only one port forwards. Remove one with weave lan rm`,
         ),
     ]);
     const meshHasPorts = this.#shared.all().length > 0;
     return [...ofPorts, ...(meshHasPorts ? surplusEndsWarnings(this.#parts.machine.ownAddresses()) : [])];
   }
 
-  /** Returns when the port forwards or stands by, or after some seconds. @throws LAN_PORT_UNKNOWN, LAN_PORT_REFUSED, NETWORK_UNKNOWN */
+  /**
+   * Makes an interface a LAN port. Resolves when the port forwards or stands by, or after some seconds.
+   * @throws LAN_PORT_UNKNOWN, LAN_PORT_REFUSED, NETWORK_UNKNOWN
+   */
   async bridge(wanted: Omit<PortSetting, "network"> & { readonly network?: string | undefined }): Promise<LanPortView> {
     const setting = { port: wanted.port, network: wanted.network ?? defaultNetworkName, shareDhcp: wanted.shareDhcp };
     await this.#serialize(() => this.#add(setting));
@@ -161,10 +174,10 @@ export class HostLan {
     return this.#viewOf(setting);
   }
 
-  /** @throws LAN_PORT_UNKNOWN */
+  /** Removes a LAN port, and restores its interface's former settings. @throws LAN_PORT_UNKNOWN */
   unbridge(port: string): Promise<void> {
     return this.#serialize(async () => {
-      const others = this.#settings.filter((one) => one.port !== port);
+      const others = this.#settings.filter((setting) => setting.port !== port);
       if (others.length === this.#settings.length) return this.#assertInterface(port);
       await this.#release(port);
       await this.#store(others);
@@ -202,8 +215,8 @@ export class HostLan {
     const refused = (reason: string) => apiError("LAN_PORT_REFUSED", `cannot bridge ${port}: ${reason}`, { port });
     await this.#assertInterface(port);
     this.#parts.networks.get(network);
-    const before = this.#settings.find((one) => one.port === port);
-    const others = this.#settings.filter((one) => one !== before);
+    const before = this.#settings.find((stored) => stored.port === port);
+    const others = this.#settings.filter((stored) => stored !== before);
     if (before !== undefined && before.network !== network)
       throw refused(`it is on the network ${before.network}. Run weave lan rm ${port} first`);
     if (others.length >= lanPortsMax) throw refused(`a host has at most ${lanPortsMax} LAN ports`);
@@ -237,11 +250,11 @@ export class HostLan {
     }
   }
 
-  /** Puts the port to work, or releases it and returns why. */
+  /** Starts or updates the port. If the port cannot work, releases its interface and returns the reason. */
   async #reconcilePort(setting: PortSetting): Promise<string | undefined> {
     const { port } = setting;
     const reason = await this.#ensure(setting).catch((error: Error) => {
-      // A single failure must not cut a LAN off.
+      // A working port is not released after an exception, because a single failure must not disconnect its LAN.
       if (this.#working.has(port)) throw error;
       return error.message;
     });
@@ -257,14 +270,16 @@ export class HostLan {
     if (link === undefined) return "the interface is missing";
     const refusal = await this.#parts.machine.refusalOf(link);
     if (refusal !== undefined) return refusal;
-    // An adapter that was plugged in again is a new interface with the old name.
+    // An adapter that was unplugged and plugged in again is a new interface with the old name, so the old state is
+    // dropped.
     if (this.#written.has(port) && !isLanPort(link)) await this.#release(port);
     try {
       const filter = this.#filterOf(setting);
       await this.#parts.kernel.set(holderOf(port), { tables: [lanRules(port, link.index, filter)] });
       this.#written.set(port, JSON.stringify(filter));
     } catch (error) {
-      // Also a port that worked until now: without its rules, devices could use containers' addresses.
+      // Returning a reason releases the port, even if it has worked until now. Without the port's rules, the LAN's
+      // devices could use containers' addresses.
       return (error as Error).message;
     }
     await this.#parts.machine.takeInterface(link);
@@ -303,8 +318,8 @@ export class HostLan {
     const ofContainers = directory
       .all()
       .flatMap((entry) => (entry.macs && networks.find(entry.network)?.name === network ? entry.macs : []))
-      .map((one) => one.toLowerCase())
-      .filter((one) => !virtualRouterMac.test(one));
+      .map((containerMac) => containerMac.toLowerCase())
+      .filter((containerMac) => !virtualRouterMac.test(containerMac));
     return [...new Set([mac, ...members().hosts.map(({ id }) => id), ...ofContainers])].sort();
   }
 

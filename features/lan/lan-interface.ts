@@ -1,11 +1,14 @@
 /**
- * An Ethernet interface of the host as a LAN port: whether it may be one, and how it joins a bridge and is given back. The interface's
- * alias records its former settings, so that they can be restored without a router, and are forgotten when the interface is.
+ * Checks whether an Ethernet interface of the host can be a LAN port, adds it to a bridge, and restores it afterwards.
+ * The interface's former settings are recorded in its alias, so that they can be restored without a router, and
+ * disappear with the interface.
  */
 
 import { readFile } from "node:fs/promises";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { ipFamilies } from "../../base/ip.ts";
-import { gateDevice } from "../../host/gate.ts";
+import { readSysctl, releaseSysctls, writeSysctls } from "../../host/devices/sysctl.ts";
+import { gateDevice } from "../../host/filter/gate.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
@@ -13,20 +16,24 @@ import { getLink, type Link, listLinks, setLink } from "../../host/netlink/link.
 import { listRoutes } from "../../host/netlink/route.ts";
 import { errnoOf } from "../../host/netlink/rtnetlink.ts";
 import { listChains } from "../../host/nftables/listing.ts";
-import { readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
 import { lanMtu, lanTableOf, lanTablePrefix } from "./lan-rules.ts";
 
-/** Whether it was up, its setting `disable_ipv6`, and its former alias. */
+/**
+ * Matches the interface alias of a LAN port. The alias records the interface's former state: whether it was up or down,
+ * its sysctl `disable_ipv6`, and its previous alias.
+ */
 const aliasPattern = /^weave-lan:(up|down):([01]):(.*)$/s;
 const ourNames = /^(weave|vethwe)/;
-/** They receive only frames for their own MAC, or are switches themselves. */
+/**
+ * Link types that cannot be LAN ports, because they receive only frames for their own MAC, or are switches themselves.
+ */
 const unfitKinds = ["bridge", "openvswitch", "macvlan", "macvtap", "ipvlan", "ipvtap"];
 
 export function isLanPort(link: Link): boolean {
   return aliasPattern.test(link.alias ?? "");
 }
 
-/** Why the interface cannot be a LAN port, with a remedy; undefined: it can. */
+/** Returns why the interface cannot be a LAN port, with a remedy. Returns undefined if it can be one. */
 export async function refusalOf(link: Link): Promise<string | undefined> {
   const { name, master, kind } = link;
   if (ourNames.test(name)) return "it belongs to weave. Name an Ethernet port of the host";
@@ -35,13 +42,13 @@ export async function refusalOf(link: Link): Promise<string | undefined> {
   if (await isWireless(name)) return "it is wireless, and cannot send from the MACs of other devices. Use a cable";
   if (master !== undefined && !(isLanPort(link) && ourNames.test(master)))
     return `it is a port of ${master}. Use another interface, or remove it from ${master}`;
-  // For a veth, `parent` is the other end.
-  const others = [...(await linkSummaries()).values()].filter((other) => other.kind !== "veth");
-  const upper = (await Promise.all(others.map((other) => getLink(other.name)))).find(
-    (other) => other?.parent?.index === link.index && other.parent.netns === undefined,
+  // Look for an interface that is stacked on this one. Veths are skipped, because a veth's `parent` is its other end.
+  const others = [...(await linkSummaries()).values()].filter((candidate) => candidate.kind !== "veth");
+  const upper = (await Promise.all(others.map((candidate) => getLink(candidate.name)))).find(
+    (candidate) => candidate?.parent?.index === link.index && candidate.parent.netns === undefined,
   );
   if (upper !== undefined) return `it carries the interface ${upper.name}. Use an interface that the host does not use`;
-  const address = (await listAddresses(name)).find((one) => !one.address.startsWith("fe80:"))?.address;
+  const address = (await listAddresses(name)).find((assigned) => !assigned.address.startsWith("fe80:"))?.address;
   if (address !== undefined)
     return `it has the address ${address}. Use an interface that the host does not use, or remove the address`;
   const route = await routeThrough(link);
@@ -50,12 +57,15 @@ export async function refusalOf(link: Link): Promise<string | undefined> {
 }
 
 async function isWireless(name: string): Promise<boolean> {
-  // Unlike /sys, this file shows the network namespace of the process.
-  const listed = await readFile("/proc/self/net/wireless", "utf8").catch(() => "");
+  // Unlike /sys, this file lists the interfaces of this process's own network namespace.
+  const listed = await readFile("/proc/self/net/wireless", "utf8").catch(fallBackTo("", "wireless-list-is-unreadable"));
   return listed.split("\n").some((line) => line.trimStart().startsWith(`${name}:`));
 }
 
-/** The destination of a route, other than those that come with a link-local address. Without address and route it carries no underlay. */
+/**
+ * Returns the destination of a route through the interface, ignoring the routes that come with a link-local address. An
+ * interface without addresses and routes cannot carry underlay traffic.
+ */
 async function routeThrough({ name, index }: Link): Promise<string | undefined> {
   for (const family of ipFamilies) {
     const routes = await listRoutes({ family, deviceIndex: index });
@@ -69,7 +79,10 @@ async function routeThrough({ name, index }: Link): Promise<string | undefined> 
 
 const ipv6Setting = (name: string) => `net/ipv6/conf/${name}/disable_ipv6`;
 
-/** Brings the interface up, without an IP stack. Its rules must exist already. */
+/**
+ * Records the interface's settings in its alias, disables IPv6 on it, and brings it up. The port's nftables rules must
+ * exist already.
+ */
 export async function takeInterface(link: Link): Promise<void> {
   const { name, isUp, alias: former = "" } = link;
   const ipv6 = await readSysctl(ipv6Setting(name));
@@ -81,11 +94,12 @@ export async function takeInterface(link: Link): Promise<void> {
   if (!isUp) await setLink(name, { isUp: true });
 }
 
-/** Puts the port into the bridge, and lets the bridge's TAP device pass frames of the LAN's size. */
+/** Adds the port to the bridge, and raises the MTU of the bridge's TAP device to that of the LAN. */
 export async function joinBridge(port: string, bridge: string, tap: string): Promise<void> {
   const mtu = (await getLink(bridge))?.mtu ?? lanMtu;
   if (mtu < lanMtu) {
-    // A bridge follows its smallest port, unless its MTU was changed once.
+    // A bridge takes the smallest MTU of its ports unless its own MTU was ever changed. So pin the bridge's MTU by
+    // changing it and changing it back.
     for (const bytes of [mtu + 1, mtu]) await setLink(bridge, { mtu: bytes });
     await setLink(tap, { mtu: lanMtu });
   }
@@ -94,14 +108,17 @@ export async function joinBridge(port: string, bridge: string, tap: string): Pro
   await kernelOf().gate.update();
 }
 
-/** No error if the interface is gone. */
+/** Removes the port from its bridge. Does nothing if the interface no longer exists. */
 export async function leaveBridge(port: string): Promise<void> {
   await setLink(port, { master: "" }).catch((error) => {
     if (errnoOf(error) !== "ENODEV") throw error;
   });
 }
 
-/** Restores the interface and removes its rules. No error if it is gone, or was never taken. */
+/**
+ * Restores the interface's former settings, and removes its nftables rules. Also succeeds if the interface no longer
+ * exists, or never was a LAN port.
+ */
 export async function releaseInterface(name: string): Promise<void> {
   const link = await getLink(name);
   if (link === undefined) releaseSysctls([ipv6Setting(name)]);
@@ -109,7 +126,7 @@ export async function releaseInterface(name: string): Promise<void> {
   if (link !== undefined && state !== undefined) {
     if (ourNames.test(link.master ?? "")) await leaveBridge(name);
     await gateDevice(name, "none");
-    // The host may have begun to use the interface.
+    // An interface that was down is set down again, unless the host has begun to use it in the meantime.
     const isUnused = state === "down" && (await refusalOf(link)) === undefined;
     if ((await readSysctl(ipv6Setting(name))) !== undefined) await writeSysctls({ [ipv6Setting(name)]: ipv6 });
     releaseSysctls([ipv6Setting(name)]);
@@ -118,7 +135,7 @@ export async function releaseInterface(name: string): Promise<void> {
   await kernelOf().set(`LAN port ${name}`, { tables: [{ ...lanTableOf(name), chains: [] }] });
 }
 
-/** Releases all LAN ports but these. */
+/** Releases all LAN ports of this host, except the interfaces named in `kept`. */
 export async function releaseLanPorts(kept: readonly string[] = []): Promise<void> {
   const tables = (await listChains()).map(({ table }) => table.name).filter((name) => name.startsWith(lanTablePrefix));
   const taken = (await listLinks()).filter(isLanPort).map(({ name }) => name);
@@ -126,7 +143,10 @@ export async function releaseLanPorts(kept: readonly string[] = []): Promise<voi
     if (!kept.includes(name)) await releaseInterface(name);
 }
 
-/** The MTU for a TAP device: `mtu`, or that of the LAN if its bridge has a LAN port. So a restart does not interrupt larger frames. */
+/**
+ * Returns the MTU to set on a TAP device, which is normally `mtu`. A device that already has the LAN's MTU keeps it if
+ * its bridge has a LAN port, so that a restart of the router does not interrupt large frames.
+ */
 export async function tapMtu(tap: string, mtu: number): Promise<number> {
   const found = await getLink(tap);
   const isWidened = found?.master !== undefined && found.mtu === lanMtu && mtu < lanMtu;

@@ -1,8 +1,9 @@
-/** The LAN ports' access to the kernel, beside `FeatureContext.kernel`. A simulator has its own. */
+/** The kernel operations that LAN ports need in addition to `FeatureContext.kernel`. The simulator replaces them. */
+
+import { emptyTap } from "../../host/devices/tap.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { listElements } from "../../host/nftables/listing.ts";
-import { emptyTap } from "../../host/tap.ts";
-import { possibleUnderlayAddresses } from "../../host/underlay-devices.ts";
+import { possibleUnderlayAddresses } from "../../host/underlay/underlay-devices.ts";
 import {
   joinBridge,
   leaveBridge,
@@ -32,6 +33,6 @@ export const lanKernel = {
   emptyTap,
   /** Whether the port's rules let frames pass. */
   isOpen: async (port: string) => ((await listElements(lanTableOf(port), lanSets.open))?.length ?? 0) > 0,
-  /** `port`: the index of the interface. @throws HOST_REQUIREMENT_MISSING */
+  /** Opens the packet socket on the interface with the index `port`. @throws HOST_REQUIREMENT_MISSING */
   openSocket: (port: number): LanFrames => new LanSocket(port),
 };

@@ -1,4 +1,6 @@
-/** On which side of a LAN port each MAC is, as the port's rules record it (lan-rules.ts). */
+/**
+ * Reads and writes the nftables sets in which a LAN port's rules record whether each MAC is on the LAN (lan-rules.ts).
+ */
 
 import { deleteMacEntries } from "../../host/netlink/neighbour.ts";
 import { commit } from "../../host/nftables/kernel.ts";
@@ -8,11 +10,11 @@ import { lanMacsMax, lanSets, lanTableOf } from "./lan-rules.ts";
 
 export interface LanMac {
   readonly mac: string;
-  /** It is on the LAN. False: it is in the mesh, or on another LAN. */
+  /** True if the MAC belongs to a device on this LAN. False if it is in the mesh or on another LAN. */
   readonly isDevice: boolean;
 }
 
-/** The MACs that sent a frame through the port within five minutes. */
+/** Lists the source MACs of the frames that passed the port, in either direction, within the last five minutes. */
 export async function listLanMacs(port: string): Promise<readonly LanMac[]> {
   const side = async (isDevice: boolean) => {
     const elements = await listElements(lanTableOf(port), isDevice ? lanSets.devices : lanSets.remotes);
@@ -24,21 +26,22 @@ export async function listLanMacs(port: string): Promise<readonly LanMac[]> {
 /** Replaces the port's recorded MACs. */
 export async function setLanMacs(port: string, macs: readonly LanMac[]): Promise<void> {
   const { family, name } = lanTableOf(port);
-  const to = new Transaction({ family, name });
+  const transaction = new Transaction({ family, name });
   for (const set of [lanSets.devices, lanSets.remotes]) {
     const side = macs.filter(({ isDevice }) => isDevice === (set === lanSets.devices));
-    to.flushSet(set);
-    to.addElements(
+    transaction.flushSet(set);
+    transaction.addElements(
       set,
       side.slice(0, lanMacsMax / 2).map(({ mac }) => ({ key: mac })),
     );
   }
-  await commit(to);
+  await commit(transaction);
 }
 
 /**
- * The bridge may have learned the devices behind its TAP device, and would not pass their frames to the port. Deleting these entries
- * cannot move the MAC of a container.
+ * Deletes the bridge's learned entries for these MACs on its TAP device. While another host forwarded for the LAN, the
+ * bridge may have learned the devices there, and so would not send their frames to the LAN port. Deleting entries,
+ * unlike adding them, cannot move the MAC of a container.
  */
 export async function forgetBehindTap(tap: string, macs: readonly string[]): Promise<void> {
   await deleteMacEntries(macs.map((mac) => ({ kind: "learned", mac, device: tap })));

@@ -1,15 +1,15 @@
 /**
- * A LAN port at work: ten times a second it reads the hellos of other ports, asks the election for its role, and sends a hello, which
- * also opens or blocks the port (features/lan/lan-rules.ts). It is in the bridge only while it claims or forwards, so a standby port makes no
- * loop when another program flushes the rules.
+ * The loop of one LAN port. Ten times a second it reads the hellos of other ports, asks the election for its role, and
+ * sends a hello, which also opens or blocks the port (lan-rules.ts). The port is in the bridge only while it claims or
+ * forwards, so a standby port causes no bridging loop when another program flushes the nftables rules.
  */
 
 import type { LanPortView } from "../../api/lan.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
+import { bridgeOf, tapOf } from "../../host/devices/network-devices.ts";
 import type { Link } from "../../host/netlink/link.ts";
-import { bridgeOf, tapOf } from "../../host/network-devices.ts";
 import type { FeatureContext } from "../feature.ts";
 import { Election, helloEveryMs, type Neighbour, silenceMs } from "./election.ts";
 import { Handover } from "./handover.ts";
@@ -20,18 +20,24 @@ import type { LanFrames } from "./lan-socket.ts";
 
 export interface LanPortParts extends Pick<FeatureContext, "crypto" | "random" | "identity" | "clock" | "event"> {
   readonly machine: LanKernel;
-  /** Whether the host's hellos count. */
+  /** Whether to accept hellos that this host sends for the network with this number. */
   isKnown(host: PeerKey, network: number): boolean;
-  /** Whether a port of this host has this session now. */
+  /** Whether one of this host's running ports has this session number. */
   isOwnSession(session: number): boolean;
-  /** As `Hello.reach`. */
+  /** Returns the number of hosts that this host reaches, itself included, or 0 if it reaches no other. */
   reach(): number;
-  /** Call it while an election depends on `reach`. */
+  /**
+   * Has the router check its neighbours, so that `reach` drops soon after a failure. Call it while other ports compete.
+   */
   keepReachFresh(): void;
 }
 
-/** Signatures that a port checks for each of its own hellos: a flood of forged ones takes a few percent of a processor. */
+/**
+ * The most hellos whose signatures a port verifies in one round, so that a flood of forged hellos costs only a few
+ * percent of a processor.
+ */
 const hellosMax = 32;
+/** The most frames that a port reads from its socket in one round. */
 const floodMax = 1_024;
 
 export class LanPort {
@@ -43,14 +49,18 @@ export class LanPort {
   readonly #election: Election;
   readonly #handover: Handover;
   readonly #running: Promise<void>;
-  /** The role in the last hello. */
+  /** The role that this port announced in its last hello. */
   #role: LanRole;
   #sequence = 0;
   #hasCarrier = true;
   #isInBridge: boolean;
   #isStopped = false;
 
-  /** Starts at once. `isForwarding`: the port still forwards for an earlier router. @throws HOST_REQUIREMENT_MISSING */
+  /**
+   * Starts the port's loop. `isForwarding` is true if the kernel still forwards on the port, as it did before the
+   * router restarted.
+   * @throws HOST_REQUIREMENT_MISSING
+   */
   constructor(parts: LanPortParts, link: Link, network: number, isForwarding: boolean) {
     this.#parts = parts;
     this.link = link;
@@ -74,12 +84,14 @@ export class LanPort {
     return this.#election.neighbours(this.#parts.clock.now());
   }
 
-  /** Another program may have taken the port out of the bridge. */
+  /**
+   * Makes a forwarding port join the bridge again in its next round. Call it if another program has removed the port.
+   */
   rejoin(): void {
     if (this.#role === "forwarding") this.#isInBridge = false;
   }
 
-  /** The kernel keeps the port as it is. */
+  /** Ends the port's loop. The kernel's state is unchanged, so a forwarding port keeps forwarding. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#running;
@@ -108,7 +120,8 @@ export class LanPort {
     const { session, network } = this;
     const hasListeners = this.#role === "forwarding" && this.neighbours().length > 0;
     const macs = hasListeners ? await this.#handover.nextPage(this.#parts.clock.now()) : [];
-    // Before the socket is read: a delay after that must not count as silence.
+    // Read the clock before the socket. In the other order, a stall of the router between the two reads would look as
+    // if the other ports had been silent for that time.
     const now = this.#parts.clock.now();
     this.#receive(now);
     this.#hasCarrier = this.#socket.hasCarrier();
@@ -118,7 +131,8 @@ export class LanPort {
     const role = this.#election.next(now, reach);
     const hello = { session, sequence: ++this.#sequence, role, reach, network, port, macs };
     const isSent = this.#socket.send(encodeHello(crypto, identity, address, hello));
-    // A claim that did not leave does not count. The rules drop the hello of a forwarder that they blocked.
+    // Restart the election if the hello was not sent and the port is blocked. Either the hello was a claim, which must
+    // not count if unsent, or the rules have blocked this forwarder and so drop its hellos.
     if (!isSent && role !== "standby" && !(await this.#parts.machine.isOpen(port))) this.#election.restart(now);
     else await this.#applyRole(now, role);
   }
@@ -133,7 +147,8 @@ export class LanPort {
         frame,
         (host, network) => host === identity.key || this.#parts.isKnown(host, network),
       );
-      // A device may have recorded this host's hellos before a restart.
+      // Ignore this host's hellos from earlier sessions: a device may have recorded them before a restart, and replay
+      // them.
       if (hello === undefined || (hello.host === identity.key && !this.#parts.isOwnSession(hello.session))) continue;
       const isNew = this.#election.receive(now, hello);
       if (isNew && hello.network === this.network) this.#handover.remember(now, hello.macs);
@@ -142,10 +157,12 @@ export class LanPort {
 
   async #applyRole(now: Millis, role: LanRole): Promise<void> {
     const port = this.link.name;
-    const [before, tap] = [this.#role, tapOf(this.network)];
+    const before = this.#role;
+    const tap = tapOf(this.network);
     this.#role = role;
     if (role === "claiming" && before !== role) await this.#handover.prepare(now);
-    // A datapath that hangs would send the devices' old frames later, and so move their MACs away from the new forwarder.
+    // Empty the TAP queue when forwarding ends. A stalled datapath would send the devices' queued frames later, and
+    // switches would then learn their MACs at this host instead of the new forwarder.
     if (before === "forwarding" && role !== before) await this.#parts.machine.emptyTap(tap);
     const belongsInBridge = role !== "standby";
     if (belongsInBridge !== this.#isInBridge) {

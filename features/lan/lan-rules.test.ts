@@ -1,7 +1,7 @@
 /** Which frames pass the rules of an open LAN port, and which reach its host. Real namespaces and frames, without a router. Needs root. */
 
 import { expect, test } from "vitest";
-import { closeWithoutAddress, ensureBridge, overlayBridge } from "../../host/bridge.ts";
+import { closeWithoutAddress, ensureBridge, overlayBridge } from "../../host/devices/bridge.ts";
 import { writeTable } from "../../host/kernel/tables.ts";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";

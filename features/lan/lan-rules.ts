@@ -1,6 +1,6 @@
 /**
- * The nftables rules of a LAN port (decision 0045): one table for each port, at its ingress and egress, so that no
- * other packet pays for them.
+ * The nftables rules of a LAN port (features/lan/README.md#electing-a-forwarder). Each port has its own table, hooked
+ * to the port's ingress and egress, so that packets on other interfaces are not slowed down.
  *
  * Frames pass only while the port is in the set `open`. The router's own hellos change this set as they leave, so the
  * kernel always acts in the role that the port last announced. They also renew a lease. Without a lease, which means
@@ -12,7 +12,7 @@ import { type Cidr, cidrSize, type Endpoint, formatCidr, formatIpv4 } from "../.
 import { derivedMac } from "../../base/derived-mac.ts";
 import { familyOf } from "../../base/ip.ts";
 import { formatIpv6Prefix, linkLocalOfMac } from "../../base/ipv6.ts";
-import { linkLocalAddress, priorityFor, sleeveMark } from "../../host/bridge.ts";
+import { linkLocalAddress, priorityFor, sleeveMark } from "../../host/devices/bridge.ts";
 import { chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import {
   accept,
@@ -35,7 +35,10 @@ import type { Table } from "../../host/nftables/transaction.ts";
 /** The MTU of Ethernet (RFC 894), which devices on a LAN expect. */
 export const lanMtu = 1_500;
 
-/** For local experiments (IEEE 802). Probes of the fast path have it too, so the datapath never sends it to another host. */
+/**
+ * The EtherType for local experiments (IEEE 802). The fast path's probes use it too, so the datapath never sends frames
+ * of this type to another host.
+ */
 export const helloEtherType = 0x88b5;
 
 /** The roles that a port announces to its LAN. */
@@ -47,7 +50,10 @@ export function helloHeader(role: LanRole): number {
   return 0x01_76_77 | (lanRoles.indexOf(role) << 24);
 }
 
-/** Shorter than the silence after which another port claims the LAN (features/lan/election.ts). */
+/**
+ * How long each hello renews the port's lease, during which the router, not the kernel, judges other ports' claims. It
+ * is shorter than the silence after which another port claims the LAN (election.ts).
+ */
 export const leaseMs = 1_000;
 
 export const lanTablePrefix = "weave_lan_";
@@ -56,7 +62,10 @@ export function lanTableOf(port: string): Table {
   return { family: "netdev", name: lanTablePrefix + port };
 }
 
-/** Half of the MACs that other hosts learn from one host (datapath/native/mac_table.h). */
+/**
+ * The most MACs that a port records for each direction. It is half the number of MACs that other hosts learn from one
+ * host (datapath/native/tables/mac_table.h).
+ */
 export const lanMacsMax = 4_096;
 
 const seen = { key: "ether_addr", flags: ["dynamic", "timeout"], size: lanMacsMax, timeoutMs: 300_000 } as const;
@@ -64,10 +73,10 @@ const seen = { key: "ether_addr", flags: ["dynamic", "timeout"], size: lanMacsMa
 export const lanSets = {
   open: { name: "open", key: "ifname", flags: ["dynamic"], size: 8 },
   leased: { name: "leased", key: "ifname", flags: ["dynamic", "timeout"], size: 64, timeoutMs: leaseMs },
-  /** Source MACs of the frames that came from the LAN, and of those that went there. */
+  /** `devices` has the source MACs of frames from the LAN, and `remotes` those of frames sent to the LAN. */
   devices: { name: "devices", ...seen },
   remotes: { name: "remotes", ...seen },
-  /** MACs that sent to the LAN from an address of the mesh. */
+  /** The source MACs of packets that were sent to the LAN from an address of the mesh. Devices must not use them. */
   containers: { name: "containers", ...seen, size: 65_535, timeoutMs: 86_400_000 },
 } as const satisfies Record<string, NamedSet>;
 
@@ -81,14 +90,21 @@ const tunnelEndSets = [
 ] as const;
 
 export interface LanFilter {
-  /** The addresses of containers. */
+  /** The mesh's IPv4 range, from which containers get their addresses. */
   readonly range: Cidr;
-  /** Undefined until the mesh has one. */
+  /** The mesh's IPv6 prefix. Undefined until the mesh has one. */
   readonly ipv6Prefix: Uint8Array | undefined;
-  /** The MACs of all hosts' bridges, and those of containers that do not follow from an address. */
+  /**
+   * MACs that devices must not use: those of all hosts' bridges, and the containers' MACs that are not derived from an
+   * IP address.
+   */
   readonly meshMacs: readonly string[];
+  /** Whether DHCP and IPv6 router advertisements may cross the port. */
   readonly sharesDhcp: boolean;
-  /** TCP and UDP from or to these would run the mesh through itself (tunnel-ends.ts). */
+  /**
+   * The hosts' underlay addresses and ports. TCP and UDP from or to them is dropped, because the mesh would otherwise
+   * carry its own tunnels (tunnel-ends.ts).
+   */
   readonly tunnelEnds: readonly Endpoint[];
 }
 
@@ -106,7 +122,8 @@ function localRules({ sharesDhcp }: LanFilter): readonly Rule[] {
     [match("icmpv6 type", "==", "nd-router-advert"), drop("local_only")],
   ];
   return [
-    // A VLAN tag would hide the packet from these rules and from policies. The last type switches the fast path.
+    // A VLAN tag (0x8100, 0x88a8) would hide the packet from these rules and from policies. Frames of type 0x88b6
+    // control the fast path.
     [match("ether type", "==", [0x8100, 0x88a8, 0x88b6]), drop("local_only")],
     // Spanning tree, LACP, LLDP and 802.1X (IEEE 802.1Q, 8.6.3).
     [match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop("local_only")],
@@ -122,7 +139,7 @@ function localRules({ sharesDhcp }: LanFilter): readonly Rule[] {
   ];
 }
 
-/** The MACs and IPv6 addresses that follow from the addresses of the range. */
+/** Returns the MACs and IPv6 addresses that are derived from the IPv4 addresses of the mesh's range. */
 function followingFrom({ range, ipv6Prefix }: LanFilter): Readonly<Record<"macs" | "ipv6", readonly Value[]>> {
   if (ipv6Prefix === undefined) return { macs: [], ipv6: [] };
   const from = derivedMac(ipv6Prefix, range.address);
@@ -130,6 +147,28 @@ function followingFrom({ range, ipv6Prefix }: LanFilter): Readonly<Record<"macs"
   const linkLocal = { from: linkLocalOfMac(from), to: linkLocalOfMac(to) };
   const mapped = `::ffff:${formatIpv4(range.address)}/${96 + range.prefixLength}`;
   return { macs: [{ from, to }], ipv6: [formatIpv6Prefix(ipv6Prefix), linkLocal, mapped] };
+}
+
+/** The chains that open and close the port according to the hellos of the election. */
+function helloChains(): Readonly<Record<string, readonly Rule[]>> {
+  return {
+    hello_received: [
+      [says("standby"), discard],
+      [match("iifname", "!=", set(leased.name)), remove(open.name, "iifname")],
+      [discard],
+    ],
+    hello_sent: [
+      // Only the router's own hellos have this mark. Any other hello came through the bridge.
+      [match("meta mark", "!=", sleeveMark), drop("local_only")],
+      [says("standby"), remove(open.name, "oifname"), remove(leased.name, "oifname"), accept],
+      [says("claiming"), remove(open.name, "oifname"), update(leased.name, "oifname"), accept],
+      // A forwarding hello opens the port only while the lease from the port's claim lasts. So a router that has
+      // stalled after its claim cannot open the port later.
+      [match("oifname", "==", set(leased.name)), update(open.name, "oifname"), update(leased.name, "oifname"), accept],
+      [match("oifname", "==", set(open.name)), update(leased.name, "oifname"), accept],
+      [discard],
+    ],
+  };
 }
 
 function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> {
@@ -144,21 +183,7 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
   const isUnaddressed = match("ip saddr", "==", "0.0.0.0");
   const storm = limitPerSecond({ packets: 10_000, burst: 20_000, isOver: true });
   return {
-    hello_received: [
-      [says("standby"), discard],
-      [match("iifname", "!=", set(leased.name)), remove(open.name, "iifname")],
-      [discard],
-    ],
-    hello_sent: [
-      // It came through the bridge.
-      [match("meta mark", "!=", sleeveMark), drop("local_only")],
-      [says("standby"), remove(open.name, "oifname"), remove(leased.name, "oifname"), accept],
-      [says("claiming"), remove(open.name, "oifname"), update(leased.name, "oifname"), accept],
-      // A router that was delayed between its claim and this hello does not open the port.
-      [match("oifname", "==", set(leased.name)), update(open.name, "oifname"), update(leased.name, "oifname"), accept],
-      [match("oifname", "==", set(open.name)), update(leased.name, "oifname"), accept],
-      [discard],
-    ],
+    ...helloChains(),
     arriving: [
       [isHello, goto("hello_received")],
       [match("iifname", "!=", set(open.name)), drop("lan_standby")],
@@ -167,14 +192,19 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
       ...fromMesh.map((isFromMesh) => [isFromMesh, drop("forged_source")]),
       [match("meta protocol", "==", "ip6"), goto("ipv6")],
       [match("meta l4proto", "==", "igmp"), goto("igmp")],
-      // This source passes the reverse-path filter, so a broadcast would reach the UDP services of all hosts.
+      // Only DHCP may use the source 0.0.0.0. That source passes the reverse-path filter, so a broadcast from it would
+      // reach the UDP services of all hosts.
       [isUnaddressed, match("udp dport", "==", dhcpServer), goto("admitted")],
       [isUnaddressed, drop("local_only")],
       [goto("admitted")],
     ],
-    /** Uses rules that accept, because a rule that drops would miss a first fragment that ends before its field. */
+    /**
+     * Drops MLD queries, and neighbour advertisements for the mesh's addresses. The chain lists what it admits, because
+     * a drop rule would miss a first fragment that ends before the matched field.
+     */
     ipv6: [
-      // The bridge would filter the containers' groups after a query (decision 0044). It also finds one behind this header.
+      // An MLD query, even behind an AH header, would make the bridge filter IPv6 multicast, and containers could lose
+      // neighbour discovery (features/multicast/README.md#the-multicast-querier).
       [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop("local_only")],
       [match("meta l4proto", "!=", ["icmpv6", "udp"]), goto("admitted")],
       [match("udp dport", "!=", 0), goto("admitted")],
@@ -187,7 +217,10 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
       [match("frag frag-off", "==", 0xfff8), goto("admitted")],
       [drop("local_only")],
     ],
-    /** As for containers (spoof-rules.ts). A general query ends no membership, and a switch that snoops needs the answers. */
+    /**
+     * Filters IGMP as spoof-rules.ts does for containers. General queries may pass: they end no membership, and a
+     * snooping switch needs the reports that they trigger.
+     */
     igmp: [
       [match("meta pkttype", "==", "multicast"), match("igmp type", "!=", "membership-query"), goto("admitted")],
       [match("igmp type", "==", "membership-query"), transportHas(4, [0, 0, 0, 0]), goto("admitted")],
@@ -201,7 +234,7 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
         assign("meta priority", priorityFor(sleeveMark)),
         accept,
       ],
-      // The set of devices is full.
+      // The rule above fails, and the frame gets here, only if the set `devices` is full.
       [drop("lan_full")],
     ],
     leaving: [
@@ -214,7 +247,10 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
   };
 }
 
-/** `index`: of the port's interface. `lanSets` stay as they are: a port that forwards is not interrupted, and a new one is blocked. */
+/**
+ * Returns the nftables table of a LAN port. `index` is the index of the port's interface. Writing the table keeps the
+ * elements of `lanSets`, so a forwarding port is not interrupted, and a new port starts blocked.
+ */
 export function lanRules(port: string, index: number, filter: LanFilter): TableSpec {
   const hook = (hook: "ingress" | "egress") => ({ type: "filter", hook, priority: 0, device: port }) as const;
   const chains = chainsFrom(chainsOf(filter), { arriving: hook("ingress"), leaving: hook("egress") });

@@ -1,8 +1,8 @@
-/** The packet socket of a LAN port, for hellos and for announcements of MACs. No call waits. */
+/** The packet socket of a LAN port, for hellos and for announcements of MACs. All calls are non-blocking. */
 import { closeSync } from "node:fs";
 import { getSystemErrorName } from "node:util";
 import { loadAddon } from "../../host/addon.ts";
-import { sleeveMark } from "../../host/bridge.ts";
+import { sleeveMark } from "../../host/devices/bridge.ts";
 import { hostError } from "../../host/error.ts";
 import { helloEtherType } from "./lan-rules.ts";
 
@@ -13,7 +13,7 @@ export class LanSocket {
   readonly #port: number;
   #descriptor: number;
 
-  /** `port`: the interface's index. @throws HOST_REQUIREMENT_MISSING */
+  /** Opens the socket on the interface with the index `port`. @throws HOST_REQUIREMENT_MISSING */
   constructor(port: number) {
     this.#port = port;
     this.#descriptor = loadAddon().openPacketSocket(port, helloEtherType, sleeveMark);
@@ -26,12 +26,17 @@ export class LanSocket {
     return loadAddon().hasCarrier(this.#descriptor, this.#port) === 1;
   }
 
-  /** Untagged frames with the EtherType of hellos that arrived at the port, oldest first. */
+  /**
+   * Reads up to `count` received frames, oldest first. The socket gets only untagged frames with the hello EtherType.
+   */
   take(count: number): readonly Uint8Array[] {
     return loadAddon().takeFrames(this.#descriptor, count);
   }
 
-  /** `device`: an interface's index. False: a rule dropped the frame, the queue is full, or the interface is down. */
+  /**
+   * Sends a frame on the interface with the index `device`. Returns false if a rule dropped the frame, the queue is
+   * full, or the interface is down.
+   */
   send(frame: Uint8Array, device = this.#port): boolean {
     return loadAddon().sendFrame(this.#descriptor, device, frame) === 0;
   }

@@ -1,6 +1,6 @@
 /**
- * A host's LAN ports. The router stores them as a shared value. Other hosts only check whether it exists: then they accept the host's
- * hellos, also while they cannot reach it. Pure.
+ * The settings of a host's LAN ports, which the router stores as a shared value. Other hosts only check whether the
+ * value exists. If it does, they accept the host's hellos even while they cannot reach the host through the mesh. Pure.
  */
 
 import * as v from "valibot";

@@ -1,18 +1,22 @@
 /**
- * The addresses and ports of the members' own traffic, which must not pass a LAN port (decision 0091). A host behind a NAT is known
- * to others only by its public address. So while the mesh has a LAN port, each host shares the addresses of its interfaces.
+ * Tunnel ends are the underlay addresses and ports of the members. Their traffic must not pass a LAN port
+ * (docs/design/paths.md#what-may-carry-the-overlay). Other hosts know a host behind a NAT only by its public address,
+ * so while the mesh has a LAN port, each host shares the addresses of its interfaces.
  */
 import * as v from "valibot";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import { parseIp } from "../../base/ip.ts";
 import { abridged } from "../../base/lists.ts";
-import { vxlanPortOf } from "../../host/network-devices.ts";
+import { vxlanPortOf } from "../../host/devices/network-devices.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 
-/** The bridge of each Compose project adds an address to its host, or two with IPv6. */
+/** The most addresses that a host shares. The bridge of each Compose project adds one to its host, or two with IPv6. */
 const addressesMax = 256;
 
-/** A confined host may not share it, because it could close ports of devices in other networks. */
+/**
+ * A host's underlay addresses and control port. A confined host may not share this value, because by listing foreign
+ * addresses it could block ports of devices in other networks.
+ */
 export const tunnelEnds = new SharedValue({
   name: "KEY/tunnel-ends",
   schema: v.object({
@@ -30,12 +34,12 @@ export const tunnelEnds = new SharedValue({
 
 type HostEnds = { readonly addresses: readonly string[]; readonly port: number };
 
-/** `addresses`: those of the host's interfaces. */
+/** Returns the value that a host shares, given the addresses of its interfaces and its control port. */
 export function hostEndsOf(addresses: readonly string[], port: number): HostEnds {
   return { addresses: addresses.flatMap((text) => parseIp(text) ?? []).slice(0, addressesMax), port };
 }
 
-/** Reports the addresses that `hostEndsOf` leaves out. */
+/** Returns a warning that names the addresses beyond the limit, which `hostEndsOf` leaves out. */
 export function surplusEndsWarnings(addresses: readonly string[]): readonly string[] {
   if (addresses.length <= addressesMax) return [];
   return [
@@ -43,10 +47,10 @@ export function surplusEndsWarnings(addresses: readonly string[]): readonly stri
   ];
 }
 
-/** The ends of all these hosts, each once. */
+/** Returns each address of these hosts with the host's control port and with its VXLAN port, without duplicates. */
 export function endpointsOf(hosts: readonly HostEnds[]): readonly Endpoint[] {
   const ends = hosts.flatMap(({ addresses, port }) =>
-    addresses.flatMap((host) => [port, vxlanPortOf(port)].map((one) => ({ host, port: one }))),
+    addresses.flatMap((host) => [port, vxlanPortOf(port)].map((endPort) => ({ host, port: endPort }))),
   );
   return [...new Map(ends.map((end) => [formatEndpoint(end), end])).values()];
 }

@@ -10,7 +10,7 @@ import { ownSettings, type SettingsDeps, settingsView } from "./present-settings
 
 export class MeshFileFeature implements Feature {
   readonly name = "mesh file";
-  /** The router connects it to the survey. */
+  /** Sends a request or a response to another host through the survey protocol (gossip/survey). The router sets it. */
   survey = (_input: SettingsInput): void => {};
   readonly handlers: NonNullable<Feature["handlers"]> = {
     "GET /v1/settings": async (_request, signal) => {
@@ -42,7 +42,8 @@ export class MeshFileFeature implements Feature {
     if (output.kind === "settings-received") this.#others.received(output.host, output.settings);
     else {
       const whole = utf8Encode(JSON.stringify(ownSettings(this.#deps)));
-      // A part would pass for the whole. An empty answer is invalid, so `weave export` fails with this host's name.
+      // Truncated settings would look complete, so oversized settings are sent as an empty response. That is invalid,
+      // and makes `weave export` fail with this host's name.
       const settings = whole.length <= pageBytesMax ? whole : new Uint8Array();
       this.survey({ kind: "settings", host: output.host, question: output.question, settings });
     }

@@ -1,13 +1,16 @@
-/** Fetches the settings of other hosts (`gossip/survey/settings-messages.ts`). A host may lie, so its answer is only a claim. */
+/**
+ * Fetches the settings of other hosts (`gossip/survey/settings-messages.ts`). A host may lie, so its response must not
+ * be trusted.
+ */
 import * as v from "valibot";
 import { HostSettings } from "../../api/mesh-file.ts";
-import { jsonIn } from "../../base/fields.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { jsonIn } from "../../base/json/values.ts";
 import type { Millis } from "../../base/time.ts";
 import { HostQuestions, type QuestionDeps } from "../host-questions.ts";
 
 interface Deps extends QuestionDeps {
-  /** `received` gets the answer. */
+  /** Sends a request for the host's settings. The response arrives at `OtherSettings.received`. */
   ask(host: PeerKey): void;
 }
 
@@ -22,7 +25,10 @@ export class OtherSettings {
     this.#questions = new HostQuestions(deps, patienceMs);
   }
 
-  /** Never fails. `settings` is null for a host that is down, is silent for 9 seconds, or gives an invalid answer. */
+  /**
+   * Fetches the settings of each host, and never rejects. `settings` is null for a host that is down, is silent for 9
+   * seconds, or sends an invalid response.
+   */
   fetch(hosts: readonly PeerKey[]): Promise<readonly { key: PeerKey; settings: HostSettings | null }[]> {
     return this.#questions.round(hosts, async (key, ask) => {
       const answer = await ask(key, () => this.#deps.ask(key));

@@ -30,7 +30,8 @@ export function ownSettings(deps: SettingsDeps): HostSettings {
   };
   return {
     exposed: deps.exposure.exposedNetworks().flatMap(({ number, from }) => {
-      // An exposure outlasts its network on a host that was confined to other networks, and opens again with that confinement's end.
+      // A host keeps its `weave expose` setting for a network even while an admin confines it to other networks. The
+      // setting takes effect again when the confinement ends. Until then this host may not know the network.
       const network = (networks.usedHere().find((used) => used.number === number) ?? networks.find(number))?.name;
       const given = names.of(exposedOwner).filter(({ given }) => given?.network === number);
       return network === undefined ? [] : { network, from, names: given.map(({ name }) => name) };
@@ -52,7 +53,7 @@ export function ownSettings(deps: SettingsDeps): HostSettings {
   };
 }
 
-/** O(values). */
+/** Collects the mesh's settings as this host may show them. Takes O(shared values). */
 export function settingsView(deps: SettingsDeps): SettingsView {
   const { self, values, networks } = deps;
   const isAdmin = deps.isAdmin(self);
@@ -92,7 +93,10 @@ const destinationIn = (id: string) => {
   return network && destinationText(network);
 };
 
-/** `idOf` returns undefined for a name that no reader of the approval accepts. */
+/**
+ * The kinds of approval. `idOf` converts the id in a shared value's name to the id that the API shows. It returns
+ * undefined for an invalid id, which the approval's own feature ignores too.
+ */
 const grantKinds = [
   { kind: "route", values: routeApprovals, idOf: destinationIn },
   { kind: "route-use", values: useApprovals, idOf: destinationIn },

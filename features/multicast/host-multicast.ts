@@ -1,14 +1,15 @@
 /**
- * Multicast on this host: shares the groups that the datapath process finds here, and gives the process those of the other hosts.
- * The process keeps both while no router runs.
+ * Multicast on this host. The datapath process reports which groups have listeners here, and this module shares them
+ * with the mesh. It also tells the process the groups of the other hosts. The process keeps both lists while no router
+ * runs.
  */
 
 import type { MulticastView } from "../../api/multicast.ts";
 import { event } from "../../base/machine.ts";
 import { Pacing } from "../../base/pacing.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
+import { networkOfBridge } from "../../host/devices/network-devices.ts";
 import { listGroupEntries } from "../../host/netlink/neighbour.ts";
-import { networkOfBridge } from "../../host/network-devices.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
@@ -18,9 +19,15 @@ import type { Networks } from "../networks/host-networks.ts";
 import { memberships } from "./memberships.ts";
 import { type GroupRate, multicastView } from "./view.ts";
 
-/** A value of the largest size each second takes less than half of the rate that other hosts accept (gossip/record-rates.ts). */
+/**
+ * Limits how often this host shares its groups. Even if it shares a list of the largest size every second, it uses less
+ * than half of the rate that other hosts accept (gossip/record-rates.ts).
+ */
 const sharePacing = { leastMs: 50, mostMs: 1_000, mostPerPeerMs: 10 };
-/** The process reports rates every 1 to 1.5 s, and none while there is no traffic. */
+/**
+ * Traffic rates older than this count as zero. The datapath process reports them every 1 to 1.5 s, and not at all
+ * without traffic.
+ */
 const ratesFreshMs = 2_000;
 
 type MulticastDeps = Omit<FeatureContext, "endpoints"> & {
@@ -35,10 +42,10 @@ export class HostMulticast implements Feature {
   readonly #shared: ReturnType<typeof memberships.on>;
   readonly #pacing = new Pacing(sharePacing);
   #isOn = false;
-  /** Undefined: unknown, so this host needs all groups. */
+  /** The groups that have listeners on this host. Undefined if they are unknown; this host then needs all groups. */
   #own: readonly NetworkGroups[] | undefined;
   #cancelShare: (() => void) | undefined;
-  /** By short id, the groups that the process has of a peer. */
+  /** The groups of each peer that were last sent to the datapath process, keyed by the peer's short id. */
   readonly #pushed = new Map<number, readonly NetworkGroups[] | undefined>();
   #rates: { readonly at: number; readonly rates: readonly GroupRate[] } | undefined;
 
@@ -58,13 +65,13 @@ export class HostMulticast implements Feature {
     for (const { host } of this.#shared.update(names)) {
       const peer = this.#deps.peers()?.get(host);
       if (peer === undefined) continue;
-      // An older value of ours may come back from other hosts.
+      // Share again if this host's own value has changed, because other hosts may gossip an older version back.
       if (peer.key === this.#deps.self && this.#own !== undefined) this.#shareSoon();
       else if (this.#pushed.has(peer.shortId)) this.#push(peer);
     }
   }
 
-  /** An admin may have changed this host's networks. */
+  /** Shares the groups again, because an admin may have changed the networks that this host may use. */
   membersChanged(): void {
     if (this.#own !== undefined) this.#shareSoon();
   }
@@ -117,9 +124,10 @@ export class HostMulticast implements Feature {
     this.#cancelShare = undefined;
     const key = { host: this.#deps.self };
     const shared = this.#shared.get(key);
-    // The process also reports the default network, whose bridge every host has.
+    // Keep only the networks that this host may use. The datapath process also reports the default network, because a
+    // host has that bridge even if it is confined to other networks.
     const own = this.#granted(this.#own);
-    // A host without a value gets all groups anyway.
+    // Share no first value until some groups are known, because a host without a value gets all groups anyway.
     const isKnown = this.#own?.some(({ groups }) => groups !== undefined) === true;
     if (shared === undefined ? !isKnown : own !== undefined && this.#shared.has(key, own)) return;
     this.#pacing.took(this.#deps.clock.now(), this.#deps.peers()?.size);
@@ -127,18 +135,19 @@ export class HostMulticast implements Feature {
       this.#deps.event(event("warn", "multicast-groups-not-shared", { reason: message }));
     this.#shared.set(key, own).catch((error: Error) => {
       report(error);
-      // An outdated list would keep new listeners from their groups. Without a list this host gets all groups.
+      // Withdraw the old list, or new listeners would not receive the groups that it lacks. Without a list, this host
+      // gets all groups.
       if (shared !== undefined && own !== undefined) this.#shared.set(key, undefined).catch(report);
     });
   }
 
   /**
-   * Gives new peers of the process their groups. A peer that is not in the topology keeps its groups: after a restart
-   * the process knows more peers than the router.
+   * Sends each peer's multicast groups to the datapath process, unless the process has the current ones. The groups of
+   * a peer that is not in the topology are left alone, because a restarted router knows fewer peers than the process.
    */
   #reconcile(counters: readonly PeerCounters[]): void {
     if (!this.#isOn) return;
-    const hasGroups = new Map(counters.map((one) => [one.peer, one.hasGroups === true]));
+    const hasGroups = new Map(counters.map((counter) => [counter.peer, counter.hasGroups === true]));
     for (const shortId of this.#pushed.keys()) if (!hasGroups.has(shortId)) this.#pushed.delete(shortId);
     for (const peer of this.#deps.peers()?.values() ?? []) {
       if (!hasGroups.has(peer.shortId) || !isPresent(peer)) continue;

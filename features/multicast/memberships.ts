@@ -1,11 +1,14 @@
 /** The shared value `KEY/multicast`: the multicast groups that have listeners on a host, by network. Pure. */
 
 import * as v from "valibot";
-import { wholeNumber } from "../../api/schema.ts";
+import { wholeNumber } from "../../base/json/schema.ts";
 import type { NetworkGroups } from "../../datapath/process-messages.ts";
 import { SharedValue } from "../shared-value.ts";
 
-/** The limit for all networks of a host, as in datapath/native/querier.h. The value then has at most 50 KB. */
+/**
+ * The maximum number of groups on all networks of a host, as in datapath/native/multicast/querier.h. It keeps the shared value
+ * below 50 KB.
+ */
 export const groupsMax = 1_024;
 const networksMax = 256;
 
@@ -22,7 +25,10 @@ const Memberships = v.object({
   ),
 });
 
-/** A network that is not listed has no listeners on the host. A host without a valid value gets the frames of all groups. */
+/**
+ * A network that is not listed has no listeners on the host. A host without a valid value gets the frames of all
+ * groups.
+ */
 export const memberships = new SharedValue({
   name: "KEY/multicast",
   schema: v.pipe(

@@ -5,14 +5,14 @@ import { getOrCreate } from "../../base/maps.ts";
 import type { FromProcess, NetworkGroups } from "../../datapath/process-messages.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 
-/** Bytes a second. */
+/** The traffic of one multicast group, in bytes per second. */
 export type GroupRate = Extract<FromProcess, { readonly kind: "group-rates" }>["rates"][number];
 
 /** A port behind which one of our bridges has seen a listener (bridge(8), "mdb"). */
 interface GroupPort {
   readonly network: number;
   readonly group: string;
-  /** The bridge itself for a program of the host. */
+  /** The name of the bridge port. It is the bridge itself if the listener is a program of the host. */
   readonly port: string;
 }
 
@@ -22,7 +22,9 @@ interface Host {
 }
 
 export interface MulticastFacts {
-  /** `networks`: the host's value `memberships`. */
+  /**
+   * The hosts of the mesh. `networks` holds the groups that a host has shared, and is undefined if it has shared none.
+   */
   readonly hosts: readonly (Host & { readonly networks: readonly NetworkGroups[] | undefined })[];
   readonly groupPorts: readonly GroupPort[];
   readonly attached: readonly Pick<EndpointRow, "hostInterface" | "name">[];
@@ -46,8 +48,8 @@ export function multicastView(
   }
   for (const { network, group, sent, received } of rates)
     Object.assign(rowOf(network, group), { sentBytesPerSecond: sent, receivedBytesPerSecond: received });
-  // The bridge also lists control groups, which have no row.
-  const containers = new Map(attached.map((one) => [one.hostInterface, one.name]));
+  // Add the local listeners only to existing rows, because the bridge also lists control groups, which are not shown.
+  const containers = new Map(attached.map((row) => [row.hostInterface, row.name]));
   for (const { network, group, port } of groupPorts)
     rows.get(`${network} ${group}`)?.local.push(containers.get(port) ?? port);
   const order = new Intl.Collator("en", { numeric: true });

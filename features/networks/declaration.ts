@@ -1,4 +1,7 @@
-/** The networks that a host created or used, and the declarations of other hosts that it removed. */
+/**
+ * The shared value in which a host declares the networks that it has created or used, and lists the declarations that
+ * it has removed.
+ */
 import * as v from "valibot";
 import { type Parsed, subnet } from "../../api/schema.ts";
 import { formatCidr } from "../../base/address.ts";
@@ -6,11 +9,17 @@ import { isSameNetwork } from "../../mesh/members/terms.ts";
 import { flag, SharedValue, validItems } from "../shared-value.ts";
 import { defaultNetworkName, isNetworkName, prefixLengthMax } from "./network.ts";
 
-/** Limits per host. With both reached, the value is still small enough to share. */
+/**
+ * The most declarations and removals that one host shares. With both limits reached, the value is still small enough to
+ * share.
+ */
 export const declarationsMax = 256;
 export const removalsMax = 4_096;
 
-/** Random. A removal names it, so a network that is created again is not removed again. */
+/**
+ * A declaration's random id. A removal names the id, so that an old removal does not affect a network that is created
+ * again.
+ */
 const id = v.pipe(v.string(), v.regex(/^[0-9a-f]{8}$/));
 
 export type Declaration = Parsed<typeof Declaration>;
@@ -21,10 +30,13 @@ const Declaration = v.object({
     subnet,
     v.check(({ prefixLength }) => prefixLength <= prefixLengthMax),
   ),
-  /** The host has containers or other ports on the network. */
+  /** Whether the declaring host has containers or other ports on the network. */
   used: flag,
   ipv6: flag,
-  /** A user created the network with weave's own commands, so `weave apply --prune` may remove it. Absent: a runtime did. */
+  /**
+   * True if a user created the network with weave's own commands, so that `weave apply --prune` may remove it. Absent
+   * if a runtime created it.
+   */
   manual: v.fallback(v.optional(v.literal(true)), undefined),
 });
 
@@ -46,10 +58,11 @@ export const declarations = new SharedValue({
     networks.length + removed.length === 0
       ? undefined
       : {
-          networks: networks.map((one) => ({ ...one, subnet: formatCidr(one.subnet) })),
+          networks: networks.map((network) => ({ ...network, subnet: formatCidr(network.subnet) })),
           removed,
         },
-  // It may only repeat the networks that the admin signed. A removal names a declaration of any network.
+  // A confined host may declare only the networks that an admin granted it. It may share no removals, because a removal
+  // can affect any network.
   isWithin: ({ networks, removed }, granted) =>
-    removed.length === 0 && networks.every((one) => granted.some((other) => isSameNetwork(one, other))),
+    removed.length === 0 && networks.every((network) => granted.some((grant) => isSameNetwork(network, grant))),
 });

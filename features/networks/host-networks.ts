@@ -1,7 +1,7 @@
 /**
- * The networks as this host uses them. It writes this host's declarations, and keeps a network's devices for as long as
- * the network has a container here or a holder, such as a LAN port. The endpoint table shows the
- * containers, so nothing is counted or stored.
+ * Manages the networks that this host uses. It writes this host's declarations, and keeps a network's devices for as
+ * long as the network has a container here or a *holder*, such as a LAN port. The endpoint table shows the containers,
+ * so no reference count is kept or stored.
  */
 
 import { changing } from "../../api/changes.ts";
@@ -12,15 +12,16 @@ import type { Handlers } from "../../api/routes.ts";
 import { type Cidr, formatCidr, isSameCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { isSameJson } from "../../base/json/values.ts";
 import { abridged, abridgedLines } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { isDockerRunning } from "../../host/docker-daemon.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Rule } from "../../host/nftables/rules.ts";
-import type { Task } from "../../host/periodic.ts";
+import { isDockerRunning } from "../../host/runtimes/docker-daemon.ts";
 import { coalesced, oneAtATime } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
 import { grantsNetwork, isSameNetwork, type Terms } from "../../mesh/members/terms.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -38,10 +39,10 @@ interface NetworksOptions {
 }
 
 const sweepEveryMs: Millis = 20_000;
-/** Hosts that an error names, and conflicts in `weave status`. */
+/** The most hosts that an error message names, and the most conflicts that `weave status` shows. */
 const namedMax = 3;
 
-/** All methods also accept the default network. */
+/** The mesh's separate networks, and their devices on this host. All methods also accept the default network. */
 export class Networks implements Feature {
   readonly name = "networks";
   readonly warningKind = "networks";
@@ -51,22 +52,22 @@ export class Networks implements Feature {
     "POST /v1/networks": async ({ name, subnet, ipv6 }, signal) => {
       const state = () => [this.find(name) !== undefined, this.hasIpv6(name)];
       const { changed } = await changing(state, () => this.create(name, subnet, signal, ipv6, true));
-      return { ...(this.list().find((one) => one.name === name) as NetworkView), changed };
+      return { ...(this.list().find((network) => network.name === name) as NetworkView), changed };
     },
     "DELETE /v1/networks/{name}": ({ name }) => this.remove(name).then((changed) => ({ changed })),
   };
   readonly #deps: FeatureContext;
   readonly #options: NetworksOptions;
   readonly #declarations: ReturnType<typeof declarations.on>;
-  /** By holder. A symbol represents an attach that is under way. */
+  /** The network that each holder keeps on this host. A symbol as the holder stands for an attach in progress. */
   readonly #holds = new Map<string | symbol, Network>();
   readonly #listeners: (() => void | Promise<void>)[] = [];
-  /** As `allowBetween` last got them. */
+  /** The connections that may pass between networks, from the last call of `allowBetween`. */
   #allowedBetween: readonly Rule[] = [];
   /** Serializes changes of devices and of this host's declarations. */
   readonly #serialize = oneAtATime();
   #view: { readonly mesh: MeshNetworks; readonly present: ReadonlySet<PeerKey> } | undefined;
-  /** Until then the devices do not show which networks this host uses. */
+  /** Whether `begin` has finished. Before that, the devices do not show which networks this host uses. */
   #hasBegun = false;
 
   constructor(deps: FeatureContext, options: NetworksOptions = {}) {
@@ -76,10 +77,13 @@ export class Networks implements Feature {
     this.watch(deps.allowForwarding);
   }
 
-  /** Removes nothing, because holders begin later. */
+  /**
+   * Restores the devices of networks that have containers. It removes no devices, because the features that hold
+   * networks begin later.
+   */
   async begin(): Promise<void> {
     const used = new Set(this.#deps.endpoints.all().map(({ network }) => network));
-    for (const number of [...used].filter((one) => !this.here().includes(one)))
+    for (const number of [...used].filter((network) => !this.here().includes(network)))
       await this.#addDevices(number).catch((error: Error) => this.#report("network-not-restored", error));
     await this.#isolate();
     this.#hasBegun = true;
@@ -94,13 +98,16 @@ export class Networks implements Feature {
       this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
   }
 
-  /** Other hosts have dropped the declarations of a host that lost a network. */
+  /**
+   * Declares this host's networks again, because an admin may have withdrawn its permission for one of them. Other
+   * hosts ignore all of this host's declarations while one names a network that it may not use.
+   */
   membersChanged(): void {
     if (this.#hasBegun && this.here().length > 1)
       this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
   }
 
-  /** Conflicts of the networks that this host uses, and networks that an admin has taken from it. */
+  /** Warns of conflicts among the networks that this host uses, and of networks that an admin has taken from it. */
   warnings(): readonly string[] {
     const mesh = this.#mesh();
     const used = mesh.all.filter(({ users }) => users.includes(this.#deps.self));
@@ -119,7 +126,11 @@ export class Networks implements Feature {
     ];
   }
 
-  /** Subnets that default allocations avoid. If members declared the whole range, only this host's networks count. */
+  /**
+   * Returns two lists of subnets that allocations on the default network should avoid. The first has all separate
+   * networks. The second has only those that this host uses, and is the fallback in case the first covers the whole
+   * range.
+   */
   avoidedSubnets(): readonly (readonly Cidr[])[] {
     return [this.separate(), this.usedHere()].map((list) => list.map(({ subnet }) => subnet));
   }
@@ -128,7 +139,7 @@ export class Networks implements Feature {
     if (nameOrNumber === defaultNetworkName || nameOrNumber === defaultNetwork) {
       return { name: defaultNetworkName, number: defaultNetwork, subnet: this.#deps.settings().defaultSubnet };
     }
-    // The subnet in which this host gets addresses, whatever other hosts declare.
+    // On a confined host the admin's grant decides the subnet, whatever other hosts declare.
     const granted = this.#deps
       .confinement()
       ?.find(({ name, number }) => nameOrNumber === name || nameOrNumber === number);
@@ -137,7 +148,7 @@ export class Networks implements Feature {
     return typeof nameOrNumber === "string" ? mesh.named(nameOrNumber) : mesh.withNumber(nameOrNumber)[0];
   }
 
-  /** @throws NETWORK_UNKNOWN */
+  /** Returns the network with this name. @throws NETWORK_UNKNOWN */
   get(name: string): Network {
     const network = this.find(name);
     if (network !== undefined) return network;
@@ -166,10 +177,10 @@ export class Networks implements Feature {
     const held = [...this.#holds.values()];
     return this.#deps.datapath.devices
       .present()
-      .flatMap((number) => held.find((one) => one.number === number) ?? this.find(number) ?? []);
+      .flatMap((number) => held.find((network) => network.number === number) ?? this.find(number) ?? []);
   }
 
-  /** Those that this host may use, the default network first. */
+  /** Lists the networks that this host may use, the default network first. */
   list(): readonly NetworkView[] {
     const mesh = this.#mesh();
     const shown = ({ name, number, subnet }: Network) => ({
@@ -183,15 +194,17 @@ export class Networks implements Feature {
       ...mesh.all.map((network, at) => ({
         ...shown(network),
         hosts: network.users.map((host) => this.#nameOf(host)).toSorted(),
-        // Each check reads all networks, and members can declare many.
+        // Check only the first networks for conflicts, because each check reads all networks, and members can declare
+        // many.
         warnings: at < 4 * declarationsMax ? mesh.conflictsOf(network) : [],
       })),
     ].filter(({ number }) => this.#isGranted(number));
   }
 
   /**
-   * Creates the network in the whole mesh, unless it exists. `ipv6` also turns IPv6 on in one that exists. Waits for the ring.
-   * `isManual`: the caller is a user, and not a runtime.
+   * Creates the network in the whole mesh, unless it exists. Waits until the mesh has an address ring.
+   * @param ipv6 turns IPv6 on, also in an existing network
+   * @param isManual true if a user creates the network, false if a runtime does
    * @throws NETWORK_INVALID, NETWORK_REFUSED
    */
   async create(name: string, subnet?: Cidr, signal?: AbortSignal, ipv6 = false, isManual = false): Promise<Network> {
@@ -209,14 +222,14 @@ export class Networks implements Feature {
         throw refused(name, `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`);
       if (this.find(name) !== undefined && !ipv6) return network;
       const { networks, removed } = this.#revised();
-      const own = networks.find((one) => one.name === name) ?? {
+      const own = networks.find((declared) => declared.name === name) ?? {
         id: this.#newId(),
         name,
         subnet: network.subnet,
         used: false,
         ...(isManual && this.find(name) === undefined && { manual: true as const }),
       };
-      const others = networks.filter((one) => one !== own);
+      const others = networks.filter((declared) => declared !== own);
       if (others.length >= declarationsMax)
         throw refused(name, `this host knows ${declarationsMax} networks already. Remove one with weave network rm`);
       await this.#share({ networks: [...others, { ...own, ipv6 }], removed });
@@ -226,7 +239,7 @@ export class Networks implements Feature {
 
   /**
    * Removes the network from the whole mesh. Unreachable hosts do not prevent it: their containers stay connected.
-   * False: there is none.
+   * Returns false if there is no such network.
    * @throws NETWORK_IN_USE, NETWORK_REFUSED
    */
   async remove(name: string): Promise<boolean> {
@@ -235,7 +248,8 @@ export class Networks implements Feature {
     const refusal = (reason: string) =>
       apiError("NETWORK_REFUSED", `cannot remove network ${name}: ${reason}`, { network: name });
     if (this.#deps.confinement() !== undefined) throw refusal("this host is confined. Run the command on another host");
-    // Their records keep its subnet, which another network must not get.
+    // Refuse while a confined host or an invitation is granted the network. The grant is signed and contains the
+    // network's subnet, so another network must not get that subnet.
     const confined = this.#confinedTo(name);
     if (confined.length > 0)
       throw refusal(
@@ -249,26 +263,27 @@ export class Networks implements Feature {
       const { networks, removed } = this.#revised();
       // The newest removals stay if there are too many.
       const all = [...removed, ...ids].slice(-removalsMax);
-      await this.#share({ networks: networks.filter((one) => one.name !== name), removed: all });
+      await this.#share({ networks: networks.filter((declared) => declared.name !== name), removed: all });
       return true;
     });
   }
 
   /**
-   * Keeps the network on this host until `release`. Its bridge exists when this returns. Holds do not survive the router.
-   * @param holder for display, such as "LAN port eth1"
+   * Keeps the network's devices on this host until `release` is called. The bridge exists when this method returns. The
+   * router forgets these calls when it restarts.
+   * @param holder what needs the network, for display, such as "LAN port eth1"
    * @throws NETWORK_UNKNOWN, NETWORK_REFUSED, and the errors of `devices.ensure`
    */
   async hold(name: string, holder: string | symbol): Promise<Network> {
     this.#assertMayUse(name);
     if (name === defaultNetworkName) return this.get(name);
-    // Without the range, a declaration of 0.0.0.0/0 would pass the check.
+    // Wait for the mesh's range, because without it `assertUsable` would accept even a declaration of 0.0.0.0/0.
     if (this.find(name) !== undefined && this.#deps.ipam().range === undefined) await this.#deps.awaitRing(undefined);
     const wasHeld = this.#holds.has(holder);
     try {
       return await this.#serialize(async () => {
         const network = this.get(name);
-        if (!this.usedHere().some((one) => one.name === name))
+        if (!this.usedHere().some((used) => used.name === name))
           assertUsable(network, this.#mesh(), this.#deps.ipam().range, this.#deps.endpoints.all());
         this.#holds.set(holder, network);
         await this.#addDevices(network.number);
@@ -285,7 +300,10 @@ export class Networks implements Feature {
     if (this.#holds.delete(holder)) await this.prune();
   }
 
-  /** Holds the network while `attach` adds a container, which then keeps it. @throws as `hold` */
+  /**
+   * Keeps the network on this host while `attach` adds a container. From then on, the container keeps it there.
+   * @throws as `hold`
+   */
   async during<T>(name: string, attach: (network: Network) => Promise<T>): Promise<T> {
     const holder = Symbol();
     const network = await this.hold(name, holder);
@@ -298,7 +316,10 @@ export class Networks implements Feature {
     }
   }
 
-  /** Removes the devices of networks without container and holder. A failure is reported and left to the next sweep. */
+  /**
+   * Removes the devices of each network that neither a container nor a caller of `hold` needs. A failure is reported,
+   * and the next `#sweep` tries again.
+   */
   readonly prune = coalesced(async () => {
     if (this.here().length === 1) return;
     await this.#serialize(() => this.#removeUnused()).catch((error: Error) =>
@@ -311,12 +332,15 @@ export class Networks implements Feature {
     return [defaultNetwork, ...this.#deps.datapath.devices.present()];
   }
 
-  /** `listener` is awaited between a new bridge and its first container, and after a removal. It must not hold or release. */
+  /**
+   * Registers a listener that is awaited after a bridge is created, before its first container, and after a bridge is
+   * removed. It must not call `hold` or `release`.
+   */
   watch(listener: () => void | Promise<void>): void {
     this.#listeners.push(listener);
   }
 
-  /** False if none of the names is about networks. */
+  /** Takes note of changed shared values. Returns false if none of them is about networks. */
   #read(names: Iterable<string>): boolean {
     const isChanged = this.#declarations.update(names).length > 0;
     if (isChanged) this.#view = undefined;
@@ -335,9 +359,10 @@ export class Networks implements Feature {
     const revised = this.#mesh().revised(this.usedHere(), () => this.#newId());
     const granted = this.#deps.confinement();
     if (granted === undefined) return revised;
-    // Other hosts would refuse the whole value for one network that this host used before it was confined.
+    // Declare only granted networks. Other hosts would refuse the whole value if it named a network that this host used
+    // before it was confined.
     return {
-      networks: revised.networks.filter((one) => granted.some((other) => isSameNetwork(one, other))),
+      networks: revised.networks.filter((network) => granted.some((grant) => isSameNetwork(network, grant))),
       removed: [],
     };
   }
@@ -363,7 +388,7 @@ export class Networks implements Feature {
   /** The display names of the members and open invitations that are confined to a network. */
   #confinedTo(name: string): readonly string[] {
     const { hosts, invitations } = this.#deps.members();
-    const isGranted = ({ terms }: { readonly terms: Terms }) => terms.networks?.some((one) => one.name === name);
+    const isGranted = ({ terms }: { readonly terms: Terms }) => terms.networks?.some((grant) => grant.name === name);
     return [
       ...hosts.filter((host) => host.state === "member" && isGranted(host)).map((host) => hostLabel(host)),
       ...invitations.filter(isGranted).map(({ invitation }) => `invitation ${invitation.slice(0, 12)}`),
@@ -387,7 +412,7 @@ export class Networks implements Feature {
   /** @throws NETWORK_REFUSED */
   #assertMayUse(name: string): void {
     const granted = this.#deps.confinement();
-    if (granted === undefined || granted.some((one) => one.name === name)) return;
+    if (granted === undefined || granted.some((grant) => grant.name === name)) return;
     throw apiError("NETWORK_REFUSED", `cannot use network ${name}: ${confinementText(granted)}`, { network: name });
   }
 
@@ -395,7 +420,8 @@ export class Networks implements Feature {
     const isNew = !this.here().includes(number);
     await this.#deps.datapath.devices.ensure(number);
     if (!isNew) return;
-    // Before the bridge has an address, without which the host routes nothing from it.
+    // Write the isolation rules before the listeners of `watch` give the bridge an address. That is early enough,
+    // because the host routes nothing from a bridge without an address.
     await this.#isolate();
     await this.#notify();
   }
@@ -414,14 +440,14 @@ export class Networks implements Feature {
   async #sweep({ interfaces }: KernelChanges): Promise<void> {
     const hasBridges = this.here().length > 1;
     if (hasBridges && interfaces) await this.#serialize(() => this.#removeUnused());
-    // Docker may have started.
+    // Rewrite the isolation rules, because they depend on whether Docker runs, and it may have started.
     if (hasBridges && interfaces) await this.#serialize(() => this.#isolate());
     await this.#redeclare();
   }
 
-  /** Replaces the connections that the host routes between networks. @throws HOST_NFTABLES_REFUSED */
+  /** Sets which connections the host may route between networks. @throws HOST_NFTABLES_REFUSED */
   async allowBetween(connections: readonly Rule[]): Promise<void> {
-    if (JSON.stringify(connections) === JSON.stringify(this.#allowedBetween)) return;
+    if (isSameJson(connections, this.#allowedBetween)) return;
     this.#allowedBetween = connections;
     await this.#serialize(() => this.#isolate());
   }

@@ -1,6 +1,7 @@
 /**
- * Reports the limit that this host sets to its own networks (mesh/members/network-limit.ts): to its root in `weave status`, and to admins
- * by a shared value. The value only informs. The host enforces its limit by itself.
+ * Reports the networks to which this host has limited itself (mesh/members/network-limit.ts). The host's root user sees
+ * the limit in `weave status`, and admins get it as a shared value. The value is only informational, because the host
+ * itself enforces its limit.
  */
 import * as v from "valibot";
 import type { NetworksView } from "../../api/members.ts";
@@ -13,7 +14,7 @@ import type { Feature, FeatureContext } from "../feature.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { isNetworkName } from "./network.ts";
 
-/** More than a host's terms have room for. */
+/** The most networks in a reported limit. A host's signed terms of membership cannot list as many. */
 const networksMax = 64;
 const retryEveryMs = 5_000;
 
@@ -28,7 +29,7 @@ export const networkLimits = new SharedValue({
   isWithin: () => true,
 });
 
-/** The limit that a host has reported. Null: none. */
+/** Returns the networks to which a host has limited itself, or null if it has reported no limit. */
 export function reportedLimit({ values }: Pick<FeatureContext, "values">, host: PeerKey): NetworksView {
   return networkLimits.read(values.get(networkLimits.nameOf({ host }))) ?? null;
 }
@@ -51,7 +52,7 @@ export function limitReportFeature(context: FeatureContext): Feature {
     tasks: [{ everyMs: retryEveryMs, run: async () => (hasFailed ? share() : undefined) }],
     begin: () => void share(),
     membersChanged() {
-      // A host without a limit, which is the usual case, must not read the list of all members at each change.
+      // Skip `share` on a host without a limit, which is the usual case, because it reads the list of all members.
       if (context.confinement() !== undefined || !shared.has(key, undefined)) void share();
     },
     statusLine() {

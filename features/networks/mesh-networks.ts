@@ -1,9 +1,11 @@
 /**
- * The separate networks of the mesh: a pure view of all hosts' declarations (decision 0042).
+ * The separate networks of the mesh: a pure view of all hosts' declarations
+ * (features/networks/README.md#declaring-networks).
  *
- * A network exists while a declaration of it counts. A declaration counts unless a host removed it; while a reachable host uses
- * the network, its declaration counts regardless. If declarations differ in the subnet, a host that uses the network keeps its
- * own. All other hosts choose the same one: that with the most users, then the most declarations, then the lowest address.
+ * A network exists while at least one declaration of it is valid. A declaration is valid unless a host has removed it.
+ * But the declaration of a reachable host that uses the network stays valid even after a removal. If declarations
+ * differ in the subnet, a host that uses the network keeps its own subnet. All other hosts choose the same one: the
+ * subnet with the most users, then the most declarations, then the lowest address.
  */
 import { type Cidr, formatCidr, isSameCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -13,15 +15,15 @@ import { type Declaration, declarations, type HostDeclarations, noDeclarations }
 import { type Network, numberOf } from "./network.ts";
 
 export interface MeshNetwork extends Network {
-  /** Reachable hosts that use it. */
+  /** The reachable hosts that use the network. */
   readonly users: readonly PeerKey[];
-  /** One of its declarations asks for IPv6. */
+  /** Whether any declaration of the network asks for IPv6. */
   readonly ipv6: boolean;
-  /** One of its declarations says that a user created it, and not a runtime. */
+  /** Whether any declaration says that a user created the network, and not a runtime. */
   readonly isManual: boolean;
   /** The ids of the valid declarations. */
   readonly ids: readonly string[];
-  /** A subnet that other hosts declare for it. */
+  /** A conflicting subnet that other hosts declare for the network, if there is one. */
   readonly otherSubnet: Cidr | undefined;
 }
 
@@ -30,7 +32,7 @@ interface Counted extends Declaration {
 }
 
 export class MeshNetworks {
-  /** Ordered by name. */
+  /** All separate networks, ordered by name. */
   readonly all: readonly MeshNetwork[];
   readonly #self: PeerKey;
   readonly #own: HostDeclarations;
@@ -38,10 +40,10 @@ export class MeshNetworks {
   readonly #removedIds: ReadonlySet<string>;
   readonly #byNumber: ReadonlyMap<number, readonly MeshNetwork[]>;
 
-  /** `present`: the reachable hosts. O(n log n) in the number of declarations. */
+  /** Merges the declarations of all hosts, in O(n log n) for n declarations. `present` holds the reachable hosts. */
   constructor(hosts: ReadonlyMap<PeerKey, HostDeclarations>, self: PeerKey, present: ReadonlySet<PeerKey>) {
     const declared = [...hosts].flatMap(([host, { networks }]) =>
-      networks.map((one) => ({ ...one, host, used: one.used && (host === self || present.has(host)) })),
+      networks.map((network) => ({ ...network, host, used: network.used && (host === self || present.has(host)) })),
     );
     this.#self = self;
     this.#own = hosts.get(self) ?? noDeclarations;
@@ -56,23 +58,26 @@ export class MeshNetworks {
   }
 
   named(name: string): MeshNetwork | undefined {
-    return this.withNumber(numberOf(name)).find((one) => one.name === name);
+    return this.withNumber(numberOf(name)).find((network) => network.name === name);
   }
 
-  /** Several only after a collision. Then the one that this host uses comes first. */
+  /**
+   * Returns the networks with this number. There are several only if their names' hashes collide; the network that this
+   * host uses then comes first.
+   */
   withNumber(number: number): readonly MeshNetwork[] {
-    const isUsedHere = ({ users }: MeshNetwork) => Number(users.includes(this.#self));
-    return (this.#byNumber.get(number) ?? []).toSorted((a, b) => isUsedHere(b) - isUsedHere(a));
+    const rank = ({ users }: MeshNetwork) => (users.includes(this.#self) ? 0 : 1);
+    return (this.#byNumber.get(number) ?? []).toSorted((a, b) => rank(a) - rank(b));
   }
 
   overlapping(subnet: Cidr, except?: MeshNetwork): MeshNetwork | undefined {
-    return this.all.find((one) => one !== except && overlaps(rangeOf(one.subnet), rangeOf(subnet)));
+    return this.all.find((network) => network !== except && overlaps(rangeOf(network.subnet), rangeOf(subnet)));
   }
 
   /** Describes the network's conflicts with other declarations, with remedies. O(networks). */
   conflictsOf(network: MeshNetwork): readonly string[] {
     const { name, number, subnet, otherSubnet } = network;
-    const twin = this.withNumber(number).find((one) => one !== network);
+    const twin = this.withNumber(number).find((candidate) => candidate !== network);
     const neighbour = this.overlapping(subnet, network);
     return [
       otherSubnet &&
@@ -84,19 +89,19 @@ export class MeshNetworks {
   }
 
   /**
-   * This host's next declarations: the networks in `used`, and its earlier ones unless they were removed or lost
-   * against another subnet. It keeps a removal for as long as a host has the declaration.
+   * Returns this host's next declarations: the networks in `used`, and its earlier declarations unless they were
+   * removed or another subnet has won. A removal is kept for as long as any host still has the removed declaration.
    */
   revised(used: readonly Network[], newId: () => string): HostDeclarations {
     const inUse = used.map(({ name, subnet }) => {
-      const id = this.#own.networks.find((one) => one.name === name)?.id ?? newId();
+      const id = this.#own.networks.find((declared) => declared.name === name)?.id ?? newId();
       const { ipv6 = false, isManual = false } = this.named(name) ?? {};
       return { id, name, subnet, used: true, ipv6, ...(isManual && { manual: true as const }) };
     });
     const idle = this.#own.networks
-      .filter(({ id, name }) => !this.#removedIds.has(id) && !used.some((one) => one.name === name))
+      .filter(({ id, name }) => !this.#removedIds.has(id) && !used.some((network) => network.name === name))
       .filter(({ name, subnet }) => isSameCidr(subnet, this.named(name)?.subnet))
-      .map((one) => ({ ...one, used: false }));
+      .map((declared) => ({ ...declared, used: false }));
     return {
       networks: [...inUse, ...idle],
       removed: this.#own.removed.filter((id) => this.#declaredIds.has(id)),
@@ -104,7 +109,10 @@ export class MeshNetworks {
   }
 }
 
-/** The networks of all declarations that count if every host is reachable, so that the answer depends on the records alone. O(values). */
+/**
+ * Returns the networks that would exist if every host were reachable, so that the result depends only on the shared
+ * values. O(values).
+ */
 export function declaredNetworks(values: SharedValuesView, self: PeerKey): readonly Network[] {
   const hosts = new Map<PeerKey, HostDeclarations>();
   for (const [name, value] of values.all()) {
@@ -117,7 +125,7 @@ export function declaredNetworks(values: SharedValuesView, self: PeerKey): reado
 function merged(name: string, counted: readonly Counted[], self: PeerKey): MeshNetwork {
   const ranked = Array.from(Map.groupBy(counted, ({ subnet }) => formatCidr(subnet)).values(), (same) => ({
     subnet: (same[0] as Counted).subnet,
-    own: Number(same.some(({ host, used }) => used && host === self)),
+    own: same.some(({ host, used }) => used && host === self) ? 1 : 0,
     users: same.filter(({ used }) => used).length,
     count: same.length,
   })).toSorted(

@@ -1,20 +1,21 @@
 /**
- * Keeps the host from routing between networks. Their bridges share no port, but a host that has an address on two of
- * them forwards packets that containers send to its MAC. Its DNS server must not carry packets into a network either.
- * The rules exist only on hosts with a separate network.
+ * Keeps the host from routing between networks. The networks' bridges share no port, but a host that has an address on
+ * two of them would forward the packets that containers send to its MAC. The rules also keep the host's DNS server from
+ * sending responses into a network for forged queries. They exist only on hosts with a separate network.
  */
 
-import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
+import { anyBridge, bridgeOf, clientDevice, defaultNetwork, egressBridge } from "../../host/devices/network-devices.ts";
 import { type KernelState, sectionOf, setOf, stageChains } from "../../host/kernel/state.ts";
-import { anyBridge, bridgeOf, clientDevice, defaultNetwork, egressBridge } from "../../host/network-devices.ts";
 import { accept, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 
 const table = sectionOf("inet", "networks");
 const same: NamedSet = { name: "same", key: ["ifname", "ifname"] };
 
 /**
- * Containers on the bridges of Docker and podman can forge any source address, and the server would send its answer to that address.
- * The reverse-path filter of those bridges is loose on most distributions.
+ * Drops DNS queries that fail the reverse path check. Containers on the bridges of Docker and podman can forge any
+ * source address, and the DNS server would send its response to that address. The kernel's own reverse-path filter does
+ * not help, because it is loose on most distributions.
  */
 const forgedQueries: Rule = [
   match("ip daddr", "==", linkLocalAddress),
@@ -23,9 +24,12 @@ const forgedQueries: Rule = [
 ];
 
 /**
- * @param networks those that have a bridge on this host
- * @param hasDocker the exception for Docker's published ports turns on connection tracking, which other hosts do not need
- * @param allowed each matches connections that may pass between networks, because they are for a public port of this host
+ * Returns the firewall rules that separate the networks on this host.
+ * @param networks the numbers of the networks that have a bridge on this host
+ * @param hasDocker whether to add the exception for Docker's published ports. It turns on connection tracking, which
+ *   other hosts do not need.
+ * @param allowed matches for connections that may pass between networks, because they are for a public port of this
+ *   host
  */
 export function isolationState(
   networks: readonly number[],
@@ -35,7 +39,7 @@ export function isolationState(
   if (networks.every((network) => network === defaultNetwork)) return { tables: [{ ...table, chains: [] }] };
   const between = (from: string, to: string) => [match("iifname", "==", from), match("oifname", "==", to)];
   const rules: readonly Rule[] = [
-    // With br_netfilter, bridged frames pass this hook too.
+    // Accept frames that stay on one bridge. With br_netfilter they pass this hook too.
     [match("iifname", "==", anyBridge), match(["iifname", "oifname"], "==", set(same.name)), accept],
     [...between(overlayBridge, clientDevice), accept],
     [...between(clientDevice, overlayBridge), accept],
@@ -46,7 +50,7 @@ export function isolationState(
   ];
   const onlyPublished = [...(hasDocker ? [[match("ct status", "==", "dnat"), accept]] : []), [drop("isolated")]];
   const pairs = networks.map((network) => [bridgeOf(network), bridgeOf(network)]);
-  // After the redirection of Docker's queries (docker-dns.ts).
+  // `forgedQueries` runs after destination NAT, so that it also sees the queries that docker-dns.ts has redirected.
   const chains = [
     { name: "only_published", rules: onlyPublished },
     ...stageChains({ forward_isolation: rules, after_dnat: [forgedQueries] }),

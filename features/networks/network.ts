@@ -1,13 +1,19 @@
-/** A network, and how its number and its default subnet follow from its name (decision 0042). */
+/**
+ * A network, and how its number and its default subnet follow from its name
+ * (features/networks/README.md#declaring-networks).
+ */
 import { type Cidr, cidrSize } from "../../base/address.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { overlaps, type Range, rangeOf } from "../../ipam-crdt/range.ts";
 
 export interface Network {
   readonly name: string;
-  /** Travels in each frame. 0: the default network; 1 to 65,535: a separate one. */
+  /**
+   * The number that identifies the network in each frame: 0 for the default network, and 1 to 65,535 for a separate
+   * one.
+   */
   readonly number: number;
-  /** Its containers get their addresses from here. */
+  /** The subnet from which the network's containers get their addresses. */
   readonly subnet: Cidr;
 }
 
@@ -17,21 +23,25 @@ export const defaultNetworkName = "weave";
 /** The longest prefix that leaves addresses for containers. */
 export const prefixLengthMax = 30;
 
-/** The same rule as for Docker's names of networks. */
+/** Whether the text is a valid name for a network. The rule is the same as Docker's. */
 export function isNetworkName(text: string): boolean {
   return /^[A-Za-z0-9][\w.-]{0,127}$/.test(text);
 }
 
-/** Part of the protocol: hosts of all releases must compute the same number. */
+/**
+ * Derives a network's number from its name. This is part of the protocol: hosts of all releases must compute the same
+ * number.
+ */
 export function numberOf(name: string): number {
   return name === defaultNetworkName ? 0 : (hashOf(name) % 0xffff) + 1;
 }
 
 /**
- * A 256th of the range; in a small range a /24, but at most a 16th. The search starts at a place that follows from the name,
- * so hosts that create a network at the same time choose the same subnet.
- * @param taken the subnet overlaps none of these
- * @param unwanted nor these, if possible
+ * Chooses a subnet for a new network. Its size is 1/256 of the mesh's range; in a small range it is a /24, but at most
+ * 1/16 of the range. The search starts at an offset derived from the name, so hosts that create a network at the same
+ * time choose the same subnet.
+ * @param taken ranges that the subnet must not overlap
+ * @param unwanted ranges that the subnet avoids if possible
  * @returns undefined if the range has no room
  */
 export function chooseSubnet(

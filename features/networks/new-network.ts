@@ -1,7 +1,7 @@
 /** Checks a network before this host creates it or begins to use it, and chooses its subnet. */
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4 } from "../../base/address.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { covers, joined, type Range, rangeOf } from "../../ipam-crdt/range.ts";
 import type { MeshNetworks } from "./mesh-networks.ts";
@@ -12,7 +12,8 @@ export function refused(name: string, reason: string): Error {
 }
 
 /**
- * For a valid name that the mesh does not have yet, once the ring exists.
+ * Returns a new network with its number and subnet. The name must be valid and unused, and the mesh must have an
+ * address ring.
  * @throws NETWORK_REFUSED, NETWORK_INVALID
  */
 export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetworks, ipam: IpamStatus): Network {
@@ -26,15 +27,15 @@ export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetw
   if (twin !== undefined) throw refused(name, `it would have the same number as ${twin.name}. Choose another name`);
   const range = ipam.range as Cidr;
   if (asked !== undefined) checkSubnet(name, asked, mesh, ipam);
-  const taken = mesh.all.map((one) => rangeOf(one.subnet));
+  const taken = mesh.all.map((network) => rangeOf(network.subnet));
   const subnet = asked ?? chooseSubnet(name, range, taken, unwantedRanges(range, ipam));
   if (subnet !== undefined) return { name, number, subnet };
   throw refused(name, `${formatCidr(range)} has no room for a subnet. Remove a network, or use a smaller --subnet`);
 }
 
 /**
- * Another member may have declared the network. It must not share a segment with another network, nor take the host's routes
- * to other containers.
+ * Checks a network before this host begins to use it, because another member may have declared it. It must not share a
+ * segment with another network, and its subnet must not capture the host's routes to other containers.
  * @throws NETWORK_REFUSED
  */
 export function assertUsable(
@@ -45,7 +46,7 @@ export function assertUsable(
 ): void {
   const refusal = (reason: string) =>
     apiError("NETWORK_REFUSED", `cannot use network ${name}: ${reason}`, { network: name });
-  const twin = mesh.withNumber(number).find((one) => one.name !== name && one.users.length > 0);
+  const twin = mesh.withNumber(number).find((network) => network.name !== name && network.users.length > 0);
   if (twin !== undefined) throw refusal(`it has the same number as ${twin.name}, which is in use. Use another name`);
   if (range !== undefined && !isPartOf(range, subnet))
     throw refusal(`its subnet ${formatCidr(subnet)} is not a part of the mesh's range. Remove it and create it again`);
@@ -68,9 +69,9 @@ function checkSubnet(name: string, subnet: Cidr, mesh: MeshNetworks, ipam: IpamS
     const text = `${formatCidr(subnet)} is not a valid subnet for network ${name}. Use a part of the mesh's range ${formatCidr(range)}, /${prefixLengthMax} or larger`;
     throw apiError("NETWORK_INVALID", text, { network: name });
   }
-  const other = mesh.overlapping(subnet);
-  if (other !== undefined) {
-    const reason = `${formatCidr(subnet)} overlaps ${formatCidr(other.subnet)} of network ${other.name}`;
+  const overlapping = mesh.overlapping(subnet);
+  if (overlapping !== undefined) {
+    const reason = `${formatCidr(subnet)} overlaps ${formatCidr(overlapping.subnet)} of network ${overlapping.name}`;
     throw refused(name, `${reason}. Choose another subnet`);
   }
   const used = ipam.usedAddresses().find((address) => cidrContains(subnet, address));
@@ -81,7 +82,10 @@ function checkSubnet(name: string, subnet: Cidr, mesh: MeshNetworks, ipam: IpamS
     );
 }
 
-/** Addresses of the default network, and addresses that an unreachable host cannot give now. */
+/**
+ * Returns the ranges that a new subnet should avoid: addresses in use, the default subnet, and space that an
+ * unreachable host owns and so cannot hand over now.
+ */
 function unwantedRanges(range: Cidr, ipam: IpamStatus): readonly Range[] {
   const away = new Set(ipam.owners.flatMap(({ key, reachable }) => (reachable ? [] : [key])));
   const { defaultSubnet = range } = ipam;

@@ -1,32 +1,41 @@
 /**
- * Lets containers' IPv6 pass firewalld's reverse-path filter (decision 0097). That filter also sees bridged frames, and drops them
- * unless the host has a route to their source by the bridge. A route needs IPv6 switched on, so rules replace that switch in keeping
- * containers from a host without an IPv6 address (`closeWithoutAddress`).
+ * Lets containers' IPv6 pass firewalld's reverse-path filter (docs/design/firewalls.md#firewalld-and-network-managers).
+ * That filter also sees bridged frames, and drops them unless the host has a route to their source through the bridge.
+ *
+ * Such a route needs IPv6 enabled on the bridge. Normally weave disables IPv6 on a bridge where the host has no IPv6
+ * address, so that containers cannot reach the host (`closeWithoutAddress`). This module enables it, and blocks that
+ * access with firewall rules instead.
  */
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { familyOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { hasIpv6Guard, ipv6GuardTable } from "../../host/bridge.ts";
-import { firewalldTable } from "../../host/firewall.ts";
+import { hasIpv6Guard, ipv6GuardTable } from "../../host/devices/bridge.ts";
+import { anyBridge, bridgeOf, defaultNetwork, isOverlayDevice } from "../../host/devices/network-devices.ts";
+import { readSysctl } from "../../host/devices/sysctl.ts";
+import { firewalldTable } from "../../host/filter/firewall.ts";
 import { type KernelState, stageChains } from "../../host/kernel/state.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import { anyBridge, bridgeOf, defaultNetwork, isOverlayDevice } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import { drop, match, resetTcp } from "../../host/nftables/rules.ts";
 import { coalesced } from "../../host/serialize.ts";
-import { readSysctl } from "../../host/sysctl.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "./host-networks.ts";
 
 const name = "IPv6 reverse path";
-/** The routes lose against the host's own. Each network adds its number, because all bridges have the same link-local prefix. */
+/**
+ * The base metric of the routes to the bridges. It is high, so that the host's own routes win. Each network adds its
+ * number, because all bridges have the same link-local prefix.
+ */
 const firstMetric = 6783;
 
 const switchOf = (network: number) => `net/ipv6/conf/${bridgeOf(network)}/disable_ipv6`;
 
 export function reversePathFeature(context: FeatureContext, networks: Networks): Feature {
-  /** It stays true, so that the routes are there when firewalld returns. */
+  /**
+   * Whether firewalld has been seen on this host. It never becomes false again, so that the routes are in place when
+   * firewalld restarts.
+   */
   let isNeeded = false;
 
   const declare = coalesced(async () => {
@@ -46,12 +55,16 @@ export function reversePathFeature(context: FeatureContext, networks: Networks):
       context.kernel.watch(({ rules, routes }) => ((isNeeded ? routes : rules) ? declare() : undefined));
       await declare();
     },
-    // A host that joins learns the prefix with the owners. The reconciler reports a failure.
+    // A joining host learns the IPv6 prefix together with the address owners. Errors are ignored here, because the
+    // reconciler reports them.
     ownersChanged: () => void (isNeeded && declare().catch(() => ignoreError("reverse-path-is-retried"))),
   };
 }
 
-/** ingress-rules.ts guards these. */
+/**
+ * Returns the bridges on which the host has an IPv6 address other than a link-local one. The rules of ingress-rules.ts
+ * guard these bridges.
+ */
 async function addressedBridges(): Promise<readonly string[]> {
   const own = (await listAddresses()).filter(
     ({ address }) => familyOf(address) === "IPv6" && !address.startsWith("fe80:"),
@@ -59,7 +72,11 @@ async function addressedBridges(): Promise<readonly string[]> {
   return [...new Set(own.map(({ device }) => device).filter(isOverlayDevice))];
 }
 
-/** `prefixes`: by the number of a network. */
+/**
+ * Returns the routes, sysctls and rules that let IPv6 pass the reverse-path filter.
+ * @param prefixes the IPv6 prefix of each network, keyed by its number
+ * @param addressed the bridges that need no rules here, because ingress-rules.ts guards them
+ */
 export function reversePathState(prefixes: ReadonlyMap<number, string>, addressed: readonly string[]): KernelState {
   const isClosed = (side: "iifname" | "oifname") => [
     match(side, "==", anyBridge),
@@ -72,7 +89,8 @@ export function reversePathState(prefixes: ReadonlyMap<number, string>, addresse
       [...isClosed("iifname"), match("oifname", "!=", anyBridge), drop("not_exposed")],
       [...isClosed("oifname"), match("iifname", "!=", anyBridge), drop("not_exposed")],
     ],
-    // A program of the host that tries a name's IPv6 address must get to the IPv4 address at once.
+    // Reset TCP connections, so that a program of the host that tries a container's IPv6 address falls back to IPv4 at
+    // once.
     output_access: [
       [...isClosed("oifname"), match("meta l4proto", "==", "tcp"), resetTcp("not_exposed")],
       [...isClosed("oifname"), drop("not_exposed")],

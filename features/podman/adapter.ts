@@ -1,14 +1,19 @@
 /**
- * podman's adapter: all that the router learns about containers from podman's command. netavark passes neither labels nor health, and
- * podman answers about a container only when it has started. So a container starts with a closed port (decision 0078).
+ * The adapter for podman: reads all that the router learns about containers by running the `podman` command. netavark
+ * passes neither labels nor health, and podman answers an inspection only after the container has started. So a
+ * container's bridge port is blocked at first, until its labels are known
+ * (features/podman/README.md#labels-after-the-start).
  */
 import type { ImageInspectInfo } from "dockerode";
+import * as v from "valibot";
 import { ignoring, WeaveError } from "../../base/error.ts";
-import { type Fields, fieldsAt, flagAt, isFields, listAt, parseJson, textAt } from "../../base/fields.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { read } from "../../base/json/read.ts";
+import { fieldsOf, optionalListOf, optionalObject, optionalText } from "../../base/json/schema.ts";
+import { type Fields, isFields, parseJson } from "../../base/json/values.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Subscription } from "../../host/docker.ts";
-import type { PodmanProgram } from "../../host/podman.ts";
+import type { Subscription } from "../../host/runtimes/docker.ts";
+import type { PodmanProgram } from "../../host/runtimes/podman.ts";
 import {
   type InspectedContainer,
   isHealthy,
@@ -16,11 +21,12 @@ import {
   parseInspected,
   type Sent,
   type SentInspection,
-} from "../../host/runtime-container.ts";
+} from "../../host/runtimes/runtime-container.ts";
 import { atMost } from "../../host/serialize.ts";
 import type { ContainerSpec, ContainerSummary, RuntimeAdapter } from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
+import { NetworkJson } from "./call.ts";
 
 /** One of podman's networks, of any driver. */
 interface KnownNetwork {
@@ -32,20 +38,32 @@ interface KnownNetwork {
   readonly hasDns: boolean;
 }
 
-/** A container with a health check, or the container that holds the network of a pod. */
+/** A container whose events the adapter follows: it has a health check, or it holds the network namespace of a pod. */
 interface Watched {
   readonly pod: string | undefined;
   /** The status in the last event about the container, or about each container of the pod. */
   readonly statuses: Map<string, string | undefined>;
 }
 
-/** Each is a process of podman. */
+/** How many containers are inspected concurrently. Each inspection runs a podman process. */
 const inspectionsAtOnce = 4;
-/** A container's start waits for podman's log of events. */
+/** The timeout for reading podman's event log. A container's start waits for that read. */
 const logMsMax: Millis = 10_000;
 const followed = ["type=container", "event=start", "event=died", "event=health_status"];
 /** podman's exit status for its own errors. */
 const failed = 125;
+
+/** A line of `podman events --format=json`. In the event of a container's creation, `Attributes` are its labels. */
+const PodmanEvent = fieldsOf({
+  ID: optionalText,
+  PodID: optionalText,
+  Status: optionalText,
+  health_status: optionalText,
+  Image: optionalText,
+  Attributes: optionalObject,
+});
+/** An item of `podman ps --format=json`. */
+const ListedContainer = fieldsOf({ Networks: optionalListOf(v.string()) });
 
 export class PodmanAdapter implements RuntimeAdapter {
   readonly runtime = "podman";
@@ -54,20 +72,23 @@ export class PodmanAdapter implements RuntimeAdapter {
   readonly isUp = true;
   readonly #podman: PodmanProgram;
   readonly #limited = atMost(inspectionsAtOnce);
-  /** By name. podman has no events for networks, so each `list` reads them again. */
+  /** podman's networks, keyed by name. podman has no events for networks, so each `list` reads them again. */
   #networks = new Map<string, KnownNetwork>();
-  /** By id. */
+  /** The containers whose health is followed by events, keyed by id. */
   readonly #watched = new Map<string, Watched>();
-  /** The argument of the subscription in force. */
+  /** The callback of the current subscription. Undefined if there is none. */
   #changed: ((id: string) => void) | undefined;
-  /** Why the last subscription ended, until the next event. */
+  /** Why `podman events` last exited. The next event clears it. */
   #eventsEnd: string | undefined;
 
   constructor(podman: PodmanProgram) {
     this.#podman = podman;
   }
 
-  /** Events cost a process, and only health needs them: the plugin's calls show the other changes of a running container. */
+  /**
+   * Whether any container's health must be followed. Events need a running podman process, so they are used only for
+   * health. The plugin's calls show all other changes of a running container.
+   */
   needsEvents(): boolean {
     return this.#watched.size > 0;
   }
@@ -95,10 +116,14 @@ export class PodmanAdapter implements RuntimeAdapter {
     return { ended, end: unsubscribe };
   }
 
-  /** podman reports each run of a health check, also if the result is the same. */
-  #take(event: Fields): void {
-    const [container = "", pod] = [textAt(event, "ID"), textAt(event, "PodID")];
-    const status = textAt(event, "health_status") ?? textAt(event, "Status");
+  /**
+   * Reports an event only if the container's status has changed, because podman sends one for each run of a health
+   * check.
+   */
+  #take(sent: Fields): void {
+    const event = read(PodmanEvent, sent);
+    const { ID: container = "", PodID: pod } = event;
+    const status = event.health_status ?? event.Status;
     this.#eventsEnd = undefined;
     for (const [id, watched] of this.#watched) {
       const isMeant = id === container || (pod !== undefined && pod === watched.pod);
@@ -109,7 +134,9 @@ export class PodmanAdapter implements RuntimeAdapter {
     }
   }
 
-  /** `network`: as netavark passes it to the plugin. This spares a container's start one run of podman. */
+  /**
+   * Caches a network that netavark has passed to the plugin. This saves one run of podman during a container's start.
+   */
   noteNetwork(network: Fields): void {
     const known = parseNetwork(network);
     this.#networks.set(known.name, known);
@@ -130,7 +157,7 @@ export class PodmanAdapter implements RuntimeAdapter {
       if (!hasHealth || spec?.networks.length === 0) this.#watched.delete(id);
       else if (!this.#watched.has(id)) {
         this.#watched.set(id, { pod: container.pod, statuses: new Map() });
-        // An event of the last moment was not yet known to concern this container.
+        // Inspect the container again. Its events were ignored until now, so a change since the inspection is lost.
         this.#changed?.(id);
       }
       return spec;
@@ -142,7 +169,7 @@ export class PodmanAdapter implements RuntimeAdapter {
       const [sent] = await this.#ask(["container", "inspect"], id);
       return parseInspected(sent as SentInspection);
     } catch (error) {
-      // podman has the same exit status for a missing container and for its other errors.
+      // Ask whether the container exists, because podman exits with the same status for all of its errors.
       if (await this.mayExist(id)) throw error;
       return undefined;
     }
@@ -157,7 +184,7 @@ export class PodmanAdapter implements RuntimeAdapter {
       return known === undefined ? [] : { ...known, names: known.hasDns ? [own.name, ...aliases] : [] };
     });
     const networks = joined.flatMap(({ inMesh, names }) => (inMesh === undefined ? [] : { network: inMesh, names }));
-    // With CNI, podman names the plugin weave-net as the driver.
+    // Match the start of the driver's name, because with the CNI backend podman reports the plugin's name, weave-net.
     const ownNetworks = joined
       .filter(({ driver }) => !driver.startsWith("weave"))
       .map(({ name, isInternal }) => ({ name, hasEgress: !isInternal }));
@@ -175,14 +202,16 @@ export class PodmanAdapter implements RuntimeAdapter {
     };
   }
 
-  /** Leaves out the containers that have nothing to do with weave, because each inspection is a process. */
+  /**
+   * Lists only containers that are known or on a weave network, because each later inspection runs a podman process.
+   */
   async list(known: ReadonlySet<string>): Promise<readonly ContainerSummary[]> {
     const listed = await this.#ask(["ps", "--all"]).catch(ignoring("HOST_COMMAND_MISSING"));
     if (listed === undefined) return [];
     await this.#readNetworks();
     return listed.flatMap((sent) => {
       const id = String(sent["Id"]);
-      const names = listAt(sent, "Networks").map(String).toSorted();
+      const names = read(ListedContainer, sent).Networks.toSorted();
       const networks = names.flatMap((name) => this.#networks.get(name) ?? []);
       if (!known.has(id) && networks.every(({ inMesh }) => inMesh === undefined)) return [];
       const isRunning = sent["State"] === "running";
@@ -202,7 +231,10 @@ export class PodmanAdapter implements RuntimeAdapter {
     return inspected && labelsIn(inspected.Config?.Labels);
   }
 
-  /** False only if that is certain. Unlike `inspect`, it does not wait for a container that is starting. */
+  /**
+   * Returns false only if the container certainly does not exist. Unlike `inspect`, this does not block while the
+   * container is starting.
+   */
   mayExist(id: string): Promise<boolean> {
     return this.#podman.run(["container", "exists", id], { acceptStatus: [0, 1] }).then(
       ({ status }) => status === 0,
@@ -210,18 +242,23 @@ export class PodmanAdapter implements RuntimeAdapter {
     );
   }
 
-  /** From the log of events, which does not wait either. Undefined: podman has no log, or the event has left it. */
+  /**
+   * Reads a container's labels and image from its `create` event in podman's log, which does not block while the
+   * container is starting. Returns undefined if podman keeps no log, or the log no longer has the event.
+   */
   async created(id: string): Promise<Pick<Reported, "labels" | "image"> | undefined> {
     const words = ["events", "--stream=false", "--format=json", "--filter=event=create", `--filter=container=${id}`];
-    const read = (...since: string[]) =>
+    const readEvent = (...since: string[]) =>
       this.#podman.run([...words, ...since], { timeoutMs: logMsMax }).then(
         ({ stdout }) => parseJson(stdout),
         () => ignoreError("podman-is-asked-after-the-start"),
       );
-    // The whole journal takes long to read, and most containers start soon after their creation.
-    const event = (await read("--since=1h")) ?? (await read());
+    // Search the last hour first, because the whole journal takes long to read, and most containers start soon after
+    // their creation.
+    const event = (await readEvent("--since=1h")) ?? (await readEvent());
     if (!isFields(event)) return undefined;
-    return { labels: labelsIn(fieldsAt(event, "Attributes") as Reported["labels"]), image: textAt(event, "Image") };
+    const { Attributes: attributes, Image: image } = read(PodmanEvent, event);
+    return { labels: labelsIn(attributes as Reported["labels"]), image };
   }
 
   async #readNetworks(): Promise<void> {
@@ -229,7 +266,10 @@ export class PodmanAdapter implements RuntimeAdapter {
     this.#networks = new Map(networks.map((network) => [network.name, network]));
   }
 
-  /** @throws the errors of `run` */
+  /**
+   * Runs a podman command that prints a JSON list, and returns the list's objects.
+   * @throws the errors of `PodmanProgram.run`
+   */
   async #ask(command: readonly string[], ...ids: readonly string[]): Promise<readonly Fields[]> {
     const listed: unknown = JSON.parse((await this.#podman.run([...command, "--format=json", ...ids])).stdout);
     return Array.isArray(listed) ? listed.filter(isFields) : [];
@@ -237,13 +277,12 @@ export class PodmanAdapter implements RuntimeAdapter {
 }
 
 function parseNetwork(sent: Fields): KnownNetwork {
-  const driver = textAt(sent, "driver") ?? "";
+  const { name = "", driver = "", options, internal, dns_enabled } = read(NetworkJson, sent);
   return {
-    name: textAt(sent, "name") ?? "",
+    name,
     driver,
-    inMesh:
-      driver === "weave" ? numberOf(textAt(fieldsAt(sent, "options"), "network") ?? defaultNetworkName) : undefined,
-    isInternal: flagAt(sent, "internal", false),
-    hasDns: flagAt(sent, "dns_enabled", true),
+    inMesh: driver === "weave" ? numberOf(options.network ?? defaultNetworkName) : undefined,
+    isInternal: internal,
+    hasDns: dns_enabled,
   };
 }

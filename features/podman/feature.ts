@@ -7,11 +7,13 @@ import type { HttpReply } from "../../api/routes.ts";
 import { version } from "../../api/version.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
-import { type Fields, fieldsAt, textAt, wrong } from "../../base/fields.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { weavePrefix } from "../../host/container-labels.ts";
-import { podmanProgram } from "../../host/podman.ts";
+import { read, wrongValue } from "../../base/json/read.ts";
+import { optionalObject } from "../../base/json/schema.ts";
+import type { Fields } from "../../base/json/values.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { weavePrefix } from "../../host/runtimes/container-labels.ts";
+import { podmanProgram } from "../../host/runtimes/podman.ts";
 import { allowlistOf, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { interfaceTable } from "../containers/allowlist-guards.ts";
 import type { Reported } from "../containers/descriptions.ts";
@@ -27,6 +29,7 @@ import { defaultNetworkName } from "../networks/network.ts";
 import { PodmanAdapter } from "./adapter.ts";
 import {
   inputOf,
+  NetworkJson,
   networkOf,
   ownerOf,
   type PodmanNetwork,
@@ -40,14 +43,16 @@ import { StrayLabels } from "./stray-labels.ts";
 
 interface Parts {
   readonly overlay: Overlay;
-  /** Undefined: this host has no DNS server. */
+  /** The mesh's DNS domain, or undefined if this host has no DNS server. */
   readonly domain: string | undefined;
   readonly adapter: PodmanAdapter;
   readonly follower: RuntimeFollower;
   readonly namespaceOf: typeof namespaceOf;
 }
 
-/** `machine`: the access to podman and to its containers' namespaces. A simulator has its own. */
+/**
+ * Creates the feature. `machine` gives access to podman and to its containers' namespaces; the simulator replaces it.
+ */
 export function podmanFeature(
   overlay: Overlay,
   domain: string | undefined,
@@ -66,7 +71,8 @@ export function podmanFeature(
     tasks: [...follower.tasks, strayLabels.task],
     handlers: { "POST /v1/netavark": (call, signal) => answerNetavark(parts, call, signal) },
     begin() {
-      // netavark's `teardown` does not say whether a container has stopped, has left the network or is removed.
+      // Ask podman what happened, because netavark's `teardown` does not say whether a container has stopped, has left
+      // the network or is removed.
       overlay.endpoints.watch(({ removed }) => {
         for (const row of removed) if (row.runtime?.kind === "podman") void follower.refresh(row.containerId);
       });
@@ -82,11 +88,14 @@ export function podmanFeature(
   };
 }
 
-/** podman lists the servers of a container's networks in random order, and neither knows the other's names (decision 0116). */
+/**
+ * Warns of containers that have both weave's and podman's DNS server. podman lists the two servers in random order, and
+ * neither knows the other's names (features/dns/README.md#the-owner-of-a-name).
+ */
 function twoServersWarnings({ overlay, adapter }: Parts): ReadonlySet<string> {
   const warnings = overlay.endpoints.all().flatMap(({ name, runtime, names, ownNetworks }) => {
     const network = ownNetworks?.findLast((own) => adapter.hasOwnDns(own.name))?.name;
-    // A network with --disable-dns gives neither names nor a server.
+    // Skip a weave network with --disable-dns, which gives the container neither names nor a DNS server.
     if (network === undefined || runtime?.kind !== "podman" || !names.some(({ source }) => source === "runtime"))
       return [];
     return `the container ${name} may miss the mesh's names, or take them for those of podman's network ${network}, because podman orders its two DNS servers at random. Create ${network} again with -d weave, or with --disable-dns if it publishes ports`;
@@ -94,7 +103,10 @@ function twoServersWarnings({ overlay, adapter }: Parts): ReadonlySet<string> {
   return new Set(warnings);
 }
 
-/** The executable prints the text. Errors that have a code become an answer; others are faults and pass. */
+/**
+ * Handles a call from netavark; the plugin's executable prints the reply. A `WeaveError` becomes an error reply, and
+ * other errors are thrown.
+ */
 async function answerNetavark(parts: Parts, call: NetavarkRequest, signal: AbortSignal): Promise<HttpReply> {
   try {
     const answer = await carryOut(parts, call, signal);
@@ -114,7 +126,7 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
     case "setup": {
       const input = inputOf(call.input);
       const setup = setupOf(input);
-      parts.adapter.noteNetwork(fieldsAt(input, "network"));
+      parts.adapter.noteNetwork(read(optionalObject, input["network"]));
       return setUp(parts, setup, await parts.namespaceOf(call), signal);
     }
     case "teardown":
@@ -123,19 +135,19 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
   }
 }
 
-/** podman stores the answer, and repeats it in each call. */
+/** Handles `podman network create`. podman stores the returned network, and passes it back in each later call. */
 async function create({ overlay }: Parts, input: Fields, signal: AbortSignal): Promise<Fields> {
   const asked = networkOf(input);
-  const network = { ...asked, name: asked.name ?? textAt(input, "name") };
+  const network = { ...asked, name: asked.name ?? read(NetworkJson, input).name };
   const { subnet } = network;
   const range = overlay.range();
   if (subnet !== undefined && (subnet.prefixLength < range.prefixLength || !cidrContains(range, subnet.address)))
-    throw wrong("--subnet", formatCidr(subnet), `a part of the mesh's range ${formatCidr(range)}`);
+    throw wrongValue("--subnet", formatCidr(subnet), `a part of the mesh's range ${formatCidr(range)}`);
   await overlay.ensureNetwork(network.name, subnet, signal);
   return storedNetwork(input, network);
 }
 
-/** Returns netavark's status block. */
+/** Handles `setup`: connects a container to the network, and returns netavark's status block. */
 async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSignal): Promise<Fields> {
   const { overlay } = parts;
   const { owner, network, mac } = setup;
@@ -145,10 +157,11 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
       "the router cannot read this container's labels, because `podman ps --all` does not list it for root. " +
         "Run the router on podman's host, and choose podman's storage in /etc/containers/storage.conf, not with --root",
     );
-  // Only now can the start still fail. Without the event, a wrong label keeps the port closed.
+  // Validate weave's labels now, which is the last chance to fail the start. If podman's log lacks the `create` event,
+  // the labels are read after the start, and an invalid one leaves the container's bridge port blocked.
   if (created && Object.keys(created.labels ?? {}).some((key) => key.startsWith(weavePrefix)))
     await overlay.containers.stored.describe(created).catch(unlessImageIsUnknown);
-  // Also here: the network may have been removed from the mesh since podman stored it.
+  // Create the network again if necessary, because it may have been removed from the mesh since podman stored it.
   const subnet = await overlay.ensureNetwork(network.name, network.subnet, signal);
   const addressRequests = addressRequestsFor(subnet, setup);
   const gateways = network.isInternal ? {} : await gatewaysOf(overlay, network, subnet);
@@ -175,11 +188,11 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     assertHasIpv6(attachment, setup);
     await guardInterfaces(overlay, setup, created, netns);
   } catch (error) {
-    // netavark does not tear down the network that failed.
+    // Remove the interface here, because netavark does not tear down a network whose setup failed.
     await overlay.containers.leave(owner);
     throw error;
   }
-  // podman answers when the container has started, and then its port opens.
+  // Do not await the inspection, which podman answers only after the start. Its result unblocks the container's port.
   void parts.follower.refresh(owner.container);
   const subnets = [
     ...attachment.addresses.map((cidr) => ({ ipnet: formatCidr(cidr), gateway: gateways.ipv4 })),
@@ -193,8 +206,10 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
 }
 
 /**
- * For a container with an allowlist. netavark connects networks in random order, and tells a plugin only about its own. So a network of
- * podman's own fails the start if it came first, and is blocked inside the container if it comes later (decision 0175).
+ * Keeps a container with an allowlist (`weave.egress`) off the networks of podman's own drivers. netavark connects
+ * networks in random order, and tells a plugin only about its own. So if such a network is connected already, the start
+ * fails. If it is connected later, rules inside the container block it
+ * (features/allowlists/README.md#blocking-dockers-resolver).
  * @throws NETWORK_REFUSED, HOST_NFTABLES_REFUSED
  */
 async function guardInterfaces(
@@ -206,29 +221,39 @@ async function guardInterfaces(
   if (!allowlistOf(stored.get(owner.container)) && !Object.hasOwn(created?.labels ?? {}, egressLabel)) return;
   const rows = endpoints.all().filter(({ containerId }) => containerId === owner.container);
   const others = (await kernel.ethernetsIn(netns)).filter(
-    (other) => !rows.some(({ inside }) => inside?.name === other),
+    (device) => !rows.some(({ inside }) => inside?.name === device),
   );
   assertNoOtherNetworks(
     name,
-    others.map((other) => `podman's network at its interface ${other}`),
+    others.map((device) => `podman's network at its interface ${device}`),
   );
   const indexes = await kernel.peerIndexesOf(rows.map(({ hostInterface }) => hostInterface));
   await kernel.writeInside(netns, egressLabel, { tables: [interfaceTable(indexes)] });
 }
 
-/** The starting container, with labels unless this host has stored them. Undefined: podman does not report them yet. */
+/**
+ * Describes the starting container. The labels come from podman's event log, and are left out if this host has stored
+ * them already. Returns undefined if the labels are needed and the log does not have them.
+ */
 async function createdOf({ overlay, adapter }: Parts, setup: Setup): Promise<Reported | undefined> {
-  const [id, [name = ""]] = [setup.owner.container, setup.names];
+  const id = setup.owner.container;
+  const name = setup.names[0] ?? "";
   const created = overlay.containers.stored.get(id)?.leaseKey ? {} : await adapter.created(id);
   return created && { id, name, runtime: "podman", ...created };
 }
 
-/** The event names the image by its tag, which may be gone. The router later asks for the image by its id. */
+/**
+ * Ignores HOST_IMAGE_UNKNOWN. The `create` event names the image by its tag, which may be gone; the router later asks
+ * for the image by its id.
+ */
 function unlessImageIsUnknown(error: unknown): void {
   if (!(error instanceof WeaveError && error.code === "HOST_IMAGE_UNKNOWN")) throw error;
 }
 
-/** As in `Joining`. Undefined: the container has no lease, or its labels are unknown. */
+/**
+ * Returns the starting container's lease key: the hash of its name and labels by which it gets its previous address
+ * again (`Joining.leaseKey`). Returns undefined if the container has no lease, or if its labels are unknown.
+ */
 async function leaseKeyOfStarting(
   { containers: { stored }, networks }: Overlay,
   setup: Setup,
@@ -238,7 +263,10 @@ async function leaseKeyOfStarting(
   return leaseKey && leaseKeyOn(networks.get(setup.network.name ?? defaultNetworkName).number, leaseKey);
 }
 
-/** The host's own addresses in the subnet, without prefix length. The host masquerades traffic that leaves the mesh. */
+/**
+ * Assigns this host addresses in the subnet, which containers use as their default gateway, and returns them without
+ * prefix length. The host masquerades traffic that leaves the mesh.
+ */
 async function gatewaysOf(overlay: Overlay, { name, ipRange }: PodmanNetwork, subnet: Cidr): Promise<Gateways> {
   if (overlay.isRouted())
     throw unsupported(
@@ -250,15 +278,19 @@ async function gatewaysOf(overlay: Overlay, { name, ipRange }: PodmanNetwork, su
 function addressRequestsFor(subnet: Cidr, { network, ipv4: wanted }: Setup): readonly AddressRequest[] {
   if (wanted.length === 0) return [{ kind: "subnet", subnet, ipRange: network.ipRange }];
   const outside = wanted.find((address) => !cidrContains(subnet, address));
-  if (outside !== undefined) throw wrong("--ip", formatIpv4(outside), `in the network's subnet ${formatCidr(subnet)}`);
+  if (outside !== undefined)
+    throw wrongValue("--ip", formatIpv4(outside), `in the network's subnet ${formatCidr(subnet)}`);
   return wanted.map((address) => ({ kind: "exact", address: { address, prefixLength: subnet.prefixLength } }));
 }
 
-/** `podman network reload` asks for the IPv6 address that the container had. */
+/**
+ * Refuses a request for IPv6 that weave cannot meet. A fixed IPv6 address is accepted only if it is the one that weave
+ * derives from the container's IPv4 address. `podman network reload` asks for that address.
+ */
 function assertHasIpv6({ ipv6 }: Attachment, { network, ipv6: wanted }: Setup): void {
   if (network.hasIpv6 && ipv6.length === 0)
     throw unsupported("IPv6 needs a bridged mesh and an MTU of at least 1280. Create the network without --ipv6");
-  const other = wanted.find((address) => !ipv6.map(checkedAddress).includes(address));
-  if (other !== undefined)
-    throw unsupported(`cannot assign ${other}: the IPv6 address follows from the IPv4 address. Omit --ip6`);
+  const foreign = wanted.find((address) => !ipv6.map(checkedAddress).includes(address));
+  if (foreign !== undefined)
+    throw unsupported(`cannot assign ${foreign}: the IPv6 address follows from the IPv4 address. Omit --ip6`);
 }

@@ -1,7 +1,10 @@
-/** Finds podman's running containers whose label `weave.egress` has no effect. The plugin never hears of containers on other networks. */
+/**
+ * Finds podman's running containers whose label `weave.egress` has no effect, because they are on no weave network.
+ * podman must be asked for them, because it calls the plugin only for containers on weave's networks.
+ */
 import { ignoring } from "../../base/error.ts";
-import type { Task } from "../../host/periodic.ts";
-import type { PodmanProgram } from "../../host/podman.ts";
+import type { PodmanProgram } from "../../host/runtimes/podman.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import { allowlistOf, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { EndpointsView } from "../feature.ts";
@@ -12,7 +15,7 @@ export class StrayLabels {
   readonly task: Task = { everyMs: checkEveryMs, run: () => this.#check() };
   readonly #podman: PodmanProgram;
   readonly #endpoints: EndpointsView<EndpointRow>;
-  /** `PodmanProgram.monitors` when podman was asked last. */
+  /** The value of `PodmanProgram.monitors` at the last query. It changes when a container starts or exits. */
   #monitors = "";
   #labelled: readonly { readonly id: string; readonly name: string }[] = [];
 
@@ -27,12 +30,16 @@ export class StrayLabels {
     return this.#labelled.filter(({ id }) => !ids.has(id)).map(({ name }) => unenforcedWarning(name));
   }
 
-  /** podman runs only after a container has started or ended, and never on a host without its containers. */
+  /**
+   * Lists the labelled containers. It runs podman only after a container has started or exited, and never on a host
+   * without podman containers.
+   */
   async #check(): Promise<void> {
     const monitors = this.#podman.monitors();
     if (monitors === this.#monitors) return;
     const words = ["ps", "--no-trunc", `--filter=label=${egressLabel}`, "--format={{.ID}} {{.Names}}"];
-    // CRI-O has the same monitors, and may run without podman. After other errors the task is repeated.
+    // Ignore a missing podman command: `monitors` also sees CRI-O's containers, which have the same monitor processes.
+    // After any other error the task is repeated.
     const listed = monitors === "" ? undefined : await this.#podman.run(words).catch(ignoring("HOST_COMMAND_MISSING"));
     const lines = listed?.stdout.split("\n").filter((line) => line !== "") ?? [];
     this.#monitors = monitors;

@@ -1,4 +1,7 @@
-/** For `weave status`: the published ports that policies close to all clients outside the mesh, with rules that open them. */
+/**
+ * Warnings for `weave status` about published ports that policies close to all clients outside the mesh. Each warning
+ * includes the policy rules that would open the ports.
+ */
 import { familyOf, ipFromValue, isLoopback } from "../../base/ip.ts";
 import { intervalsOf } from "./compiler/blocks.ts";
 import { policiesOn } from "./compiler/subjects.ts";
@@ -17,13 +20,13 @@ export function closedPortWarnings(cluster: Cluster, host: HostView): readonly s
     const open = [...Map.groupBy(all, ({ hostAddress }) => hostAddress).values()].flatMap((same) =>
       openAmong(cluster, same, policies, host),
     );
-    // Docker lists a port once for each family.
+    // Docker lists a published port once for each IP family. The port counts as open if it is open in either family.
     const keyOf = ({ protocol, hostPort }: Publication) => `${protocol} ${hostPort}`;
     const opened = new Set(open.map(keyOf));
-    const closed = all.filter((one) => !opened.has(keyOf(one)));
+    const closed = all.filter((publication) => !opened.has(keyOf(publication)));
     if (closed.length === 0) return [];
     const rules = Array.from(
-      Map.groupBy(closed, (one) => blockFor(cluster, one, host)),
+      Map.groupBy(closed, (publication) => blockFor(cluster, publication, host)),
       ([block, those]) => {
         const ports = portRangesOf(those).map(
           ({ protocol, port, last }) =>
@@ -40,7 +43,11 @@ export function closedPortWarnings(cluster: Cluster, host: HostView): readonly s
   });
 }
 
-/** `same`: at one address of the host. A port that admits one network is open on purpose, so this tries each block in the rules. */
+/**
+ * Returns the publications in `same` that some client outside the mesh can reach. All of `same` are bound to one
+ * address of the host. A client address from each `ipBlock` is tried, because a port that policies open to only one
+ * network is restricted on purpose, and needs no warning.
+ */
 function openAmong(cluster: Cluster, same: readonly Publication[], policies: readonly Policy[], host: HostView) {
   const first = same[0] as Publication;
   const { target, gateway } = first;
@@ -54,19 +61,26 @@ function openAmong(cluster: Cluster, same: readonly Publication[], policies: rea
   const clients = only ? [only] : [gateway, ...inBlocks.filter((ip) => !isInRange(cluster, ip))];
   const openings = clients.flatMap((from) => openingsOf(relationOf(cluster, { from, to: target }, [])));
   return same.filter(({ protocol, port }) =>
-    openings.some((one) => one.protocol === protocol && one.first <= port && port <= one.last),
+    openings.some((opening) => opening.protocol === protocol && opening.first <= port && port <= opening.last),
   );
 }
 
-/** The only client that the container of a port on loopback sees. */
+/**
+ * For a port that is published on a loopback address, returns the only source address that the container sees. Returns
+ * undefined for other ports.
+ */
 function onlyClientOf({ hostAddress, target, gateway }: Publication, { hasProxy }: HostView): NumberedIp | undefined {
   const bound = ipsOf([hostAddress]).find(({ text }) => isLoopback(text));
   return bound && (hasProxy || bound.family !== target.family ? gateway : bound);
 }
 
-/** As YAML. Other ports need no block for the proxy, because its address is outside the mesh's range too. */
+/**
+ * Returns the `ipBlock`, as YAML, that admits the clients of a published port. Ports that are not on loopback need no
+ * extra block for docker-proxy, because its source address is outside the mesh's range too.
+ */
 function blockFor(cluster: Cluster, publication: Publication, host: HostView): string {
-  const [only, { family }] = [onlyClientOf(publication, host), publication.target];
+  const only = onlyClientOf(publication, host);
+  const { family } = publication.target;
   if (only !== undefined) return `{ cidr: "${only.text}/${family === "IPv4" ? 32 : 128}" }`;
   const [all, ...local] = family === "IPv4" ? ["0.0.0.0/0"] : ["::/0", "fe80::/10"];
   const except = [...cluster.podRanges.filter((range) => familyOf(range) === family), ...local];

@@ -1,4 +1,7 @@
-/** The policy domain of this host's pods. Its objects come from the Kubernetes agent, and from the store while the agent is silent. */
+/**
+ * The policy domain of this host's pods. Its objects come from the Kubernetes agent, and from the store while the agent
+ * is silent.
+ */
 
 import { apiError } from "../../api/error.ts";
 import type { PolicyRefusalsView } from "../../api/policy.ts";
@@ -18,7 +21,7 @@ import { addressesByTag, isAmong, judgedAddresses } from "./pod-interface.ts";
 import { publishPodLabels } from "./pod-labels.ts";
 import { type PolicyDomain, policyDomainOf } from "./policy-domain.ts";
 
-/** As long as a pod's ADD waits for the pod's labels; kubelet then tries again. */
+/** How long a pod's CNI ADD waits for the pod's labels. After that the ADD fails, and kubelet tries again. */
 const podPatienceMs: Millis = 10_000;
 const podPollMs: Millis = 20;
 
@@ -28,49 +31,71 @@ const objectsUnknown =
 export class ClusterDomain implements PolicyDomain {
   readonly source = "kubernetes";
   readonly objects = new Objects(this.source);
-  /** The agent has sent objects, to this router or to an earlier one. */
+  /**
+   * Whether the Kubernetes agent has sent the cluster's objects, to this router or to a previous one that stored them.
+   */
   isKnown = false;
   readonly #deps: PolicyDeps;
-  readonly #isExpected: boolean;
+  readonly #isDedicated: boolean;
   readonly #fromAgent: KubernetesObjects;
   readonly #others: OtherDomains;
   #labelWarnings: readonly string[] = [];
 
-  /** `isExpected`: as in `PolicyOptions`. `mesh`: it has the labels of containers' namespaces. */
-  constructor(deps: PolicyDeps, isExpected: boolean, mesh: Objects) {
+  /**
+   * @param isDedicated whether the cluster runs this router, so that a Kubernetes agent is certain to send objects
+   * @param mesh the objects of the mesh's policy domain, which include the labels of containers' namespaces
+   */
+  constructor(deps: PolicyDeps, isDedicated: boolean, mesh: Objects) {
     this.#deps = deps;
-    this.#isExpected = isExpected;
+    this.#isDedicated = isDedicated;
     this.#fromAgent = new KubernetesObjects(this.objects, deps.store, (told) => deps.event(told));
     this.#others = new OtherDomains(this.objects, deps.directory, mesh);
+  }
+
+  /** Whether a Kubernetes agent is going to send objects. If so, a new pod waits until its Pod object has arrived. */
+  get #isExpected(): boolean {
+    return this.#isDedicated || this.#deps.hasNodeRole(this.#deps.self);
   }
 
   get hasAgent(): boolean {
     return this.#isExpected || this.isKnown;
   }
 
-  /** Without pods a node's earlier rules protect nothing, and would apply to a container that gets a pod's address. */
+  /**
+   * Whether the previous router's rules stay in the kernel until the cluster's objects are known. On a node without
+   * pods they do not: they would protect nothing, and would apply to a container that gets a former pod's address.
+   */
   get keepsEarlierRules(): boolean {
     return !this.isKnown && (!this.#isExpected || this.#rows().length > 0);
   }
 
-  /** Services need it from the start. Otherwise the node would be ready and its pods would fail. */
+  /**
+   * Whether br_netfilter is needed even without policies. Kubernetes Services need it from the start: otherwise the
+   * node would be ready while its pods fail.
+   */
   get alwaysFiltersBridge(): boolean {
     return this.#isExpected;
   }
 
-  /** Without pods, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
+  /**
+   * Loads the objects that the previous router has stored. A node without pods, as after a reboot, skips them, because
+   * they protect nothing and may be days old. New pods then wait for the Kubernetes agent.
+   */
   readStored(): void {
     this.objects.setCluster(this.#deps.clusterOf(this.#deps.self));
     this.isKnown = (!this.#isExpected || this.#rows().length > 0) && this.#fromAgent.readStored();
     this.readOthers();
   }
 
-  /** Call it after a change of the cluster's name or of the mesh's namespaces. */
+  /**
+   * Reads the pods and containers of other policy domains again. Call it when the cluster's name or the mesh's
+   * namespaces change.
+   */
   readOthers(): void {
     if (this.hasAgent) this.#others.readAll();
   }
 
-  /** False if no rule can have changed. */
+  /** Applies a change of the container directory. Returns false if the change cannot affect any rule. */
   readDirectory(change: DirectoryChange): boolean {
     return this.hasAgent && this.#others.read(change);
   }
@@ -79,18 +104,28 @@ export class ClusterDomain implements PolicyDomain {
     return this.#took(this.#fromAgent.replace(read));
   }
 
-  /** An empty request changes nothing, and its answer has no `refused`. */
+  /** Discards the cluster's objects on this host. Call this method after the domain's rules have left the kernel. */
+  forget(): void {
+    this.#fromAgent.forget();
+    this.isKnown = false;
+  }
+
+  /** Applies incremental changes from the agent. An empty request changes nothing, and its result has no `refused`. */
   change(changes: PolicyChanges, refused: ObjectsRead["refused"]): PolicyRefusalsView {
     const answer = this.#fromAgent.change(changes, refused);
     return answer.refused === undefined ? answer : this.#took(answer);
   }
 
-  /** Also publishes the pods' labels. A static pod, or a pod whose runtime passes no uid, is found by its address. */
+  /**
+   * Matches this host's interfaces to their pods, and publishes the pods' labels to the mesh. A static pod, or a pod
+   * whose runtime passes no uid, is matched by its address.
+   */
   place(): void {
     const { objects } = this;
     const tagged = this.#rows().map((row) => ({ row, tag: row.pod ?? objects.podWith(judgedAddresses(row)) }));
     objects.place(addressesByTag(tagged.map(({ row, tag }) => [tag, judgedAddresses(row)])));
-    // Every host stores every record, so a cluster that is alone in its mesh publishes no labels.
+    // Publish labels only if the mesh has another policy domain that could use them. They enlarge this host's gossiped
+    // record, which every host must store.
     const isWanted = objects.cluster !== undefined && this.#others.hasMet;
     const podOf = (tag: PodTag | undefined) => (isWanted && tag !== undefined ? objects.podHere(tag) : undefined);
     const pods = new Map(tagged.map(({ row, tag }) => [row.hostInterface, podOf(tag)]));
@@ -105,7 +140,10 @@ export class ClusterDomain implements PolicyDomain {
     return [groupGuard(guarded)];
   }
 
-  /** Pods run whose policies are unknown. A static pod starts before the agent, which is no fault. */
+  /**
+   * Whether pods run here whose policies are unknown. Static pods do not count, as they normally start before the
+   * agent.
+   */
   get hasLostObjects(): boolean {
     return !this.isKnown && this.#rows().some(({ pod }) => pod !== undefined);
   }

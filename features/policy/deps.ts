@@ -1,6 +1,6 @@
 /** The dependencies that the router passes to the policy feature. */
-import { filterBridgedFrames } from "../../host/bridged-frames.ts";
-import { forgetConnections } from "../../host/tracked-connections.ts";
+import { filterBridgedFrames } from "../../host/devices/bridged-frames.ts";
+import { forgetConnections } from "../../host/filter/tracked-connections.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { HostRecord } from "../containers/host-record.ts";
@@ -15,7 +15,7 @@ export interface PolicyDeps extends FeatureContext {
   readonly record: Pick<HostRecord, "annotate">;
 }
 
-/** The policies' access to the kernel, beside `FeatureContext.kernel`. A simulator has its own. */
+/** The kernel operations that policies need in addition to `FeatureContext.kernel`. The simulator replaces them. */
 export const realKernel = {
   enforcementOf: (table: PolicyTable): Pick<Enforcement, "enforce" | "align" | "doubt" | "counts"> =>
     new Enforcement(table),

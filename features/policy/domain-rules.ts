@@ -1,5 +1,8 @@
-/** Keeps the kernel's rules of one policy domain in step with its objects. A failure here does not hold up the other domain's rules. */
-import { ignoreError } from "../../base/ignored-errors.ts";
+/**
+ * Keeps the kernel's rules of one policy domain in step with its objects. A failure here does not hold up the other
+ * domain's rules.
+ */
+import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
 import { abridged, areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -15,23 +18,31 @@ import type { Cluster } from "./objects/cluster.ts";
 import type { PolicyDomain } from "./policy-domain.ts";
 
 const alignAfterMs: Millis = 100;
-/** Collecting the garbage of changes takes as long as applying one, so it waits for a pause. */
+/**
+ * How long the rules must stay unchanged before the listener's `rest` is called to collect garbage. A collection takes
+ * as long as applying a change, so it waits for a pause.
+ */
 const restAfterMs: Millis = 2_000;
 
-/** The names under which the reconciler knows each domain's guards. */
+/**
+ * For each policy domain, the owner name under which the kernel's reconciler keeps its guard rules (group-guard.ts).
+ */
 const owners = { mesh: "policy", kubernetes: "pod policy" };
 
 interface Listener {
-  /** New rules are in force. */
+  /** Called when new policy rules are in force. */
   enforced(): void;
-  /** A burst of changes has ended. */
+  /** Called when a burst of changes has ended. */
   rest(): void;
-  /** Bridged frames must pass connection tracking. They do so when this has resolved. */
+  /** Called and awaited before br_netfilter is switched on, which makes bridged frames pass connection tracking. */
   beforeTracking(): Promise<void>;
 }
 
 export class DomainRules {
-  /** In force when it returns. @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING */
+  /**
+   * Compiles and writes the domain's rules, and resolves when they are in force.
+   * @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING
+   */
   readonly reconcile = coalesced(() => this.#enforce());
   /** The rules in force, and the objects from which they were compiled. */
   compiled: Compiled | undefined;
@@ -45,7 +56,10 @@ export class DomainRules {
   readonly #listener: Listener;
   readonly #enforcement: ReturnType<PolicyKernel["enforcementOf"]>;
   readonly #compiler = new Compiler();
-  /** The cache keys of the rows whose guards are in force. */
+  /**
+   * The cache keys of the endpoints whose guard rules (group-guard.ts) are in force. Undefined if these rules must be
+   * written again.
+   */
   #guarded: readonly string[] | undefined;
   #cancelAlign = () => {};
   #cancelRest = () => {};
@@ -59,12 +73,12 @@ export class DomainRules {
     this.snapshot = snapshotOf(domain.objects);
   }
 
-  /** A policy of this domain selects an endpoint of this host. */
+  /** Whether a policy of this domain selects an endpoint of this host. */
   get isFiltering(): boolean {
     return (this.compiled?.rules.size ?? 0) > 0;
   }
 
-  /** About the endpoints whose rules the compiler has cut off. */
+  /** Returns a warning if the compiler has dropped rules of endpoints that have too many. */
   warnings(): readonly string[] {
     if (!this.compiled?.cut.length) return [];
     return [
@@ -72,7 +86,7 @@ export class DomainRules {
     ];
   }
 
-  /** Leaves a failure to `retry`. */
+  /** Updates the kernel's rules without ever rejecting. After a failure, the next call of `retry` tries again. */
   reconcileOrRetry(): Promise<void> {
     return this.reconcile().catch(() => ignoreError("policy-is-retried"));
   }
@@ -86,7 +100,10 @@ export class DomainRules {
     }
   }
 
-  /** Writes all rules again. @throws as `reconcile` */
+  /**
+   * Writes all rules again, without trusting the kernel's table.
+   * @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING
+   */
   async rewrite(): Promise<void> {
     await this.#enforcement.doubt();
     await this.reconcile();
@@ -99,9 +116,11 @@ export class DomainRules {
     if (this.isFiltering) this.#deps.event(event("warn", "kernel-restored", { owner: owners[source] }));
   }
 
-  /** New connections by counter. Undefined: the kernel's counters cannot be read. */
+  /** Returns the number of new connections for each rule's counter, or undefined if the counters cannot be read. */
   async counts(): Promise<ReadonlyMap<string, number> | undefined> {
-    return this.isFiltering ? this.#enforcement.counts().catch(() => undefined) : new Map();
+    return this.isFiltering
+      ? this.#enforcement.counts().catch(fallBackTo(undefined, "policy-counters-are-unreadable"))
+      : new Map();
   }
 
   cancelTimers(): void {
@@ -128,20 +147,22 @@ export class DomainRules {
   async #write(): Promise<void> {
     const domain = this.#domain;
     const compiled = this.#compiler.compile(domain.objects);
-    const [snapshot, { resolved }] = [snapshotOf(domain.objects), domain.objects];
+    const snapshot = snapshotOf(domain.objects);
+    const { resolved } = domain.objects;
     await this.#enforcement.enforce(compiled.rules);
     this.snapshot = snapshot;
     this.resolved = resolved;
     this.#listener.enforced();
     const ports = domain.guarded(compiled);
-    // Comparing the tables would take longer, and most changes of a row do not concern them.
+    // Compare short keys to see whether the guard rules change. Comparing the nftables tables would take longer, and
+    // most changes of an endpoint do not affect them.
     const guarded = [...ports.closed.map(guardedFactsOf), "restricted", ...ports.restricted.map(guardedFactsOf)];
     if (this.#guarded === undefined || !areSameItems(guarded, this.#guarded)) {
       this.#guarded = undefined;
       await this.#deps.kernel.set(owners[domain.source], { tables: domain.guards(ports) });
       this.#guarded = guarded;
     }
-    if (compiled.cut.length > 0 && compiled.cut.join() !== this.compiled?.cut.join())
+    if (compiled.cut.length > 0 && !areSameItems(compiled.cut, this.compiled?.cut ?? []))
       this.#deps.event(event("warn", "policy-too-long", { pods: compiled.cut.join(" ") }));
     this.compiled = compiled;
     this.#alignLater();
@@ -153,7 +174,10 @@ export class DomainRules {
     await this.#kernel.filterBridgedFrames();
   }
 
-  /** Runs once changes have paused. After a failure the next change starts from the kernel's state. */
+  /**
+   * Schedules an update of the table's inactive copy of the rules, to run once the changes pause. If that update fails,
+   * the next change starts by reading the kernel's table.
+   */
   #alignLater(): void {
     this.cancelTimers();
     this.#cancelAlign = this.#deps.clock.after(

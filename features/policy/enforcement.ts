@@ -1,6 +1,7 @@
 /**
- * Writes a rule set so that no packet meets half of it (`rule-set.ts` explains how). The kernel's table is read at the start, after
- * a failure and after a foreign change. This table is too large for the reconciler, which writes a table in one transaction.
+ * Writes a rule set to nftables so that no packet sees a partial update (`rule-set.ts` explains how). The kernel's
+ * table is read at the start, after a failure, and after another program has changed it. The general reconciler is not
+ * used, because it writes a table in one transaction and this table is too large for that.
  */
 import { separateStages } from "../../host/kernel/stages.ts";
 import { commit, packetsGone } from "../../host/nftables/kernel.ts";
@@ -17,9 +18,11 @@ const nothing: RuleSet = new Map();
 export class Enforcement {
   readonly #table: PolicyTable;
   readonly #netns: string | undefined;
-  /** Null: there is no table. Undefined: not read yet. */
+  /**
+   * The state of the kernel's table. It is null if there is no table, and undefined if the table must be read first.
+   */
   #inForce: TableState | null | undefined;
-  /** The copy that packets entered before, by all of them. */
+  /** Resolves when all packets have left the copy of the rules that was active before the last switch. */
   #left: Promise<void> = Promise.resolve();
   readonly #serialize = oneAtATime();
 
@@ -29,8 +32,8 @@ export class Enforcement {
   }
 
   /**
-   * Returns when it is in force.
-   * @throws HOST_NFTABLES_REFUSED: then nothing has changed
+   * Writes the rules, and resolves when they are in force.
+   * @throws HOST_NFTABLES_REFUSED, in which case the previous rules stay in force
    */
   enforce(rules: RuleSet): Promise<void> {
     return this.#serialize(() => this.#enforce(rules));
@@ -40,12 +43,17 @@ export class Enforcement {
     if (this.#inForce !== undefined) return this.#change(this.#inForce, rules, "known");
     const found = await readTable(this.#table, this.#netns);
     if (found === null) return this.#change(null, rules, "known");
-    // The kernel refuses a change if one of our names has another type.
+    // Replace the whole table if an incremental change fails, as it does when an object with one of our names has
+    // another type.
     const replace = () => this.#change(null, rules, "replace");
     return found.hasForeignChain ? replace() : this.#change(found, rules, "read").catch(replace);
   }
 
-  /** `read`: the rules in `before` are unknown. `replace`: deletes the kernel's table in the same transaction. */
+  /**
+   * Writes `rules` to the table's inactive copy, and activates that copy.
+   * @param how `known` if this object wrote `before`. `read` if `before` was read from the kernel, so that the content
+   *   of its chains is unknown. `replace` to delete the kernel's table in the same transaction
+   */
   async #change(before: TableState | null, rules: RuleSet, how: "known" | "read" | "replace"): Promise<void> {
     const isKnown = how === "known";
     if (rules.size === 0) return before === null && isKnown ? this.#know(null) : this.#remove();
@@ -87,23 +95,23 @@ export class Enforcement {
   /**
    * Updates the unused copy of the rules to the current state, so that the next change writes only its own differences.
    * Call it while the router is idle.
-   * @throws as `enforce`
+   * @throws HOST_NFTABLES_REFUSED
    */
   align(): Promise<void> {
     return this.#serialize(async () => {
       const state = this.#inForce;
       if (!state) return;
       const { entered, copies } = state;
-      const other = entered === "a" ? "b" : "a";
+      const inactive = entered === "a" ? "b" : "a";
       const update = new Transaction(this.#table);
-      addChanges(update, other, copies[other], copies[entered]);
+      addChanges(update, inactive, copies[inactive], copies[entered]);
       await this.#left;
       if (update.changes.length > 0) await this.#write(update);
       this.#know({ ...state, copies: { a: copies[entered], b: copies[entered] } });
     });
   }
 
-  /** Another program changed the table: the next `enforce` writes all rules again. */
+  /** Makes the next `enforce` write all rules again. Call this method when another program has changed the table. */
   doubt(): Promise<void> {
     return this.#serialize(async () => {
       this.#inForce = undefined;
@@ -117,7 +125,10 @@ export class Enforcement {
     this.#know(null);
   }
 
-  /** New connections by counter. @throws HOST_NFTABLES_REFUSED */
+  /**
+   * Returns the number of new connections for each rule's counter, summed over both copies.
+   * @throws HOST_NFTABLES_REFUSED
+   */
   async counts(): Promise<ReadonlyMap<string, number>> {
     const counts = new Map<string, number>();
     for (const [name, { packets }] of (await listCounters(this.#table, this.#netns)) ?? [])

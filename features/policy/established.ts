@@ -1,16 +1,15 @@
 /**
- * Ends the established connections that the mesh's policies forbid after a change (decision 0179). The router labels the tracked
- * connections of this host's subjects, and the rules then judge them again (`compiler/frame.ts`).
+ * Ends the established connections that the mesh's policies forbid after a change
+ * (features/policy/README.md#ending-forbidden-connections). The router sets a conntrack label on the connections of
+ * this host's selected containers, and the nftables rules then check these connections again (`compiler/frame.ts`).
  */
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { areBridgedFramesFiltered } from "../../host/bridged-frames.ts";
-import { abortSockets, type ContainerSocket, listSockets } from "../../host/container-sockets.ts";
-import { packetsGone } from "../../host/nftables/kernel.ts";
-import { coalesced } from "../../host/serialize.ts";
+import { abortSockets, type ContainerSocket, listSockets } from "../../host/containers/container-sockets.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { areBridgedFramesFiltered } from "../../host/devices/bridged-frames.ts";
 import {
   type Connection,
   type End,
@@ -20,7 +19,9 @@ import {
   reverseConnections,
   type TrackedConnection,
   trackConnections,
-} from "../../host/tracked-connections.ts";
+} from "../../host/filter/tracked-connections.ts";
+import { packetsGone } from "../../host/nftables/kernel.ts";
+import { coalesced } from "../../host/serialize.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import { connectionLabels, firstClientPort } from "./compiler/frame.ts";
@@ -28,22 +29,29 @@ import type { Judge } from "./judge.ts";
 import { isAmong, withFloating } from "./pod-interface.ts";
 
 /**
- * The objects of one `weave policy apply` arrive one by one, and so do the records that a returning host has missed. A state in
- * between may forbid a connection that the last state allows, so connections are judged only after a pause in the changes.
+ * How long the policies must be unchanged before established connections are checked. The objects of one `weave policy
+ * apply` arrive one by one, and so do the records that a returning host has missed. An intermediate state may forbid a
+ * connection that the final state allows.
  */
 const pauseMs: Millis = 2_000;
-/** After tracking has begun, UDP flows that the kernel took up in the wrong direction are corrected at these times. */
+/**
+ * When connection tracking starts, it may take the server of an existing UDP flow for the client. The router corrects
+ * these flows after each of these delays.
+ */
 const correctAfterMs: readonly Millis[] = [2_500, 12_000];
 const retryAfterMs: Millis = 30_000;
 
 export interface EstablishedDeps extends Pick<FeatureContext, "clock" | "event"> {
-  /** Resolves when the latest policies are in force. `subjects`: the addresses on this host that refuse some connections. */
+  /**
+   * Resolves when the latest policies are in force. The result's `subjects` are the addresses on this host for which
+   * policies refuse some connections.
+   */
   inForce(): Promise<{ readonly subjects: ReadonlySet<string>; readonly judge: Judge }>;
   rows(): readonly EndpointRow[];
 }
 
 export class EstablishedConnections {
-  /** Why forbidden connections may continue. */
+  /** The error of the last check of established connections. While it is set, forbidden connections may continue. */
   problem: string | undefined;
   readonly #deps: EstablishedDeps;
   readonly #judgeAgain = coalesced(() => this.#judge());
@@ -55,13 +63,16 @@ export class EstablishedConnections {
     this.#deps = deps;
   }
 
-  /** Judges all connections once the policies have not changed for a while. */
+  /** Schedules a check of all established connections for when the policies have not changed for `afterMs`. */
   judgeSoon(afterMs = pauseMs): void {
     this.#cancelPause();
     this.#cancelPause = this.#deps.clock.after(afterMs, () => void this.judgeNow());
   }
 
-  /** When it returns, no packet of a forbidden connection passes this host, or `problem` says why. */
+  /**
+   * Checks all established connections. Afterwards no packet of a forbidden connection passes this host, or `problem`
+   * is set.
+   */
   async judgeNow(): Promise<void> {
     this.#cancelPause();
     try {
@@ -76,8 +87,9 @@ export class EstablishedConnections {
   }
 
   /**
-   * Call it before bridged frames first pass connection tracking. The kernel would take the sender of a connection's next packet for
-   * its client, so this enters the containers' connections with the direction that their sockets show.
+   * Creates conntrack entries for the containers' existing connections, in the direction that their sockets show. Call
+   * this method before bridged frames first pass connection tracking. Otherwise the kernel would take the sender of a
+   * connection's next packet for its client.
    */
   adopt(): Promise<void> {
     this.#adoption ??= this.#adopt().catch(() => ignoreError("policy-is-retried"));
@@ -108,8 +120,10 @@ export class EstablishedConnections {
   }
 
   /**
-   * `udpEnds`: the UDP sockets from before tracking began. The flows of a later socket have the right direction, whatever their ports. A
-   * container that no policy selects yet is corrected too, because its flows keep their direction until one does.
+   * Reverses the conntrack entries of UDP flows in which the kernel has taken the server for the client. Containers
+   * that no policy selects yet are corrected too, because their flows would still be wrong when a policy selects them.
+   * @param udpEnds the UDP sockets that existed before tracking began. The flows of later sockets have the right
+   *   direction, whatever their ports
    */
   async #correct(udpEnds: readonly End[]): Promise<void> {
     const earlier = new Set(udpEnds.map(textOf));
@@ -127,11 +141,11 @@ export class EstablishedConnections {
   async #judge(): Promise<void> {
     const { subjects, judge } = await this.#deps.inForce();
     if (subjects.size === 0) return;
-    // A packet that is still among the earlier rules could label its connection as allowed.
+    // Wait until no packet is traversing the previous rules, because it could still label its connection as allowed.
     await packetsGone();
-    // No policy applies to the DNS server.
+    // Skip the connections to weave's DNS server, to which no policy applies.
     const connections = (await listConnections(subjects)).filter(({ server }) => server.address !== linkLocalAddress);
-    // This comes first, because the rules would drop the resets too.
+    // Reset the forbidden connections before relabelling them, because afterwards the rules would drop the resets too.
     const rows = this.#deps.rows().filter((row) => isAmong(row, subjects));
     await abort(forbiddenOf(connections, judge), rows);
     await relabelConnections(connections, { set: connectionLabels.older, clear: connectionLabels.allowed });
@@ -142,7 +156,8 @@ export class EstablishedConnections {
 function forbiddenOf(connections: readonly TrackedConnection[], judge: Judge): readonly TrackedConnection[] {
   const verdicts = new Map<string, boolean>();
   return connections.filter(({ protocol, client, server, dialled }) => {
-    // The judge does not know the address that was dialled, which decides whether a DNS query is exempt.
+    // Skip DNS connections with destination NAT. Whether they are exempt depends on the address before NAT, which
+    // `judge` does not get.
     if (protocol !== ipProtocols.TCP || (dialled.port === 53 && dialled.address !== server.address)) return false;
     const isDenied = () =>
       judge(client.address, server.address, { protocol: "TCP", port: server.port }).verdict === "denied";
@@ -150,7 +165,10 @@ function forbiddenOf(connections: readonly TrackedConnection[], judge: Judge): r
   });
 }
 
-/** Tells both programs that their connection has ended. Where that fails, the connection hangs instead. */
+/**
+ * Aborts the containers' sockets of these TCP connections, so that the programs at both ends see a reset. Where that
+ * fails, the connection hangs instead.
+ */
 async function abort(connections: readonly TrackedConnection[], rows: readonly EndpointRow[]): Promise<void> {
   const addresses = new Set(connections.flatMap(({ client, server }) => [client.address, server.address]));
   const ends = new Set(
@@ -174,7 +192,9 @@ async function socketsOf({ inside }: EndpointRow): Promise<readonly ContainerSoc
   return [...(await listSockets(inside.netns, ipProtocols.TCP)), ...(await listSockets(inside.netns, ipProtocols.UDP))];
 }
 
-/** A socket may be bound to all addresses, so each port counts at each address of the interface. */
+/**
+ * Lists a container's UDP endpoints. A socket may be bound to all addresses, so each port is paired with each address.
+ */
 function udpEndsOf(row: EndpointRow, sockets: readonly ContainerSocket[]): readonly End[] {
   const ports = new Set(sockets.flatMap(({ protocol, local }) => (protocol === ipProtocols.UDP ? local.port : [])));
   return withFloating(row).flatMap((address) => Array.from(ports, (port) => ({ address, port })));
@@ -193,14 +213,17 @@ function connectionsOf(row: EndpointRow, sockets: readonly ContainerSocket[]): r
   });
 }
 
-/** A UDP server's socket does not know its clients, so `adopt` misses such a flow, and the server's next datagram begins it. */
+/**
+ * Whether the kernel seems to have taken a UDP flow's server for its client. A UDP server's socket does not know its
+ * clients, so `adopt` misses the flow, and the server's next datagram creates the conntrack entry.
+ */
 function isReversed({ protocol, client, dialled, server, seen }: TrackedConnection): boolean {
   const isTranslated = textOf(dialled) !== textOf(server) || textOf(seen) !== textOf(client);
   return protocol === ipProtocols.UDP && !isTranslated && looksLikeServer(client, server);
 }
 
-function looksLikeServer(end: End, other: End): boolean {
-  return end.port < firstClientPort && other.port >= firstClientPort;
+function looksLikeServer(end: End, remote: End): boolean {
+  return end.port < firstClientPort && remote.port >= firstClientPort;
 }
 
 function textOf({ address, port }: End): string {

@@ -8,7 +8,10 @@ import { HostPolicy } from "./host-policy.ts";
 import { policyMetrics } from "./metrics.ts";
 import { readObjects } from "./objects/read-objects.ts";
 
-/** `rest` is called after a burst of changes, when memory may be collected. */
+/**
+ * Creates the policy feature. The callback `rest` is called after a burst of changes, as a good time for garbage
+ * collection.
+ */
 export function policyFeature(
   context: PolicyDeps,
   config: { readonly expectPolicy: boolean },
@@ -22,7 +25,7 @@ export function policyFeature(
   });
 }
 
-/** `features/suggest` serves the two that need flows. */
+/** The API routes of this feature. The two excluded routes need recorded flows, and `features/suggest` serves them. */
 type PolicyRoute = Exclude<
   Extract<keyof Handlers, `${string} /v1/policy${string}`>,
   "GET /v1/policy/suggestion" | "POST /v1/policy/dry-run"

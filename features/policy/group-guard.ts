@@ -1,15 +1,16 @@
 /**
- * Guards pods against packets that no policy can judge. Broadcast and multicast have no receiver that a policy could name, and connection
- * tracking takes a host that answers them for the one that began. So a pod that refuses some peers gets from the bridge
- * only packets for its own addresses and for groups that it joined itself. For
- * the groups that contain all hosts, IPv4 UDP and all IPv6 except ICMPv6 are dropped (a fragment may not contain its
- * type). ARP, neighbour discovery and groups such as those of mDNS pass.
+ * Bridge rules that guard pods against packets to which no policy can be applied. Broadcast and multicast packets have
+ * no single receiver that a policy could name, and connection tracking takes a machine that replies to them for the
+ * initiator. So a pod that refuses some peers receives from the bridge only packets for its own addresses, and for
+ * multicast groups that it has joined itself. In the groups that contain all hosts, IPv4 UDP and all IPv6 except ICMPv6
+ * are dropped (a fragment may not contain its type). ARP, neighbour discovery and groups such as those of mDNS pass.
  *
- * Policies know single addresses. So a container with egress rules cannot send from a whole network of `--allow-address`.
+ * Policies identify a container by single addresses. So a container with egress rules may not send from the addresses
+ * of a whole network that `--allow-address` has granted to it.
  */
 import { familyOf, type IpFamily } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
 import { sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, type Element, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
@@ -22,7 +23,10 @@ const own6: NamedSet = { name: "own6", key: ["ifname", "ipv6_addr"] };
 /** The all-nodes group, and the solicited-node groups of neighbour discovery. */
 const allNodes = ["ff02::1", { from: "ff02::1:ff00:0", to: "ff02::1:ffff:ffff" }];
 
-/** `isMesh`: in Kubernetes a pod may be a virtual machine, whose IPv6 addresses are unknown. */
+/**
+ * Returns the rules for frames to pods that refuse some peers. Unicast IPv6 to other addresses is dropped only outside
+ * Kubernetes (`isMesh`), because in Kubernetes a pod may be a virtual machine whose IPv6 addresses are unknown.
+ */
 const receiving = (isMesh: boolean): readonly Rule[] => [
   [match("oifname", "!=", set(closed.name)), accept],
   [match(["oifname", "ip daddr"], "==", set(own4.name)), accept],
@@ -34,7 +38,10 @@ const receiving = (isMesh: boolean): readonly Rule[] => [
   [match("ip6 daddr", "==", allNodes), drop("policy_ingress")],
 ];
 
-/** DHCP and duplicate address detection send without an address. */
+/**
+ * Rules that limit a container with egress policies to its own source addresses. The unspecified address is allowed
+ * too, because DHCP and duplicate address detection send from it.
+ */
 const arriving: readonly Rule[] = [
   [match("iifname", "!=", set(restricted.name)), accept],
   [match("ip saddr", "!=", "0.0.0.0"), match(["iifname", "ip saddr"], "!=", set(own4.name)), drop("policy_egress")],
@@ -47,7 +54,7 @@ export interface Guarded {
   readonly isMesh: boolean;
   /** The interfaces of containers that refuse some peers. */
   readonly closed: readonly GuardedRow[];
-  /** The interfaces of containers that may not connect to some peers, and may send from a network. */
+  /** The interfaces of containers that have egress restrictions and also a whole network in `--allow-address`. */
   readonly restricted: readonly GuardedRow[];
 }
 
@@ -63,7 +70,9 @@ export function guardedFactsOf(row: GuardedRow): string {
 type Elements = Readonly<Record<"ports" | IpFamily, readonly Element[]>>;
 const elementsByRow = { kubernetes: new WeakMap<Attachment, Elements>(), mesh: new WeakMap<Attachment, Elements>() };
 
-/** The same objects for the same interface, so that the reconciler finds the difference quickly. */
+/**
+ * Returns an interface's set elements. They are cached, so that the reconciler can compare them quickly by identity.
+ */
 function elementsOf(row: Attachment, isMesh: boolean): Elements {
   return getOrCreate(elementsByRow[isMesh ? "mesh" : "kubernetes"], row, () => {
     const { hostInterface, egressInterface } = row;

@@ -1,6 +1,7 @@
 /**
- * NetworkPolicy on this host. Pods follow their cluster's policies and containers the mesh's, each domain with rules of its own. An
- * endpoint starts when its labels are known and its rules are in force. While the router is down the rules stay in the kernel.
+ * NetworkPolicy on this host. Pods follow their cluster's policies, and other containers follow the mesh's policies.
+ * Each of these two policy domains has its own nftables rules. A container gets its network only when its labels are
+ * known and its rules are in force. While the router is down, the rules stay in the kernel.
  */
 
 import { apiError } from "../../api/error.ts";
@@ -14,11 +15,12 @@ import type {
 } from "../../api/policy.ts";
 import { anonymousClient, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { formatIpv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import type { Task } from "../../host/periodic.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
 import { coalesced } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
 import { allowlistOf } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointChange } from "../feature.ts";
@@ -29,7 +31,7 @@ import { type Judge, judgeOf } from "./judge.ts";
 import { MemberAddresses } from "./member-addresses.ts";
 import { MeshDomain } from "./mesh-domain.ts";
 import type { PodTag } from "./objects/objects.ts";
-import type { ObjectsRead } from "./objects/read-objects.ts";
+import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
 import { judgedAddresses } from "./pod-interface.ts";
 import {
   endsMeant,
@@ -44,14 +46,20 @@ import type { Service } from "./verdict.ts";
 import { readViewpoints, type Services, type Viewpoints } from "./viewpoint.ts";
 
 export interface PolicyOptions {
-  /** The Kubernetes agent will send objects, so pods wait for theirs from the first launch on. */
+  /**
+   * Whether a Kubernetes agent is going to send objects. If so, a new pod gets its network only after its Pod object
+   * has arrived, even at the router's first launch.
+   */
   readonly isExpected: boolean;
-  /** Called after a burst of changes: memory may be collected now. */
+  /** Called after a burst of changes, as a good time for garbage collection. */
   readonly rest: () => void;
 }
 
 const retryEveryMs: Millis = 1_000;
-/** Well within the time for which the DNS server keeps a superseded address. */
+/**
+ * How often the router postpones the expiry of addresses from DNS responses to which containers are still connected.
+ * This is well within the time for which the DNS server keeps an address that a later response has superseded.
+ */
 const retainEveryMs: Millis = 60_000;
 
 export class HostPolicy {
@@ -61,9 +69,18 @@ export class HostPolicy {
     { everyMs: retryEveryMs, run: () => this.#inBoth((rules) => rules.retry()) },
     { everyMs: retainEveryMs, run: () => this.#followExpiry() },
   ];
-  /** For verdicts: the Service ranges that clusters offer, and this node's anonymous client. Subnet routes know them. */
+  /**
+   * Returns what verdicts need to know about Kubernetes Services: the ranges that clusters offer, and the source
+   * address that this node gives to other hosts' connections to Services. The feature for subnet routes replaces this
+   * function.
+   */
   services = (): Services => ({ offers: [], client: undefined });
-  /** Called when new rules are in force. `judge` decides as they do. */
+  /**
+   * Throws if this host accepts no pods at present, and so must refuse a cluster's objects too. The feature for the
+   * node role replaces this function.
+   */
+  assertTakesPods = (): void => {};
+  /** Called when new rules are in force. `judge` returns the same verdicts as these rules. */
   enforced = (_judge: Judge): void => {};
   readonly #deps: PolicyDeps;
   readonly #kernel: PolicyKernel;
@@ -72,10 +89,14 @@ export class HostPolicy {
   readonly #clusterRules: DomainRules;
   readonly #meshRules: DomainRules;
   readonly #memberAddresses: MemberAddresses;
+  readonly #addressesForCluster: MemberAddresses;
   readonly #established: ReturnType<PolicyKernel["establishedOf"]>;
-  /** By row, the revision of its responses that the rules in force have. */
+  /** For each container interface, the revision of its resolved DNS addresses that the rules in force include. */
   readonly #revisions = new WeakMap<Attachment, number>();
-  /** This is O(addresses). So under a flood of queries, all responses that wait for one change share the next. */
+  /**
+   * Updates the rules with `domainNames` for new DNS responses, which is O(addresses). Calls are coalesced, so that
+   * under a flood of queries all responses that arrive during one update share the next update.
+   */
   readonly #enforceResolved = coalesced(async () => {
     const { resolved, objects } = this.#mesh;
     const rows = this.#mesh.rows();
@@ -106,7 +127,10 @@ export class HostPolicy {
     this.#clusterRules = new DomainRules(this.#cluster, deps, kernel, listener);
     this.#meshRules = new DomainRules(this.#mesh, deps, kernel, listener);
     this.#memberAddresses = new MemberAddresses(deps);
-    for (const { objects } of [this.#cluster, this.#mesh]) objects.hosts = () => this.#memberAddresses.all();
+    const isOwnNode = (host: PeerKey) => deps.hasNodeRole(host) && deps.clusterOf(host) === deps.clusterOf(deps.self);
+    this.#addressesForCluster = new MemberAddresses(deps, isOwnNode);
+    this.#mesh.objects.hosts = () => this.#memberAddresses.all();
+    this.#cluster.objects.hosts = () => this.#addressesForCluster.all();
   }
 
   async begin(): Promise<void> {
@@ -114,17 +138,20 @@ export class HostPolicy {
     this.#mesh.readAll();
     this.#cluster.readStored();
     directory.watch((change) => {
-      const [inMesh, inCluster] = [this.#mesh.readDirectory(change), this.#cluster.readDirectory(change)];
+      const inMesh = this.#mesh.readDirectory(change);
+      const inCluster = this.#cluster.readDirectory(change);
       if (this.#hasBegun && inMesh) void this.#meshRules.reconcileOrRetry();
       if (this.#hasBegun && inCluster) void this.#clusterRules.reconcileOrRetry();
     });
-    // All pods get their labels back before a rule or the record is written, so that a restart interrupts none of them.
+    // Restore the labels of all pods before any rule or this host's record is written, so that a restart of the router
+    // does not interrupt the pods' traffic.
     this.#cluster.place();
     this.#hasBegun = true;
     kernel.watch((changed) => this.#inBoth((rules) => rules.restore(changed)));
     endpoints.watch((change) => this.#rowsChanged(change));
     await this.#inBoth((rules) => rules.reconcileOrRetry());
-    // The last router may have ended between new rules and their effect on established connections.
+    // Check the established connections, because the previous router may have exited after writing new rules but before
+    // it applied them to these connections.
     if (this.#mesh.shared.hasPolicies) this.#established.judgeSoon();
   }
 
@@ -137,25 +164,31 @@ export class HostPolicy {
     return this.#mesh.resolved.areNeededBy(this.#mesh.objects.policies);
   }
 
-  /** Resolves when rules with `domainNames` have the addresses that this container has got. Undefined: they have them already. */
+  /**
+   * Resolves when the rules with `domainNames` include all addresses that this container has received in DNS responses.
+   * Returns undefined if they do already.
+   */
   enforceResponses(receiver: Attachment): Promise<void> | undefined {
     if (!this.#hasBegun || !this.hasDomainNames) return undefined;
     const revision = this.#mesh.resolved.responses.revisionOf(receiver);
     return revision === (this.#revisions.get(receiver) ?? 0) ? undefined : this.#enforceResolved();
   }
 
-  /** Whether rules with `domainNames` permit this container any address. */
+  /** Whether the container has resolved any address that a rule with `domainNames` can match. */
   permitsByName(row: Attachment): boolean {
     return this.#meshRules.resolved?.has(judgedAddresses(row)[0] ?? "") === true;
   }
 
-  /** For other features that need bridged frames to pass the rules of IP. @throws as `filterBridgedFrames` */
+  /**
+   * Makes bridged frames pass the host's IP filter rules (br_netfilter), for other features that need this.
+   * @throws HOST_REQUIREMENT_MISSING, HOST_NETLINK_REFUSED
+   */
   async filterBridgedFrames(): Promise<void> {
     await this.#established.adopt();
     await this.#kernel.filterBridgedFrames();
   }
 
-  /** Hosts shared these values. */
+  /** Reads the shared values with these names, which have changed, and updates the rules if they concern policies. */
   update(names: Iterable<string>): void {
     const { namespaces } = this.#mesh.objects;
     if (!this.#hasBegun || !this.#mesh.shared.read(names)) return;
@@ -164,9 +197,13 @@ export class HostPolicy {
     if (namespaces !== this.#mesh.objects.namespaces) this.#rereadPeersOfPods();
   }
 
-  /** A node learns the name of its cluster with its admission. */
+  /**
+   * Updates the rules after a change of the mesh's members. This includes the name of this node's cluster, which the
+   * node learns when it is admitted or when its node role is approved.
+   */
   membersChanged(): void {
     this.#memberAddresses.membersChanged();
+    this.#addressesForCluster.membersChanged();
     this.ownersChanged();
     if (this.#hasBegun && this.#cluster.objects.setCluster(this.#deps.clusterOf(this.#deps.self)))
       this.#rereadPeersOfPods();
@@ -191,22 +228,45 @@ export class HostPolicy {
     ];
   }
 
-  /** Writes all rules again. In force when it returns. @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING */
+  /**
+   * Writes all rules again, and resolves when they are in force.
+   * @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING
+   */
   rewrite(): Promise<void> {
     return this.#inBoth((rules) => rules.rewrite());
   }
 
-  /** In force when it returns. @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING */
+  /**
+   * Replaces all objects of the cluster with those from the Kubernetes agent, and resolves when the rules are in force.
+   * @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING
+   */
   replace(read: ObjectsRead): Promise<PolicyRefusalsView> {
     return this.#takeFromAgent(() => this.#cluster.replace(read));
   }
 
-  /** As `replace`. */
+  /**
+   * Applies incremental changes from the Kubernetes agent, and resolves when the rules are in force.
+   * @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING
+   */
   change(changes: PolicyChanges, refused: ObjectsRead["refused"]): Promise<PolicyRefusalsView> {
     return this.#takeFromAgent(() => this.#cluster.change(changes, refused));
   }
 
-  /** On all hosts; in force on this one when it returns, also for established connections. @throws POLICY_INVALID */
+  /**
+   * Removes the cluster's objects and rules after the host's node role has ended.
+   * @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING
+   */
+  async forgetCluster(): Promise<void> {
+    this.#cluster.replace(readObjects({ namespaces: [], pods: [], policies: [] }));
+    await this.#clusterRules.reconcile();
+    this.#cluster.forget();
+  }
+
+  /**
+   * Shares the manifests with all hosts. Resolves when they are in force on this host, even for established
+   * connections.
+   * @throws POLICY_INVALID
+   */
   async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView & { readonly changed: boolean }> {
     const { applied, changed } = await this.#mesh.shared.apply(manifests);
     await this.#meshRules.reconcile();
@@ -214,12 +274,15 @@ export class HostPolicy {
     return { ...policyAppliedView(this.#mesh.objects, applied), changed };
   }
 
-  /** The mesh's policies as `apply` would leave them. Nothing changes. @throws POLICY_INVALID */
+  /** Returns the mesh's policies as they would be after `apply`, without changing anything. @throws POLICY_INVALID */
   preview(manifests: readonly unknown[]): ReturnType<MeshDomain["shared"]["preview"]> {
     return this.#mesh.shared.preview(manifests);
   }
 
-  /** False: it was withdrawn before. @throws POLICY_UNKNOWN, POLICY_OF_KUBERNETES */
+  /**
+   * Removes a policy from all hosts. Returns false if it was removed already.
+   * @throws POLICY_UNKNOWN, POLICY_OF_KUBERNETES
+   */
   async withdraw(policy: PolicyName): Promise<boolean> {
     if (await this.#mesh.shared.withdraw(policy)) {
       await this.#meshRules.reconcile();
@@ -234,28 +297,30 @@ export class HostPolicy {
   }
 
   /**
-   * Only a pod whose uid is known waits for its object: a static pod must start without the API server, and some runtimes pass no uid.
+   * Waits until a new pod's Kubernetes object has arrived. A pod without a known uid does not wait, because a static
+   * pod must start without the API server, and some runtimes pass no uid.
    * @throws POLICY_POD_UNKNOWN
    */
   async admit({ pod }: Attachment, signal?: AbortSignal): Promise<void> {
     if (pod !== undefined) await this.#cluster.awaitObject(pod, signal);
   }
 
-  /** The pod's annotation `weave.route`. Waits as `admit`. @throws POLICY_POD_UNKNOWN */
+  /** Returns the pod's annotation `weave.route`, after waiting for the pod's object. @throws POLICY_POD_UNKNOWN */
   async routeOf(pod: PodTag, signal: AbortSignal): Promise<string | undefined> {
     await this.#cluster.awaitObject(pod, signal);
     return this.#cluster.objects.routeOf(pod);
   }
 
   /**
-   * A host that cannot enforce its policies admits no container. An endpoint is a subject in one domain and a peer in the other, so it
-   * waits for both. The cluster comes first, because it gives a pod the labels that the mesh's rules select.
+   * Resolves when the rules for a new container are in force, so a host that cannot enforce its policies admits no
+   * container. The container is a subject in one policy domain and a peer in the other, so both domains are updated.
+   * The cluster's domain comes first, because it gives a pod the labels that the mesh's rules select.
    * @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING
    */
   async prepare({ hostInterface }: Attachment): Promise<void> {
     if (this.#cluster.hasAgent) await this.#clusterRules.reconcile();
     const isLabelled = this.#deps.endpoints.get(hostInterface)?.labelled !== undefined;
-    // A node without containers has no subject in the mesh's domain.
+    // On a node that runs only pods, the mesh's policies select nothing, so the pod need not wait for their rules.
     const hasSubjects = !this.#hasOnlyPods || this.#meshRules.isFiltering;
     if ((hasSubjects && (isLabelled || this.#mesh.shared.hasPolicies)) || this.#meshRules.problem !== undefined)
       await this.#meshRules.reconcile();
@@ -273,7 +338,10 @@ export class HostPolicy {
     };
   }
 
-  /** The part of `status` that needs no counters. */
+  /**
+   * Returns whether the policies are in force, unused or failing. Unlike `status`, it does not read the kernel's
+   * counters.
+   */
   state(): PolicyStateView {
     const problem = this.#clusterRules.problem ?? this.#meshRules.problem;
     if (problem !== undefined) return { state: "failing", problem };
@@ -281,20 +349,29 @@ export class HostPolicy {
     return { state: isUsed && !this.#cluster.hasLostObjects ? "in-force" : "unused", problem: null };
   }
 
-  /** As `state`, for `weave status`. The rules are in force as soon as a container has labels, but without a policy they restrict nothing. */
+  /**
+   * Returns the policies' state for `weave status`. Unlike `state`, it reports "unused" while no policy exists. `state`
+   * reports "in-force" as soon as any container has labels, although nothing is restricted without a policy.
+   */
   summary(): PolicyStateView {
     const view = this.state();
     const isEmpty = !this.#cluster.isKnown && !this.#mesh.shared.hasPolicies;
     return view.state === "in-force" && isEmpty ? { ...view, state: "unused" } : view;
   }
 
-  /** Between addresses or pods. @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID */
+  /**
+   * Explains whether policies allow a connection. `from` and `to` are addresses, or names of pods or containers.
+   * @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID
+   */
   verdict(from: string, to: string, service: Service): PolicyVerdictView {
     const { objects, ends, host } = this.#connectionMeant(from, to);
     return this.#withLabelNote({ ...this.state(), ...policyVerdictView(objects, ends, service, host) });
   }
 
-  /** As `verdict`, for all ports. */
+  /**
+   * Lists all ports on which policies allow connections between two addresses, pods or containers.
+   * @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID
+   */
   openings(from: string, to: string): PolicyOpeningsView {
     const { objects, ends, host } = this.#connectionMeant(from, to);
     return this.#withLabelNote({ ...this.state(), ...policyOpeningsView(objects, ends, host) });
@@ -307,7 +384,7 @@ export class HostPolicy {
   }
 
   get #hasOnlyPods(): boolean {
-    return this.#cluster.hasAgent && this.#mesh.rows().length === 0;
+    return this.#cluster.hasAgent && !this.#deps.hasNodeRole(this.#deps.self) && this.#mesh.rows().length === 0;
   }
 
   #withLabelNote<View extends Pick<PolicyVerdictView, "from">>(view: View): View {
@@ -331,19 +408,24 @@ export class HostPolicy {
   }
 
   async #takeFromAgent(take: () => PolicyRefusalsView): Promise<PolicyRefusalsView> {
+    this.assertTakesPods();
     const hadAgent = this.#cluster.hasAgent;
     const answer = take();
     if (answer.refused === undefined) return answer;
     try {
       await this.#clusterRules.reconcile();
     } finally {
-      // With the first objects of an agent that was not expected, running pods leave the mesh's domain.
+      // When an unexpected Kubernetes agent sends its first objects, running pods move from the mesh's policy domain to
+      // the cluster's, so the mesh's rules change too.
       if (!hadAgent) await this.#meshRules.reconcileOrRetry();
     }
     return answer;
   }
 
-  /** Nothing waits for this: the addresses of a removed row are quarantined, or go to a container with the same labels. */
+  /**
+   * Updates the rules in the background after containers have changed. Nothing needs to wait for that, because a
+   * removed container's addresses are in quarantine, or go to a container with the same labels.
+   */
   #rowsChanged({ put, removed }: EndpointChange<EndpointRow>): void {
     if (this.#clusterRules.isFiltering || this.#meshRules.isFiltering)
       this.#forgetConnections(removed.flatMap(judgedAddresses));
@@ -370,7 +452,10 @@ export class HostPolicy {
     return readViewpoints({ rows, directory: this.#deps.directory, cluster, services: this.services() });
   }
 
-  /** On a node a name means a pod first. A container of the same name is `NAME@HOST`. */
+  /**
+   * Resolves the two ends that a user has named. On a Kubernetes node a plain name means a pod first, and a container
+   * of the same name is written as `NAME@HOST`.
+   */
   #connectionMeant(from: string, to: string) {
     const naming = this.#cluster.hasAgent ? this.#cluster : this.#mesh;
     const ends = endsMeant(

@@ -1,4 +1,6 @@
-/** Judges connections by the policies and pods of one moment, also after these have changed. */
+/**
+ * Gives verdicts from a snapshot of the policies and pods, so that the verdicts stay the same after these have changed.
+ */
 import { getOrCreate } from "../../base/maps.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
@@ -6,13 +8,19 @@ import type { PodSource } from "./objects/objects.ts";
 import { type Decision, decisionOn, type Ends, relationAcross, type Service } from "./verdict.ts";
 import type { Viewpoints } from "./viewpoint.ts";
 
-/** `from` and `to` are addresses, after destination NAT. */
+/** Returns the policies' verdict on a connection. `from` and `to` are addresses, after destination NAT. */
 export type Judge = (from: string, to: string, service: Service | undefined) => Decision;
 
-/** A policy domain at one moment. A verdict costs O(pods), so it has only the pods at these ends. */
+/**
+ * A policy domain at one moment. The function returns the domain reduced to the pods at a connection's two ends. That
+ * keeps verdicts fast, because their cost grows with the number of pods.
+ */
 export type Snapshot = (ends: Ends) => Cluster;
 
-/** Copies the list of pods; all else is replaced when it changes. Most snapshots are never read, so the other work waits for that. */
+/**
+ * Takes a snapshot of a policy domain. Only the list of pods is copied, because all other fields are immutable. The
+ * index by address is built on first use, because most snapshots are never read.
+ */
 export function snapshotOf(cluster: Cluster): Snapshot {
   const { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, resolved } = cluster;
   const all = [...cluster.pods.values()];

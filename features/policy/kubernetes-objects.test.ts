@@ -6,7 +6,7 @@ import { DatabaseSync } from "node:sqlite";
 import { afterAll, beforeEach, expect, test } from "vitest";
 import type { PolicyObject, PolicyObjects } from "../../api/policy-types.ts";
 import { SqliteStore } from "../../base/store.ts";
-import { recordTag } from "../../host/attachment.ts";
+import { recordTag } from "../../host/containers/attachment.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
 import { Objects } from "./objects/objects.ts";
 

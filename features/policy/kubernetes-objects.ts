@@ -1,7 +1,7 @@
 /**
- * Policy objects from the Kubernetes agent: all of them at first, then the changes.
- * Each object has a row in the router's store, written before the rules change. So a router that is killed comes back with the
- * policies that were in force.
+ * Receives policy objects from the Kubernetes agent: first all of them, then incremental changes. Each object is
+ * written to the router's store before the rules change. So a router that is killed restarts with the policies that
+ * were in force.
  */
 import type { PolicyRefusalsView } from "../../api/policy.ts";
 import {
@@ -10,7 +10,7 @@ import {
   type PolicyObjects,
   type RefusedObject,
 } from "../../api/policy-types.ts";
-import { jsonIn } from "../../base/fields.ts";
+import { jsonIn } from "../../base/json/values.ts";
 import { type DurableWrite, type EventOutput, event } from "../../base/machine.ts";
 import type { SqliteStore } from "../../base/store.ts";
 import type { Objects } from "./objects/objects.ts";
@@ -18,7 +18,7 @@ import { nameIn, type ObjectsRead, readObjects } from "./objects/read-objects.ts
 
 export type PolicyStore = Pick<SqliteStore, "get" | "keys" | "write">;
 
-/** Present once the agent sent objects, even if there were none. */
+/** The store key that exists once the Kubernetes agent has sent its objects, even if there were none. */
 const knownKey = "policy/known";
 const keyOf = (kind: keyof PolicyObjects, name: string) => `policy/${kind}/${name}`;
 
@@ -26,7 +26,7 @@ export class KubernetesObjects {
   readonly #objects: Objects;
   readonly #store: PolicyStore;
   readonly #tell: (event: EventOutput) => void;
-  /** After a failed write the store lacks a change, so the next write has all objects. */
+  /** Whether the store lacks a change, as after a failed write. The next write then includes all objects. */
   #isStoreBehind = false;
 
   constructor(objects: Objects, store: PolicyStore, tell: (event: EventOutput) => void) {
@@ -35,13 +35,13 @@ export class KubernetesObjects {
     this.#tell = tell;
   }
 
-  /** Reads the stored objects; false when the agent never sent any. */
+  /** Loads the objects from the store. Returns false if the Kubernetes agent has never sent any. */
   readStored(): boolean {
     if (this.#store.get(knownKey) === undefined) return false;
     const stored = (kind: keyof PolicyObjects) =>
       this.#store.keys(keyOf(kind, "")).map((key) => jsonIn(this.#store.get(key)));
     const { objects, refused } = readObjects(Object.fromEntries(kinds.map((kind) => [kind, stored(kind)])));
-    for (const one of refused) this.#tell(refusalOf(one));
+    for (const object of refused) this.#tell(refusalOf(object));
     this.#objects.replace(objects);
     return true;
   }
@@ -52,7 +52,7 @@ export class KubernetesObjects {
     return this.#took([...refused, ...unenforced], []);
   }
 
-  /** `refused`: changes that could not be read. */
+  /** Applies and stores incremental changes. `refused` lists the objects of the request that could not be parsed. */
   change(changes: PolicyChanges, refused: ObjectsRead["refused"]): PolicyRefusalsView {
     const { set, removed } = changes;
     const gone = kinds.flatMap((kind) => (removed[kind] ?? []).map((name) => keyOf(kind, name)));
@@ -62,6 +62,12 @@ export class KubernetesObjects {
     // If an object cannot be read at all, its previous version stays in force and in the store.
     const rows = rowsOf(this.#objects.inForce(set));
     return this.#took([...refused, ...unenforced], [...gone.map(deletionOf), ...rows]);
+  }
+
+  /** Empties the store, as if the agent had never sent objects. */
+  forget(): void {
+    const rows = kinds.flatMap((kind) => this.#store.keys(keyOf(kind, "")));
+    this.#store.write([...rows, knownKey].map(deletionOf));
   }
 
   #everything(): readonly DurableWrite[] {
@@ -79,19 +85,22 @@ export class KubernetesObjects {
       this.#isStoreBehind = true;
       this.#tell(event("warn", "policies-not-stored", { reason: (error as Error).message }));
     }
-    for (const one of refused) this.#tell(refusalOf(one));
+    for (const object of refused) this.#tell(refusalOf(object));
     return { refused };
   }
 }
 
-/** For the log. */
+/** Builds the log event for a refused object. */
 export function refusalOf({ kind, name, reason }: RefusedObject): EventOutput {
   return event("warn", "policy-object-refused", { kind, name, reason });
 }
 
 function rowsOf(objects: PolicyObjects): readonly DurableWrite[] {
   return kinds.flatMap((kind) =>
-    (objects[kind] ?? []).map((one) => ({ key: keyOf(kind, nameIn(one)), value: Buffer.from(JSON.stringify(one)) })),
+    (objects[kind] ?? []).map((object) => ({
+      key: keyOf(kind, nameIn(object)),
+      value: Buffer.from(JSON.stringify(object)),
+    })),
   );
 }
 

@@ -1,4 +1,4 @@
-/** Reads the parts of our table that we compare. */
+/** Reads a policy table back from nftables, as far as it is needed to compute the difference to new rules. */
 import {
   hasTable,
   type ListedRule,
@@ -23,9 +23,9 @@ export type PolicyTable = (typeof policyTables)[keyof typeof policyTables];
 
 /** The state of the base chains. */
 interface EntryState {
-  /** The copy that packets enter. */
+  /** Which of the table's two copies of the rules is active. */
   readonly entered: Copy;
-  /** The chains of `hostEntries` that exist. */
+  /** The base chains for traffic to and from the host (`input`, `output`) that exist in the table. */
   readonly hostHooks: readonly string[];
 }
 
@@ -38,10 +38,13 @@ interface ListedState extends TableState {
   readonly hasForeignChain: boolean;
 }
 
-/** Rules are counted, not compared. No rule of ours is empty, so a chain with such rules is written again before it is used. */
+/**
+ * The placeholder for a rule that was found in the kernel, whose content is not read. None of weave's rules is empty,
+ * so a chain of placeholders always differs from the wanted chain, and is written again before it is used.
+ */
 const unread: Rule = [];
 
-/** Null: there is no table. @throws HOST_NFTABLES_REFUSED */
+/** Reads a policy table from the kernel. Returns null if the table does not exist. @throws HOST_NFTABLES_REFUSED */
 export async function readTable(policyTable: PolicyTable, netns?: string): Promise<ListedState | null> {
   if (!(await hasTable(policyTable, netns))) return null;
   const [chains, rules, counters, sets] = await Promise.all([
@@ -53,7 +56,8 @@ export async function readTable(policyTable: PolicyTable, netns?: string): Promi
   const rulesOf = Map.groupBy(rules, ({ chain }) => chain);
   const own = chains.filter(({ table }) => table.family === policyTable.family && table.name === policyTable.name);
   const tables: (readonly [string, Table])[] = [];
-  // There may be a thousand. One after the other, so that other questions need not wait for all of them.
+  // There may be a thousand sets. Read them one at a time, so that other netlink requests need not wait for all of
+  // them.
   for (const set of sets) tables.push([set.name, await tableOf(policyTable, set, netns)]);
   const copyOf = (copy: Copy): RuleSet => {
     const isIts = (name: string) => name.startsWith(`${copy}_`);
@@ -79,17 +83,17 @@ export async function readTable(policyTable: PolicyTable, netns?: string): Promi
 
 function enteredBy(rules: readonly ListedRule[]): Copy {
   const leadsToA = rules[0]?.expressions.some(
-    (one) =>
-      one.name === "immediate" &&
-      one.data !== undefined &&
-      "chain" in one.data &&
-      one.data.chain?.startsWith("a_") === true,
+    (expression) =>
+      expression.name === "immediate" &&
+      expression.data !== undefined &&
+      "chain" in expression.data &&
+      expression.data.chain?.startsWith("a_") === true,
   );
-  // If the base chain was emptied, the choice does not matter: no packet is in either copy.
+  // If the base chain was emptied, either copy may count as active, because no packet enters either.
   return leadsToA === true ? "a" : "b";
 }
 
-/** Without the letter of its copy. */
+/** Removes the prefix `a_` or `b_`, which says to which copy of the rules a chain, set or counter belongs. */
 export function ownName(name: string): string {
   return name.replace(/^[ab]_/, "");
 }
@@ -102,11 +106,11 @@ async function tableOf(
   const [first = "ipv4_addr"] = key;
   const elements = new Map<string, string>();
   if (isInterval)
-    for (const one of (await listIntervals(policyTable, { name, key: first }, netns)) ?? [])
-      elements.set(`${one.from} ${one.to}`, chainOf(one.data));
+    for (const interval of (await listIntervals(policyTable, { name, key: first }, netns)) ?? [])
+      elements.set(`${interval.from} ${interval.to}`, chainOf(interval.data));
   else
-    for (const one of (await listElements(policyTable, { name, key }, netns)) ?? [])
-      elements.set(one.key.join(" "), chainOf(one.data));
+    for (const element of (await listElements(policyTable, { name, key }, netns)) ?? [])
+      elements.set(element.key.join(" "), chainOf(element.data));
   return {
     key: key.length === 1 ? first : key,
     ...(data && { data }),
@@ -115,7 +119,10 @@ async function tableOf(
   };
 }
 
-/** Where a verdict leads. */
+/**
+ * Returns the chain to which a verdict map's element leads, without its copy's prefix. Returns "" for a plain set's
+ * element.
+ */
 function chainOf(data: unknown): string {
   const chain = (data as { readonly chain?: string } | undefined)?.chain;
   return chain === undefined ? "" : ownName(chain);

@@ -1,4 +1,7 @@
-/** The addresses that each member may send from, for rules that deny whole hosts (decision 0161). The datapath checks the same table. */
+/**
+ * The addresses from which each member may send, for rules that deny whole hosts
+ * (features/policy/README.md#denying-a-host). The datapath checks source addresses against the same table.
+ */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type IpRange, rangeOf } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
@@ -12,25 +15,35 @@ import type { HostAddresses } from "./objects/read-cluster-policy.ts";
 
 type Deps = Pick<FeatureContext, "addressUsers" | "members">;
 
-/** The longest value of a label. */
+/** The maximum length of a label's value, and so of a host name in a selector. */
 const nameLengthMax = 63;
 
 export class MemberAddresses {
   readonly #deps: Deps;
+  readonly #isOwnNode: (host: PeerKey) => boolean;
   #known: { readonly users: AddressUsers | undefined; readonly hosts: readonly HostAddresses[] } | undefined;
 
-  constructor(deps: Deps) {
+  /**
+   * @param isOwnNode tells whether a host has the node role in the cluster that these policies belong to. Such a host
+   *   counts as a node, so that a rule for all containers does not match its pods. In other policy domains it remains
+   *   an ordinary host, so a rule that denied the host before it became a node still denies it
+   */
+  constructor(deps: Deps, isOwnNode = (_host: PeerKey) => false) {
     this.#deps = deps;
+    this.#isOwnNode = isOwnNode;
   }
 
-  /** The same list until the ring or the members change. It then costs O(hosts + blocks). */
+  /**
+   * Returns all members with their addresses. The list is cached, and rebuilt in O(hosts + blocks) when ring or members
+   * change.
+   */
   all(): readonly HostAddresses[] {
     const users = this.#deps.addressUsers();
     if (this.#known === undefined || this.#known.users !== users) {
       const ranges = users === undefined ? undefined : rangesByHost(users);
       const hosts = this.#deps.members().hosts.map(({ peer, name, terms }) => ({
         name,
-        isNode: terms.cluster !== undefined,
+        isNode: terms.cluster !== undefined || this.#isOwnNode(peer),
         ranges: ranges?.get(peer) ?? [],
       }));
       this.#known = { users, hosts };
@@ -38,7 +51,10 @@ export class MemberAddresses {
     return this.#known.hosts;
   }
 
-  /** A rule follows a name, so `weave host rename` ends the Deny of a host. One warning for each name that no member has. */
+  /**
+   * Returns a warning for each host name that a Deny rule lists and no member has. Rules refer to hosts by name, so
+   * after `weave host rename` a host is no longer denied.
+   */
   unknownHostWarnings(policies: Iterable<Policy>): readonly string[] {
     return [...policies].flatMap((policy) => {
       if (!policy.deniesHosts) return [];
@@ -61,12 +77,16 @@ function deniedNamesIn({ ingress = [], egress = [] }: Policy): Set<string> {
   return new Set(selectors.flatMap((selector) => (typeof selector === "string" ? [] : listedHosts(selector))));
 }
 
-/** A floating or disputed address counts for each host that may use it. An IPv6 address of the mesh ends with an IPv4 address. */
+/**
+ * Lists each host's address ranges in both families. A floating or disputed address counts for every host that may use
+ * it. The IPv6 ranges follow from the IPv4 ranges, because an IPv6 address in the mesh ends with an IPv4 address.
+ */
 function rangesByHost({ blocks, ipv6Prefix }: AddressUsers): ReadonlyMap<PeerKey, readonly IpRange[]> {
   const ipv6Base = rangeOf(formatIpv6Prefix(ipv6Prefix)).first;
   const ranges = new Map<PeerKey, IpRange[]>();
   for (const { start, end, hosts } of blocks) {
-    const [first, last] = [BigInt(start), BigInt(end - 1)];
+    const first = BigInt(start);
+    const last = BigInt(end - 1);
     for (const host of hosts)
       getOrCreate(ranges, host, () => []).push(
         { family: "IPv4", first, last },

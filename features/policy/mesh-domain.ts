@@ -1,7 +1,10 @@
-/** The policy domain of this host's containers. Its objects are the policies of `weave policy apply`, and the directory's containers. */
+/**
+ * The policy domain of this host's containers. Its objects are the policies of `weave policy apply`, and the
+ * directory's containers.
+ */
 
-import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
+import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import type { DirectoryChange } from "../containers/directory.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import { closedPortWarnings } from "./closed-published-ports.ts";
@@ -28,7 +31,9 @@ export class MeshDomain implements PolicyDomain {
   readonly #hasAgent: () => boolean;
   readonly #others: OtherDomains;
 
-  /** `hasAgent`: as in `policyDomainOf`. */
+  /**
+   * @param hasAgent tells whether this host has a Kubernetes agent, in which case its pods are in the cluster's domain
+   */
   constructor(deps: PolicyDeps, hasAgent: () => boolean) {
     this.#deps = deps;
     this.#hasAgent = hasAgent;
@@ -49,9 +54,10 @@ export class MeshDomain implements PolicyDomain {
     this.#others.readAll();
   }
 
-  /** False if no rule can have changed. */
+  /** Applies a change of the container directory. Returns false if the change cannot affect any rule. */
   readDirectory(change: DirectoryChange): boolean {
-    const [hasContainers, hasPods] = [this.shared.readContainers(change), this.#others.read(change)];
+    const hasContainers = this.shared.readContainers(change);
+    const hasPods = this.#others.read(change);
     return hasContainers || (hasPods && this.shared.hasPolicies);
   }
 
@@ -76,13 +82,17 @@ export class MeshDomain implements PolicyDomain {
     return [groupGuard(guarded), proxyGuard(published)];
   }
 
-  /** `compiled`: the rules in force. */
+  /**
+   * Returns this domain's warnings for `weave status`. `compiled` is the compiler's result that is currently in force.
+   */
   warnings(compiled: Compiled | undefined): readonly string[] {
     const rows = this.rows();
+    const { self, clusterOf, hasNodeRole } = this.#deps;
+    const isDedicatedNode = clusterOf(self) !== undefined && !hasNodeRole(self);
     const isFiltering = compiled !== undefined && compiled.rules.size > 0;
     return [
       ...this.shared.warnings(rows),
-      ...(this.#deps.clusterOf(this.#deps.self) === undefined ? [] : nonPodWarnings(rows)),
+      ...(isDedicatedNode ? nonPodWarnings(rows) : []),
       ...(isFiltering && rows.some(({ published }) => published)
         ? closedPortWarnings(this.objects, readHost(rows))
         : []),
@@ -108,7 +118,9 @@ export class MeshDomain implements PolicyDomain {
   }
 }
 
-/** `rows`: those of a node. */
+/**
+ * Warns of a container that is not a pod. `rows` are the endpoints of a dedicated node, whose router the cluster runs.
+ */
 function nonPodWarnings(rows: readonly EndpointRow[]): readonly string[] {
   const name = rows.find(({ labelled, isPod }) => labelled && !isPod)?.name;
   if (name === undefined) return [];

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { apiError } from "../../api/error.ts";
 import type { EventOutput } from "../../base/machine.ts";
-import { recordTag } from "../../host/attachment.ts";
+import { recordTag } from "../../host/containers/attachment.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { settingsOf } from "../containers/settings.ts";
 import { a, b, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";

@@ -1,6 +1,7 @@
 /**
- * NetworkPolicy without Kubernetes: policies that an admin applied, which are shared values, and the containers and hosts of the
- * directory that are in no cluster. Only a value or a container that changed is read.
+ * The objects for NetworkPolicy without Kubernetes. These are the policies that an admin has applied, which are
+ * gossiped as shared values, and the directory's containers and hosts that belong to no cluster. Updates are
+ * incremental: only the values and containers that have changed are read.
  */
 
 import { apiError } from "../../api/error.ts";
@@ -32,11 +33,14 @@ export interface MeshDeps extends Pick<FeatureContext, "values" | "share" | "eve
   ipam(): { readonly ipv6Prefix: Uint8Array | undefined };
 }
 
-/** Lines in the log for the values of one reading. */
+/** The maximum number of refused objects that are logged individually for one batch of changed values. */
 const refusalsLoggedMax = 20;
 const none = { namespaces: [], pods: [], policies: [] };
 
-/** Other hosts may have containers of the same id: network namespaces are called the same everywhere. */
+/**
+ * Returns a container's mesh-wide unique id. It includes the host, because other hosts may have the same container id:
+ * network namespaces have the same names everywhere.
+ */
 export function uidOf(host: PeerKey, container: string): string {
   return `${host}/${container}`;
 }
@@ -45,9 +49,9 @@ export class MeshObjects {
   readonly #objects: Objects;
   readonly #deps: MeshDeps;
   readonly #policies = new Map<string, PolicyObject>();
-  /** The namespaces that a user applied. Others exist while they have a container. */
+  /** The namespaces that a user has applied explicitly. Any other namespace exists only while it has a container. */
   readonly #applied = new Set<string>();
-  /** A host has labelled a container, or shared something of policy, if only to withdraw it. */
+  /** Whether any host has labelled a container or shared a policy object, even if only to withdraw the object. */
   isUsed = false;
 
   constructor(objects: Objects, deps: MeshDeps) {
@@ -55,14 +59,14 @@ export class MeshObjects {
     this.#deps = deps;
   }
 
-  /** Reads all values and containers, at the start. */
+  /** Reads all shared values and all containers. Call this method when the router starts. */
   readAll(): void {
     this.read(Array.from(this.#deps.values.all(), ([name]) => name));
     for (const [host, added] of Map.groupBy(this.#deps.directory.all(), (entry) => entry.host))
       this.readContainers({ host, added, removed: [] });
   }
 
-  /** Reads these values, which changed; false if they are not about policy. */
+  /** Reads the changed shared values with these names. Returns false if none of them concerns policies. */
   read(names: Iterable<string>): boolean {
     const values = [...names].filter((name) => policyValues.some((kind) => kind.keyOf(name)));
     if (values.length === 0) return false;
@@ -77,7 +81,7 @@ export class MeshObjects {
     for (const name of namespaces) this.#applied.delete(name);
     for (const { name } of set.namespaces) this.#applied.add(name);
     const refused = [...unread, ...this.#objects.change({ set, removed })];
-    for (const one of refused.slice(0, refusalsLoggedMax)) this.#deps.event(refusalOf(one));
+    for (const object of refused.slice(0, refusalsLoggedMax)) this.#deps.event(refusalOf(object));
     if (refused.length > refusalsLoggedMax)
       this.#deps.event(event("warn", "policy-refusals-omitted", { count: refused.length - refusalsLoggedMax }));
     this.#implyNamespaces(namespaces, []);
@@ -89,7 +93,7 @@ export class MeshObjects {
     return this.#objects.policies.size > 0;
   }
 
-  /** False if no rule can have changed. */
+  /** Applies a change of the container directory. Returns false if the change cannot affect any rule. */
   readContainers({ host, added, removed }: DirectoryChange): boolean {
     const changed = [...added, ...removed].filter(({ cluster }) => cluster === undefined);
     if (changed.length === 0) return false;
@@ -108,7 +112,10 @@ export class MeshObjects {
     return this.isUsed;
   }
 
-  /** Each address of a host, or of a container whose labels are not known yet, is a pod without a namespace. It costs one element of a map in the kernel. */
+  /**
+   * Represents each address of a host, or of a container whose labels are not known yet, as a pod without a namespace.
+   * Each of these pods costs one element of a map in the kernel.
+   */
   #readUnlabelled(changed: readonly string[]): void {
     const pods = changed.flatMap((address) => {
       const entry = this.#deps.directory.at(address);
@@ -119,13 +126,16 @@ export class MeshObjects {
     this.#setPods(pods, changed);
   }
 
-  /** A host's record has only its IPv4 addresses. */
+  /**
+   * Derives a host's IPv6 address in the mesh from its IPv4 address, because a host's record lists only IPv4 addresses.
+   */
   #ipv6Of(text: string): readonly string[] {
-    const [{ ipv6Prefix }, address] = [this.#deps.ipam(), parseIpv4(text)];
+    const { ipv6Prefix } = this.#deps.ipam();
+    const address = parseIpv4(text);
     return ipv6Prefix && address !== undefined ? [ipOf(ipv6Of(ipv6Prefix, { address, prefixLength: 32 }))] : [];
   }
 
-  /** For all hosts. @throws POLICY_INVALID: then none was applied */
+  /** Shares the manifests' objects with all hosts. @throws POLICY_INVALID, in which case no object has been applied */
   async apply(
     manifests: readonly unknown[],
   ): Promise<{ readonly applied: readonly PolicyName[]; readonly changed: boolean }> {
@@ -140,7 +150,10 @@ export class MeshObjects {
     return { applied: policies, changed };
   }
 
-  /** Returns a copy of the policies and namespaces, as `apply` would leave them. It has no pods. @throws POLICY_INVALID */
+  /**
+   * Returns a copy of the policies and namespaces, as `apply` would leave them. It has no pods.
+   * @throws POLICY_INVALID
+   */
   preview(manifests: readonly unknown[]): { readonly applied: readonly PolicyName[]; readonly objects: Cluster } {
     const { policies, values } = sharedValuesOf(manifests);
     const objects = new Objects("mesh");
@@ -155,7 +168,7 @@ export class MeshObjects {
     return wasEverShared(this.#deps.values, valueNameOf(policy));
   }
 
-  /** False when there is none. */
+  /** Removes a policy from all hosts. Returns false if the policy does not exist. */
   async withdraw(policy: PolicyName): Promise<boolean> {
     const name = valueNameOf(policy);
     if (this.#deps.values.get(name) === undefined) return false;
@@ -163,14 +176,17 @@ export class MeshObjects {
     return true;
   }
 
-  /** A user who repeats a label of the image believes that a policy selects the container. */
+  /**
+   * Warns of containers that a policy does not select although the user probably expects it. That happens if the user
+   * gives a container a label that its image has too, because policies ignore all labels of the image.
+   */
   warnings(rows: readonly EndpointRow[]): readonly string[] {
     const texts = rows.flatMap(({ name, labelled, description }) => {
       const ignored = description?.fromLabels.ignored;
       if (labelled === undefined || ignored === undefined) return [];
       return [...this.#policies.values()].flatMap(({ metadata, spec }) => {
         if (metadata.namespace !== labelled.namespace) return [];
-        // The spec is as another host wrote it.
+        // The spec is unvalidated, as another host wrote it, so any of its fields may be missing.
         const wanted = Object.entries(spec?.podSelector?.matchLabels ?? {});
         const missing = wanted.filter(([key, value]) => labelled.labels[key] !== value);
         if (missing.length === 0 || missing.some(([key, value]) => ignored[key] !== value)) return [];
@@ -185,7 +201,11 @@ export class MeshObjects {
     this.#objects.change({ set: { ...none, pods }, removed: { ...none, pods: removed } });
   }
 
-  /** `added`: new entries of the directory. If they use all these namespaces, the other entries need not be read. */
+  /**
+   * Creates or removes the namespaces in `changed` that no user has applied, depending on whether a container uses
+   * them.
+   * @param added the new directory entries. If they use all these namespaces, the whole directory need not be read
+   */
   #implyNamespaces(changed: readonly string[], added: readonly DirectoryEntry[]): void {
     const implied = [...new Set(changed)].filter((name) => !this.#applied.has(name));
     const usedBy = (entries: readonly DirectoryEntry[]) => new Set(entries.filter(isContainer).map(namespaceOfPod));
@@ -197,7 +217,10 @@ export class MeshObjects {
   }
 }
 
-/** Also a container without labels of its own: its host could otherwise hide it from a rule that names the host. */
+/**
+ * Whether policies treat a directory entry as a container of the mesh. A container that is listed without labels counts
+ * too. Otherwise its host could omit the labels to hide the container from a rule that selects by `weave.host`.
+ */
 export function isContainer({ kind, cluster, labelled, isWithheld }: DirectoryEntry): boolean {
   return kind === "container" && cluster === undefined && (labelled !== undefined || !isWithheld);
 }
@@ -206,7 +229,10 @@ function namespaceOfPod({ asPod, labelled }: DirectoryEntry): string {
   return (asPod ?? labelled)?.namespace ?? "default";
 }
 
-/** `entries`: the interfaces of one container or pod. Only addresses that its host owns identify it. */
+/**
+ * Builds the pod object for a container or pod from the directory entries of its interfaces. Only the addresses that
+ * its host owns identify it as a peer. The other addresses become `unprovenAddresses`.
+ */
 export function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined {
   const [first] = entries;
   if (first === undefined) return undefined;
@@ -225,7 +251,10 @@ export function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined
   };
 }
 
-/** The shared values that hold the manifests, and the policies among them. @throws POLICY_INVALID */
+/**
+ * Validates manifests. Returns the shared values that store them, and the names of the policies.
+ * @throws POLICY_INVALID
+ */
 export function sharedValuesOf(manifests: readonly unknown[]) {
   const read = manifests.map((manifest, at) => {
     try {
@@ -258,10 +287,15 @@ function valueNameOf(policy: PolicyName): string {
   return (policy.namespace === undefined ? clusterPolicySpecs : policySpecs).nameOf({ id: policyIdOf(policy) });
 }
 
-/** @throws POLICY_INVALID: other hosts would refuse it */
+/**
+ * Serializes an object as a shared value.
+ * @throws POLICY_INVALID if the value is so large that other hosts would refuse it
+ */
 function sharedValueOf(name: string, said: object): readonly [name: string, value: Uint8Array] {
   const value = Buffer.from(JSON.stringify(said));
   if (isShareable(name, value)) return [name, value];
   const length = Math.ceil(value.length / 1024);
-  throw apiError("POLICY_INVALID", `${name} is too long: it has ${length} KiB, and the limit is 128`, { object: name });
+  throw apiError("POLICY_INVALID", `${name} is too long: it has ${length} KiB, and the limit is 128 KiB`, {
+    object: name,
+  });
 }

@@ -17,7 +17,7 @@ export const policyMetrics: readonly Metric<PolicyReading>[] = [
     "policy_in_force",
     "1 if the latest policies are enforced, 0 if not. Absent on hosts without policies.",
     [],
-    used(({ state }) => [[Number(state === "in-force")]]),
+    used(({ state }) => [[state === "in-force" ? 1 : 0]]),
   ),
   counter(
     "policy_allowed_connections_total",
@@ -41,7 +41,10 @@ function used(read: (policy: PolicyStatusView) => readonly Sample[]): (reading: 
   return ({ policy }) => (policy.state === "unused" ? [] : read(policy));
 }
 
-/** A node's cluster and the mesh may each have a policy of the same name, and a series must be unique. */
+/**
+ * Returns a sample for each Accept rule. On a node the mesh's policies get the prefix `mesh:`, because the cluster may
+ * have a policy of the same name, and each series must be unique.
+ */
 function rulesOf({ policies, meshPolicies = [] }: PolicyStatusView): readonly Sample[] {
   return [...samplesOf(policies, ""), ...samplesOf(meshPolicies, "mesh:")];
 }

@@ -1,6 +1,8 @@
 /**
- * The endpoints of other policy domains, from the directory (decision 0129). A policy domain is one cluster, or all containers that are in none. These
- * endpoints are peers and never subjects. Hosts of other domains are left out, so their addresses are strangers'.
+ * Adds the endpoints of other policy domains to a domain's objects, from the container directory
+ * (features/policy/README.md#selecting-another-policy-domain). A policy domain is one cluster, or all containers that
+ * belong to no cluster. Rules can match these endpoints as peers, but no policy selects them as subjects. The hosts of
+ * other domains are left out, so their addresses count as unknown.
  */
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { isContainer, podOf, uidOf } from "./mesh-objects.ts";
@@ -11,7 +13,10 @@ import { namespaceOf } from "./objects/read-objects.ts";
 const isEndpoint = (entry: DirectoryEntry) =>
   isContainer(entry) || (entry.kind === "container" && entry.asPod !== undefined);
 
-/** A cluster whose nodes no admin signed, as in a mesh with a password, has no name. Only `isPod` tells its entries from the mesh's. */
+/**
+ * Whether a directory entry belongs to the given policy domain. A cluster whose nodes no admin has signed, as in a mesh
+ * with a password, has no name. Only `isPod` then distinguishes its entries from those of the mesh's domain.
+ */
 export function belongsTo(
   { cluster, judgesHost }: Pick<Objects, "cluster" | "judgesHost">,
   entry: DirectoryEntry,
@@ -25,17 +30,20 @@ export class OtherDomains {
   readonly #directory: Pick<DirectoryView, "all" | "of">;
   readonly #mesh: Pick<Cluster, "namespaces">;
   readonly #uids = new Set<string>();
-  /** The directory had an entry of another policy domain since `readAll`. */
+  /** Whether the directory has had an entry of another policy domain since the last `readAll`. */
   hasMet = false;
 
-  /** `mesh`: it has the labels of containers' namespaces. */
+  /** @param mesh the objects of the mesh's policy domain, which supply the labels of containers' namespaces */
   constructor(objects: Objects, directory: Pick<DirectoryView, "all" | "of">, mesh: Pick<Cluster, "namespaces">) {
     this.#objects = objects;
     this.#directory = directory;
     this.#mesh = mesh;
   }
 
-  /** Call it at the start, and after a change of `Objects.cluster` or of the mesh's namespaces. O(entries). */
+  /**
+   * Reads the whole directory, in O(entries). Call this method at the start, and after the cluster's name or the mesh's
+   * namespaces have changed.
+   */
   readAll(): void {
     for (const uid of this.#uids) this.#objects.setOther(uid, undefined);
     this.#uids.clear();
@@ -44,12 +52,13 @@ export class OtherDomains {
       this.read({ host, added, removed: [] });
   }
 
-  /** False if the change is about this policy domain. */
+  /** Applies a change of the directory. Returns false if the change concerns only this policy domain. */
   read({ host, added, removed }: DirectoryChange): boolean {
     const isOther = (entry: DirectoryEntry) => !belongsTo(this.#objects, entry);
     const ids = new Set([...added, ...removed].filter(isOther).map(({ id }) => id));
     const hadMet = this.hasMet;
-    // A node's container has its node's cluster in the directory, but follows the mesh's policies there.
+    // A container on a node that is not a pod also counts as another domain: the directory lists it under the node's
+    // cluster, but it follows the mesh's policies.
     const isOnNode = ({ kind, cluster, isPod }: DirectoryEntry) =>
       kind === "container" && cluster !== undefined && !isPod;
     this.hasMet ||= added.some((entry) => isOther(entry) || isOnNode(entry));
@@ -63,7 +72,8 @@ export class OtherDomains {
   }
 
   #set(uid: string, interfaces: readonly DirectoryEntry[]): void {
-    const [[first], object] = [interfaces, podOf(interfaces)];
+    const [first] = interfaces;
+    const object = podOf(interfaces);
     if (first === undefined || object === undefined) {
       if (this.#uids.delete(uid)) this.#objects.setOther(uid, undefined);
       return;

@@ -2,21 +2,24 @@
 
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import type { Attachment, EgressInterface } from "../../host/attachment.ts";
+import type { Attachment, EgressInterface } from "../../host/containers/attachment.ts";
 import { addressesOn, floatingOn } from "../containers/endpoint-row.ts";
 
-/** Each change of any pod reads the addresses of all, so they are formatted once. */
+/** Caches each interface's addresses as text, because the addresses of all pods are read whenever one pod changes. */
 const formatted = new WeakMap<Attachment | EgressInterface, readonly string[]>();
 
 /**
- * All addresses at which policies apply to the interface. The whole mesh reaches it by its link-local address, too, but that one does
- * not identify the container as a peer (`Pod.peerAddresses`).
+ * Returns all addresses at which policies apply to an interface. They include its link-local address, which the whole
+ * mesh can reach, although that address does not identify the container as a peer (`Pod.peerAddresses`).
  */
 export function judgedAddresses(row: Attachment): readonly string[] {
   return getOrCreate(formatted, row, () => [...addressesOn(row), linkLocalOfMac(row.mac), ...egressAddressesOf(row)]);
 }
 
-/** The container can send from the link-local address also if Docker has switched IPv6 off on that interface. */
+/**
+ * Returns the addresses of a container's egress interface. The link-local address is always included, because the
+ * container can send from it even if Docker has switched IPv6 off on that interface.
+ */
 export function egressAddressesOf({ egressInterface }: Attachment): readonly string[] {
   if (egressInterface === undefined) return [];
   return getOrCreate(formatted, egressInterface, () => [
@@ -25,7 +28,10 @@ export function egressAddressesOf({ egressInterface }: Attachment): readonly str
   ]);
 }
 
-/** Outside Kubernetes policies apply at the single addresses of `--allow-address` too. */
+/**
+ * Returns an interface's addresses plus its floating addresses, which are the single addresses of `--allow-address`.
+ * Outside Kubernetes, policies apply to these too.
+ */
 export function withFloating(row: Attachment): readonly string[] {
   return row.allowed?.length ? [...new Set([...judgedAddresses(row), ...floatingOn(row)])] : judgedAddresses(row);
 }
@@ -34,7 +40,7 @@ export function isAmong(row: Attachment, addresses: ReadonlySet<string>): boolea
   return judgedAddresses(row).some((text) => addresses.has(text));
 }
 
-/** Joins the addresses of each pod's interfaces, for `Objects.place`. An interface without a tag is left out. */
+/** Collects the addresses of all interfaces of each pod, by the pod's tag. An interface without a tag is skipped. */
 export function addressesByTag(
   interfaces: readonly (readonly [tag: string | undefined, addresses: readonly string[]])[],
 ): ReadonlyMap<string, readonly string[]> {

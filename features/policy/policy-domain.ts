@@ -1,4 +1,7 @@
-/** Whose policies apply to an interface of this host: its cluster's or the mesh's (decision 0166). */
+/**
+ * Decides whose policies apply to an interface of this host: those of its cluster or those of the mesh
+ * (features/policy/README.md#policy-domains).
+ */
 import type { TableSpec } from "../../host/kernel/state.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Compiled } from "./compiler/compile.ts";
@@ -6,8 +9,11 @@ import type { Guarded } from "./group-guard.ts";
 import type { Objects, PodSource } from "./objects/objects.ts";
 
 /**
- * Labels and addresses must not decide this: a pod's author may choose the first, and any node may report the second.
- * `hasAgent`: the router gets a cluster's policies. Without them a pod would have no protection, so the mesh's apply, except on a node (decision 0166).
+ * Returns the policy domain of an interface. Labels and addresses must not decide this, because a pod's author may
+ * choose the labels, and any node may report any address.
+ * @param hasAgent whether the router receives a cluster's policies. If it does not, pods fall under the mesh's
+ *   policies, because nothing else would protect them. On a node with Multus, however, no policy of the mesh selects
+ *   them (features/policy/README.md#policy-domains)
  */
 export function policyDomainOf({ isPod }: Pick<EndpointRow, "isPod">, hasAgent: boolean): PodSource {
   return isPod && hasAgent ? "kubernetes" : "mesh";
@@ -17,13 +23,16 @@ export function policyDomainOf({ isPod }: Pick<EndpointRow, "isPod">, hasAgent: 
 export interface PolicyDomain {
   readonly source: PodSource;
   readonly objects: Objects;
-  /** The kernel's rules are from an earlier launch, if there are any, and must stay because the objects are unknown. */
+  /**
+   * Whether any rules that a previous router left in the kernel must stay, because the domain's objects are still
+   * unknown.
+   */
   readonly keepsEarlierRules: boolean;
-  /** Bridged frames must pass the IP hooks even while no policy selects an endpoint. */
+  /** Whether bridged frames must pass the IP hooks (br_netfilter) even while no policy selects an endpoint. */
   readonly alwaysFiltersBridge: boolean;
-  /** Tells `objects` which endpoints are on this host. */
+  /** Updates `objects` with the endpoints that are currently on this host. */
   place(): void;
-  /** The rows that need guards beside the compiled rules. */
+  /** Returns the interfaces that need guard rules (`group-guard.ts`) in addition to the compiled policy rules. */
   guarded(compiled: Compiled): Guarded;
   guards(guarded: Guarded): readonly TableSpec[];
 }

@@ -1,7 +1,7 @@
 /** Resolves the ends in a question about policies, and covers answers that do not depend on policies. */
 import { expect, test } from "vitest";
 import type { PodObject, PolicyObject } from "../../api/policy-types.ts";
-import { recordTag } from "../../host/attachment.ts";
+import { recordTag } from "../../host/containers/attachment.ts";
 import { counterOf } from "./compiler/classes.ts";
 import { Objects } from "./objects/objects.ts";
 import { endsMeant, policyStatusView, policyVerdictView } from "./policy-view.ts";

@@ -35,7 +35,10 @@ import {
   verdictOn,
 } from "./verdict.ts";
 
-/** `counts`: by counter; undefined if the kernel's counters cannot be read. */
+/**
+ * Builds the API's status of one policy domain.
+ * @param counts the new connections for each nftables counter, or undefined if the kernel's counters cannot be read
+ */
 export function policyStatusView(
   cluster: Cluster,
   state: PolicyStateView,
@@ -57,10 +60,14 @@ export function policyStatusView(
   };
 }
 
-/** The status of a host that has both policy domains. Only containers can be `uncovered`. */
+/**
+ * Merges the status of the cluster's and the mesh's policy domain, for a host that has both. The field `uncovered`
+ * comes from the mesh's status, because only containers can be on networks that policies do not cover.
+ */
 export function nodeStatusView(ofCluster: PolicyStatusView, ofMesh: PolicyStatusView): PolicyStatusView {
   const dropped = (direction: Direction) => {
-    const [ofPods, ofContainers] = [ofCluster.dropped[direction], ofMesh.dropped[direction]];
+    const ofPods = ofCluster.dropped[direction];
+    const ofContainers = ofMesh.dropped[direction];
     return ofPods === null || ofContainers === null ? null : ofPods + ofContainers;
   };
   return {
@@ -71,7 +78,9 @@ export function nodeStatusView(ofCluster: PolicyStatusView, ofMesh: PolicyStatus
   };
 }
 
-/** `applied`: they are in the cluster. */
+/**
+ * Reports how many pods each newly applied policy selects. `cluster` must already contain the policies in `applied`.
+ */
 export function policyAppliedView(cluster: Cluster, applied: readonly PolicyName[]): PolicyAppliedView {
   const pods = [...cluster.pods.values()];
   return {
@@ -137,7 +146,8 @@ function legView(cluster: Cluster, leg: Leg & EndsMeant, host: HostView): Verdic
 function publishedView(cluster: Cluster, ends: EndsMeant, publication: Publication, host: HostView): VerdictView {
   const { first, last } = legsOf(cluster, ends, publication, host);
   const viewOf = (leg: Leg) => legView(cluster, { ...ends, ...leg }, host);
-  const [out, into] = [viewOf(first), viewOf(last)];
+  const out = viewOf(first);
+  const into = viewOf(last);
   const { protocol, hostPort, port } = publication;
   const proxy = first === last ? null : last.from.text;
   return {
@@ -161,7 +171,9 @@ export function policyOpeningsView(
     .toSorted((a, b) => a.hostPort - b.hostPort)
     .map((publication) => publishedView(cluster, ends, publication, host));
   const direct = openingsOf(relation).flatMap(({ protocol, first, last, ...passes }) => {
-    const taken = verdicts.filter((one) => one.protocol === protocol && first <= one.port && one.port <= last);
+    const taken = verdicts.filter(
+      (verdict) => verdict.protocol === protocol && first <= verdict.port && verdict.port <= last,
+    );
     return [first - 1, ...taken.map(({ port }) => port)]
       .map((before, at) => ({
         protocol,
@@ -182,7 +194,7 @@ export function policyOpeningsView(
     }));
   return {
     ...relationView(ends, relation, { egress: relation.egress.rules, ingress: relation.ingress.rules }, host),
-    ...(verdicts.length > 0 && { published: verdicts.flatMap((one) => one.published ?? []) }),
+    ...(verdicts.length > 0 && { published: verdicts.flatMap((verdict) => verdict.published ?? []) }),
     openings: [...direct, ...published].sort(
       (a, b) => protocols.indexOf(a.protocol) - protocols.indexOf(b.protocol) || a.firstPort - b.firstPort,
     ),
@@ -234,12 +246,14 @@ function passView({ egress, ingress }: Passes): PolicyPassView {
 type EndsMeant = Ends & Pick<PolicyVerdictView, "source">;
 
 /**
- * The ends that a user means, addresses or pods: by `namespace/name`, or by a name that only one pod has. Another policy domain's may have `@OWNER` behind that.
- * Both have an address of one family, IPv4 when they can choose.
+ * Resolves the two ends of a connection that a user has named. Each is an address, `namespace/name`, or a name that
+ * only one pod has. A name in another policy domain may be followed by `@OWNER`. The two resulting addresses have the
+ * same family, which is IPv4 if there is a choice.
  * @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID
  */
 export function endsMeant(cluster: Cluster, from: string, to: string, source: keyof typeof nameless): EndsMeant {
-  const [sources, targets] = [addressesMeant(cluster, from, source), addressesMeant(cluster, to, source)];
+  const sources = addressesMeant(cluster, from, source);
+  const targets = addressesMeant(cluster, to, source);
   for (const start of sources) {
     const target = targets.find(({ family }) => family === start.family);
     if (target !== undefined) return { from: start, to: target, source };
@@ -247,7 +261,7 @@ export function endsMeant(cluster: Cluster, from: string, to: string, source: ke
   throw apiError("API_REQUEST_INVALID", `${from} and ${to} have no addresses of the same family`, { field: "to" });
 }
 
-/** Why a name may be unknown, by where labels come from. */
+/** The explanation for an unknown name in error messages, for each policy domain. */
 const nameless = {
   kubernetes: "no pod has this name. For a pod in its node's network use the node's address",
   mesh: "no container with labels has this name. Use its address, or label it with weave attach --label KEY=VALUE",
@@ -260,7 +274,7 @@ function addressesMeant({ pods }: Cluster, text: string, source: keyof typeof na
     [...pods.values()].filter((pod) => nameOf(pod) === text || nameOf(pod).endsWith(`/${text}`));
   const exact = called(({ id }) => id);
   const named = exact.length > 0 ? exact : called(({ id }) => id.replace(/@[^@]*$/, ""));
-  // If two pods of Kubernetes have the same full name, the first is terminating.
+  // Take the last match. If two Kubernetes pods have the same full name, the first is terminating.
   const pod = named.at(-1);
   const unknown = (reason: string) => apiError("POLICY_POD_NOT_FOUND", reason, { pod: text });
   if (pod === undefined) throw unknown(`${text} is not an address, and ${nameless[source]}`);

@@ -1,12 +1,12 @@
-/** Joins consecutive ports, for rules that people read. */
+/** Merges consecutive ports into ranges, for the policy rules that warnings and suggestions show to users. */
 import type { Service } from "./verdict.ts";
 
-/** From `port` to `last`, both included. */
+/** The ports of one protocol from `port` to `last`, both included. */
 export interface PortRange extends Service {
   readonly last: number;
 }
 
-/** Sorted by protocol and port. A port may be given twice. */
+/** Merges ports into ranges, sorted by protocol and port. The input may contain duplicates. */
 export function portRangesOf(services: readonly Service[]): readonly PortRange[] {
   const ranges: (Service & { last: number })[] = [];
   for (const { protocol, port } of services.toSorted(

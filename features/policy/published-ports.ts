@@ -1,13 +1,14 @@
 /**
- * The ways to a port that Docker publishes. The kernel translates most connections, and rules then see the real client. `docker-proxy`
- * accepts the others and connects itself: the client's rules see the host as the server, and the container's see it as the client.
+ * Models how a connection reaches a port that Docker publishes. The kernel translates most connections, and the policy
+ * rules then see the real client. `docker-proxy` accepts the others and opens a second connection. The client's rules
+ * then see the host as the server, and the container's rules see the host as the client.
  */
 import { networkInterfaces } from "node:os";
 import { isLoopback } from "../../base/ip.ts";
-import { egressBridge } from "../../host/network-devices.ts";
-import type { PublishedPort } from "../../host/runtime-container.ts";
-import { readText } from "../../host/text-file.ts";
-import { ownAddresses } from "../../host/underlay-devices.ts";
+import { egressBridge } from "../../host/devices/network-devices.ts";
+import { readText } from "../../host/files/text-file.ts";
+import type { PublishedPort } from "../../host/runtimes/runtime-container.ts";
+import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
@@ -17,21 +18,21 @@ import { type Ends, isInRange, type PolicyDomains, podAt, type Service } from ".
 /** The facts about this host that verdicts depend on. */
 export interface HostView {
   readonly addresses: readonly string[];
-  /** As `Cluster.egressAddresses`. */
+  /** The addresses of this host's containers on Docker's egress interface. */
   readonly egressAddresses: readonly string[];
   readonly publications: readonly Publication[];
-  /** False with dockerd's `--userland-proxy=false`. */
+  /** Whether Docker runs `docker-proxy`. It is false with dockerd's `--userland-proxy=false`. */
   readonly hasProxy: boolean;
   readonly domains?: PolicyDomains;
 }
 
 export interface Publication extends PublishedPort {
-  /** The container's address on Docker's egress interface, and the host's. */
+  /** The container's address on Docker's egress interface. `gateway` is the host's address on the same bridge. */
   readonly target: NumberedIp;
   readonly gateway: NumberedIp;
 }
 
-/** A connection as the rules see it. */
+/** A connection as the nftables rules see it. A connection through `docker-proxy` consists of two legs. */
 export interface Leg extends Ends {
   readonly service: Service;
 }
@@ -39,14 +40,17 @@ export interface Leg extends Ends {
 export const ipsOf = (texts: readonly string[]) => texts.flatMap((text) => readIp(text) ?? []);
 
 export function readHost(rows: readonly EndpointRow[]): HostView {
-  const gateways = ipsOf((networkInterfaces()[egressBridge] ?? []).flatMap((one) => (one.scopeid ? [] : one.address)));
+  const gateways = ipsOf(
+    (networkInterfaces()[egressBridge] ?? []).flatMap((info) => (info.scopeid ? [] : info.address)),
+  );
   const publications = rows.flatMap(({ published = [], egressInterface }) =>
     published.flatMap((port) => {
-      // The proxy takes IPv6 connections to a container that has only IPv4.
+      // Fall back to the container's IPv4 address, because docker-proxy relays IPv6 connections to an IPv4-only
+      // container.
       const ways = [readIp(port.hostAddress)?.family, "IPv4"].flatMap((wanted) => {
-        const [target, gateway] = [ipsOf(egressInterface?.addresses ?? []), gateways].map((ips) =>
-          ips.find(({ family, text }) => family === wanted && !text.startsWith("fe80:")),
-        );
+        const isWanted = ({ family, text }: NumberedIp) => family === wanted && !text.startsWith("fe80:");
+        const target = ipsOf(egressInterface?.addresses ?? []).find(isWanted);
+        const gateway = gateways.find(isWanted);
         return target && gateway ? { ...port, target, gateway } : [];
       });
       return ways.slice(0, 1);
@@ -55,9 +59,9 @@ export function readHost(rows: readonly EndpointRow[]): HostView {
   return {
     addresses: ownAddresses(),
     egressAddresses: egressAddressesOfAll(rows),
-    // All rows of a container have its ports.
-    publications: [...new Map(publications.map((one) => [textOf(one), one])).values()],
-    // Without the proxy Docker translates connections to 127.0.0.1 too, which needs this setting.
+    // Remove duplicates, because each interface of a container lists all of the container's published ports.
+    publications: [...new Map(publications.map((publication) => [textOf(publication), publication])).values()],
+    // Without its proxy, Docker also translates connections to 127.0.0.1, and enables `route_localnet` for that.
     hasProxy: readText(`/proc/sys/net/ipv4/conf/${egressBridge}/route_localnet`)?.trim() !== "1",
   };
 }
@@ -68,7 +72,7 @@ export function egressAddressesOfAll(rows: readonly EndpointRow[]): readonly str
 
 const textOf = ({ hostAddress, hostPort, protocol }: PublishedPort) => `${hostAddress} ${hostPort} ${protocol}`;
 
-/** The ports that this host publishes at an address: all, or the one of `service`. */
+/** Returns the ports that this host publishes at the address `to`. If `service` is given, returns only that port. */
 export function publishedAt(to: NumberedIp, host: HostView, service?: Service): readonly Publication[] {
   if (!isLoopback(to.text) && !host.addresses.includes(to.text)) return [];
   const bound = [to.text, to.family === "IPv4" ? "0.0.0.0" : "::"];
@@ -79,7 +83,10 @@ export function publishedAt(to: NumberedIp, host: HostView, service?: Service): 
   );
 }
 
-/** The client's rules apply to `first`, and the server's to `last`. They are the same unless the proxy is between them. */
+/**
+ * Splits a connection to a published port into the legs that policies see. The client's rules apply to `first`, and the
+ * server's to `last`. Both are the same leg unless the connection passes through `docker-proxy`.
+ */
 export function legsOf(
   cluster: Cluster,
   { from, to }: Ends,

@@ -1,19 +1,25 @@
-/** The part of the containers' DNS responses that rules with `domainNames` need (decision 0176). */
+/**
+ * The part of the containers' DNS responses that rules with `domainNames` need
+ * (features/policy/README.md#rules-with-domain-names).
+ */
 import { matchesDomain } from "../../base/domain-pattern.ts";
 import type { Ip } from "../../base/ip.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import { listConnections } from "../../host/tracked-connections.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
+import { listConnections } from "../../host/filter/tracked-connections.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Cluster, NamedAddress } from "./objects/cluster.ts";
 import { judgedAddresses } from "./pod-interface.ts";
 
 /** The DNS server's record of its responses (features/dns/resolved-names.ts). */
 export interface Responses {
-  /** The same array until it changes, and the same object for the same name and address. */
+  /**
+   * Returns the addresses that a container has resolved. The array keeps its identity until it changes, and each pair
+   * of name and address keeps its identity too.
+   */
   of(row: EndpointRow): readonly NamedAddress[];
-  /** Changes with `of`, and is O(1). */
+  /** Returns a number that changes whenever the result of `of` changes. O(1). */
   revisionOf(row: Attachment): number;
   isPublic(address: Ip): boolean;
   /** Delays the expiry of these addresses. */
@@ -28,12 +34,15 @@ export class ResolvedAddresses {
   responses: Responses = { of: () => [], revisionOf: () => 0, isPublic: () => false, retain: () => {} };
   #policies: Cluster["policies"] | undefined;
   #patterns: readonly string[] = [];
-  /** Under the present patterns: whether a response counts, and the responses of a container that do. */
+  /**
+   * Caches for the current `#patterns`. `#counts` says whether a resolved address is public and has a matching name.
+   * `#counted` maps a container's list of resolved addresses to those for which that is so.
+   */
   #counts = new WeakMap<NamedAddress, boolean>();
   #counted = new WeakMap<readonly NamedAddress[], readonly NamedAddress[]>();
   #last = nothing;
 
-  /** Whether a policy has domain names. */
+  /** Whether any of the policies has a rule with `domainNames`. The call also updates the cached patterns. */
   areNeededBy(policies: Cluster["policies"]): boolean {
     if (policies !== this.#policies) {
       const rules = [...policies.values()].flatMap(({ egress = [] }) => egress);
@@ -45,7 +54,10 @@ export class ResolvedAddresses {
     return this.#patterns.length > 0;
   }
 
-  /** Returns the same map, and for each container the same list, until they change. O(rows). */
+  /**
+   * Returns, for each container address, the resolved addresses that a rule with `domainNames` can match. The map and
+   * each container's list keep their identity until they change. O(rows).
+   */
   read(rows: readonly EndpointRow[], policies: Cluster["policies"]): Resolved {
     const next = new Map<string, readonly NamedAddress[]>();
     for (const row of this.areNeededBy(policies) ? rows : []) {
@@ -63,8 +75,9 @@ export class ResolvedAddresses {
   }
 
   /**
-   * A change of any policy makes the rules judge all connections again (established.ts). So an address must stay in its set for as long as
-   * a connection uses it.
+   * Postpones the expiry of the resolved addresses to which containers are still connected. Any change of a policy
+   * makes the rules check all connections again (established.ts), so an address must stay permitted while a connection
+   * uses it.
    * @throws HOST_NETLINK_REFUSED
    */
   async retainConnected(rows: readonly EndpointRow[]): Promise<void> {

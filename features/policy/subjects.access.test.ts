@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { LabelExpression, Labels, PodObject } from "../../api/policy-types.ts";
 import { testVariants } from "../../base/testing/variants.ts";
-import { recordTag } from "../../host/attachment.ts";
+import { recordTag } from "../../host/containers/attachment.ts";
 import type { DirectoryEntry } from "../containers/directory.ts";
 import { a, b } from "../containers/testing/memory-mesh.ts";
 import { type MeshDeps, MeshObjects, podOf } from "./mesh-objects.ts";
@@ -397,4 +397,9 @@ test.each([
   const { others } = readers("red", []);
   const change = { host: b, added: [{ ...entryOf(ofNode), ...facts }], removed: [] };
   expect([others.read(change), others.hasMet, others.read(change)]).toEqual([hasMet, hasMet, false]);
+});
+
+test("a cluster meets another policy domain in a pod of another cluster", () => {
+  const pod = { ...entryOf(ofNode), isPod: true };
+  expect(["red", "blue"].map((cluster) => readers(cluster, [pod]).others.hasMet)).toEqual([false, true]);
 });

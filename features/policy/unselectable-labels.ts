@@ -1,6 +1,7 @@
 /**
- * Policies do not see a container's label if Kubernetes would refuse its value, such as a rule of Traefik. No selector can name that
- * value, so this matters only to a selector that tests whether the key exists. Pure.
+ * Warns of container labels that policies cannot see. A label is hidden if Kubernetes would refuse its value, as it
+ * would a routing rule of Traefik. No selector can name that value, so this matters only to a selector that tests
+ * whether the key exists. The module is pure.
  */
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Cluster } from "./objects/cluster.ts";

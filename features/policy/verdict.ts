@@ -1,7 +1,10 @@
-/** Explains whether one container may connect to another, and which policies decide. The compiler covers all pairs. */
+/**
+ * Explains whether one container may connect to another, and which policies decide. It evaluates the policies for a
+ * single pair of addresses, whereas the compiler writes rules for all pairs.
+ */
 import type { FlowView } from "../../api/mesh-map.ts";
 import type { Protocol } from "../../api/policy-types.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { isOf } from "./compiler/blocks.ts";
 import { hasName } from "./compiler/domain-names.ts";
 import { resolverPort } from "./compiler/frame.ts";
@@ -25,11 +28,12 @@ export interface Service {
   readonly port: number;
 }
 
-/** The relation between two ends, independent of the port. */
+/** Everything that the policies say about connections between two addresses, before a port is chosen. */
 export interface Relation {
   /**
-   * A pod may always reach itself, and policies do not cover its runtime's own networks. A Kubernetes node reaches its pods, and they
-   * reach it unless a ClusterNetworkPolicy has a rule for that.
+   * The reason why no policy applies, if there is one. A pod may always reach `itself`. Policies do not cover an
+   * `own-network` of the container's runtime. A Kubernetes node reaches its pods (`own-host`), and they reach the node
+   * unless a ClusterNetworkPolicy has a rule for that.
    */
   readonly exempt: "itself" | "own-network" | "own-host" | undefined;
   readonly from: Pod | undefined;
@@ -41,21 +45,25 @@ export interface Relation {
 export interface DirectionRelation {
   /** NetworkPolicies that isolate the pod at this end. */
   readonly isolatedBy: readonly string[];
-  /** Rules that match the other end, on some port, in the order in which they decide. */
+  /** The rules that match the other end on at least one port, in order of precedence. */
   readonly rules: readonly Rule[];
-  /** This and the next are as in `PolicyEndView`. */
+  /** Whether a rule has `domainNames`, but this container has resolved none of them to the other end's address. */
   readonly hasOtherNames?: boolean;
+  /** Present if this end follows another policy domain. `cluster` names that domain if this host lacks its policies. */
   readonly otherDomain?: { readonly cluster: string | null; readonly isService?: boolean };
 }
 
 export interface PolicyDomains {
-  /** The policy domain whose policies apply at an address: its objects, or only the name of a cluster. Undefined: the domain that is asked. */
+  /**
+   * Returns the policy domain whose policies apply at an address: its objects, or only its name if it is a cluster
+   * whose objects this host lacks. Returns undefined for the domain in which the verdict is being computed.
+   */
   at(address: string): Cluster | string | undefined;
-  /** The cluster that offers the address as a Service's. */
+  /** Returns the name of the cluster that offers the address as a Kubernetes Service, if any. */
   serving(address: string): string | undefined;
 }
 
-/** Rules by which a connection passes each end; undefined where it needs none, and where nothing lets it through. */
+/** The rule that accepts a connection at each end. It is undefined if that end needs no rule, or if no rule accepts. */
 export interface Passes {
   readonly egress: Rule | undefined;
   readonly ingress: Rule | undefined;
@@ -63,18 +71,21 @@ export interface Passes {
 
 export interface Verdict extends Passes {
   readonly isAllowed: boolean;
-  /** At each end the rules that pass the connection on, then the one that decides. */
+  /** For each end, the Pass rules that apply to the connection, followed by the rule that decides. */
   readonly applied: Readonly<Record<Direction, readonly Rule[]>>;
 }
 
-/** Ports that are open by the same rules, both included. */
+/** A range of ports, from `first` to `last` inclusive, that the same rules open. */
 export interface Opening extends Passes {
   readonly protocol: Protocol;
   readonly first: number;
   readonly last: number;
 }
 
-/** Outside Kubernetes it precedes a pod's egress rules, for the servers of its resolver (`compiler/frame.ts`). */
+/**
+ * The built-in rule that accepts a container's queries to its resolver's DNS servers. Outside Kubernetes it precedes
+ * all egress rules, as in the nftables rules (`compiler/frame.ts`).
+ */
 const dnsRule: Rule = {
   id: "built-in DNS",
   tier: "Admin",
@@ -83,12 +94,16 @@ const dnsRule: Rule = {
   ports: (["TCP", "UDP"] as const).map((protocol) => ({ protocol, port: { first: resolverPort, last: resolverPort } })),
 };
 
-/** `own`: addresses of this host. */
+/** Finds the rules of one policy domain that apply between two addresses. `own` lists the addresses of this host. */
 export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[]): Relation {
-  const [from, to] = [podAt(cluster, ends.from.text), podAt(cluster, ends.to.text)];
+  const from = podAt(cluster, ends.from.text);
+  const to = podAt(cluster, ends.to.text);
   const on = (direction: Direction): DirectionRelation => {
-    const [at, other, address] = direction === "egress" ? [ends.from, to, ends.to] : [ends.to, from, ends.from];
-    const peer = identifies(address, other) ? other : undefined;
+    const isEgress = direction === "egress";
+    const at = isEgress ? ends.from : ends.to;
+    const address = isEgress ? ends.to : ends.from;
+    const remotePod = isEgress ? to : from;
+    const peer = identifies(address, remotePod) ? remotePod : undefined;
     const { selecting, all, resolvers } = rulesAt(cluster, direction, at);
     const isStranger = selecting.length > 0 && ![...cluster.pods.values()].some((pod) => identifies(address, pod));
     const names = cluster.resolved?.get(at.text)?.filter((named) => named.address === address.text) ?? [];
@@ -96,7 +111,7 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
       matchesPeer(cluster, rule, peer, address) || names.some((named) => hasName(rule, named));
     const rules = all.filter((rule) => (isStranger || !rule.isForStrangers) && matches(rule));
     const hasOtherNames = all.some((rule) => rule.domainNames !== undefined && !rules.includes(rule));
-    const isDnsQuery = direction === "egress" && resolvers.includes((ends.dialled ?? ends.to).text);
+    const isDnsQuery = isEgress && resolvers.includes((ends.dialled ?? ends.to).text);
     const isolatedBy = [...new Set(selecting.filter(isolates).map(({ id }) => id))];
     return { isolatedBy, rules: isDnsQuery ? [dnsRule, ...rules] : rules, ...(hasOtherNames && { hasOtherNames }) };
   };
@@ -112,14 +127,18 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
   return { ...relation, egress: { isolatedBy: [], rules: [...rules, byDefault] } };
 }
 
-/** Each end by the policies of its own policy domain. An end whose policies this host cannot know lets everything pass. */
+/**
+ * Finds the rules that apply between two addresses, taking each end's rules from its own policy domain. An end whose
+ * policies this host cannot know is assumed to accept everything.
+ */
 export function relationAcross(
   cluster: Cluster,
   ends: Ends,
   { addresses, domains }: { readonly addresses: readonly string[]; readonly domains?: PolicyDomains },
 ): Relation {
   const asked = relationOf(cluster, ends, addresses);
-  // Only a container's own policy domain knows that it is on this host, and knows its egress interface.
+  // Prefer the pod from the container's own policy domain. Only that domain knows that the container is on this host,
+  // and knows its egress interface.
   const holder = (seen: Pod | undefined, { text }: NumberedIp) => {
     const domain = domains?.at(text);
     const own = typeof domain === "object" ? podAt(domain, text) : undefined;
@@ -133,7 +152,7 @@ export function relationAcross(
     return { ...relationOf(domain, ends, [])[direction], otherDomain: { cluster: null } };
   };
   const egress = on("egress", ends.from);
-  // Nodes and their pods do not use offers.
+  // Only clients in the mesh's domain use the Services that clusters offer to the mesh. Nodes and their pods do not.
   const usesOffers = egress.otherDomain === undefined ? cluster.judgesHost : egress.otherDomain.cluster === null;
   const serving = usesOffers ? domains?.serving(ends.to.text) : undefined;
   if (serving === undefined) return { ...relation, egress, ingress: on("ingress", ends.to) };
@@ -141,7 +160,9 @@ export function relationAcross(
   return { ...relation, exempt: undefined, egress, ingress };
 }
 
-/** The policies that apply at an address, all their rules, and the DNS servers to which these do not apply. */
+/**
+ * Returns the policies that apply at an address, all their rules, and the DNS servers that are exempt from these rules.
+ */
 function rulesAt(cluster: Cluster, direction: Direction, { text }: NumberedIp) {
   const subjects = holdersOf(cluster, text).flatMap((pod) => {
     const selecting = policiesOn(direction, pod, cluster);
@@ -179,7 +200,8 @@ export function isOfClusterPolicy(rule: Rule): rule is Rule & { readonly tier: "
 export function verdictOn(relation: Relation, { protocol, port }: Service): Verdict {
   const hasPort = ({ first, last }: Pick<Opening, "first" | "last">) => first <= port && port <= last;
   const at = (direction: Direction) => openOn(relation, direction, protocol).find(hasPort);
-  const [egress, ingress] = [at("egress"), at("ingress")];
+  const egress = at("egress");
+  const ingress = at("ingress");
   const matches = (rule: Rule) => spansOf(rule, protocol, relation.to?.ports ?? []).some(hasPort);
   const appliedOn = (direction: Direction) =>
     relation.exempt === undefined ? appliedOf(relation[direction].rules.filter(matches)) : [];
@@ -196,7 +218,10 @@ export type Decision = Pick<FlowView, "verdict" | "policies">;
 
 export const unjudged: Decision = { verdict: "unjudged", policies: [] };
 
-/** `service` undefined: a protocol without ports. There is no verdict when no policy applies at either end, or another cluster may deny. */
+/**
+ * Returns the verdict on a connection. It is "unjudged" if no policy applies at either end, or if another cluster might
+ * still deny the connection. `service` is undefined for a protocol without ports.
+ */
 export function decisionOn(relation: Relation, service: Service | undefined): Decision {
   const { exempt, egress, ingress } = relation;
   if (exempt !== undefined || [egress, ingress].every(({ rules }) => rules[0] === byDefault)) return unjudged;
@@ -208,7 +233,7 @@ export function decisionOn(relation: Relation, service: Service | undefined): De
     const policies = rule === undefined ? isolatedBy : (/^\S+(?= (in|e)gress )/.exec(rule.id)?.slice(0, 1) ?? []);
     return { isAllowed: rule?.action === "Accept", policies };
   });
-  // A packet that the client's end denies does not reach the server's.
+  // Report only the first end that denies, because a packet that the egress rules deny never reaches the ingress rules.
   const denying = ends.find(({ isAllowed }) => !isAllowed);
   if (denying !== undefined) return { verdict: "denied", policies: denying.policies };
   if ([egress, ingress].some(({ otherDomain }) => otherDomain?.cluster)) return unjudged;
@@ -243,15 +268,20 @@ export function podAt(cluster: Cluster, address: string): Pod | undefined {
   return holdersOf(cluster, address)[0];
 }
 
-/** The pods whose policies apply at an address. Several may share a floating one: then those of this host, or else the first. */
+/**
+ * Returns the pods whose policies apply at an address. Several containers may share a floating address. The result is
+ * then those on this host, or the first container if none is on this host.
+ */
 function holdersOf({ pods, judgesHost }: Cluster, address: string): readonly Pod[] {
   const ip = readIp(address);
   const all = [...pods.values()].filter(({ addresses }) => addresses.some(({ text }) => text === ip?.text));
   const isLabelled = ({ namespace }: Pod) => namespace !== noNamespace;
   if (!judgesHost || ip === undefined)
     return [...all.filter(({ otherDomain }) => otherDomain), ...all.filter(isLabelled)].slice(0, 1);
-  const [here, owners] = [all.filter(({ isHere }) => isHere), all.filter((pod) => identifies(ip, pod))];
-  return here.length > 0 ? here : (owners.length > 0 ? owners : all).filter(isLabelled).slice(0, 1);
+  const here = all.filter(({ isHere }) => isHere);
+  if (here.length > 0) return here;
+  const owners = all.filter((pod) => identifies(ip, pod));
+  return (owners.length > 0 ? owners : all).filter(isLabelled).slice(0, 1);
 }
 
 function matchesPeer({ namespaces }: Cluster, { peers }: Rule, pod: Pod | undefined, address: NumberedIp): boolean {

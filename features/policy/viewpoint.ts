@@ -1,6 +1,6 @@
 /**
- * Chooses the policy domain from which a verdict looks at a connection. That domain names the ends and supplies the exemptions. Each
- * end is still judged by the policies of its own domain (`relationAcross`).
+ * Chooses the policy domain in which the verdict on a connection is computed. That domain supplies the names of the two
+ * ends and the exemptions. Each end is still judged by the policies of its own domain (`relationAcross`).
  */
 import { type Cidr, cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
 import type { DirectoryView } from "../containers/directory.ts";
@@ -13,7 +13,10 @@ import { policyDomainOf } from "./policy-domain.ts";
 import { type HostView, publishedAt, readHost } from "./published-ports.ts";
 import type { Ends } from "./verdict.ts";
 
-/** The Service ranges that clusters offer, and this node's anonymous client. */
+/**
+ * The Kubernetes Service ranges that clusters offer to the mesh, and this node's anonymous client, which is the address
+ * that stands for other hosts when they use a Service.
+ */
 export interface Services {
   readonly offers: readonly { readonly cluster: string; readonly network: Cidr }[];
   readonly client: Cidr | undefined;
@@ -30,16 +33,20 @@ export type Viewpoints = (ends: Ends, objectsOf: (source: PodSource) => Cluster)
 interface HostFacts {
   readonly rows: readonly EndpointRow[];
   readonly directory: Pick<DirectoryView, "at">;
-  /** The objects of this host's cluster. Undefined: it has no agent. */
+  /** The objects of this host's Kubernetes cluster. Undefined if the host has no Kubernetes agent. */
   readonly cluster: Objects | undefined;
   readonly services: Services;
 }
 
-/** A node looks from its cluster, unless the connection concerns one of its containers and no pod of the cluster. */
+/**
+ * Returns a function that chooses the policy domain for a connection's verdict. A node chooses its cluster, unless the
+ * connection involves one of the node's own containers and no pod of the cluster.
+ */
 export function readViewpoints(facts: HostFacts): Viewpoints {
   const { rows, cluster, services } = facts;
   const host = readHost(rows);
-  // The client's address is on a device of the node, but has no exemption.
+  // Leave out the anonymous client's address. It is on an interface of the node, but is not exempt from policies as the
+  // node is.
   const client = services.client && formatIpv4(services.client.address);
   const addresses = host.addresses.filter((text) => text !== client);
   const serving = (text: string) => {
@@ -61,7 +68,11 @@ export function readViewpoints(facts: HostFacts): Viewpoints {
   };
 }
 
-/** By address. The directory lacks link-local and floating addresses, and those of egress interfaces. Empty on a host with one domain. */
+/**
+ * Returns the policy domain of each local container address, or an empty map on a host with only one domain. The
+ * directory does not suffice, because it lacks link-local addresses, floating addresses, and those of egress
+ * interfaces.
+ */
 function localDomains({ rows, cluster }: HostFacts): ReadonlyMap<string, PodSource> {
   if (cluster === undefined) return new Map();
   return new Map(
@@ -72,7 +83,11 @@ function localDomains({ rows, cluster }: HostFacts): ReadonlyMap<string, PodSour
   );
 }
 
-/** `decidedIn`: only a node of that cluster knows the verdict. That includes a container on another node, whose labels do not count here. */
+/**
+ * Returns the policy domain of a container's address according to the directory. If only the nodes of some cluster know
+ * the verdict, the result names that cluster in `decidedIn`. That is also so for a container that is not a pod but runs
+ * on another node, because this host does not use that container's labels.
+ */
 function remoteDomainAt(
   address: string,
   { directory, cluster }: HostFacts,

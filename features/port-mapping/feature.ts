@@ -1,6 +1,10 @@
-/** `--port-mapping`: keeps a mapping of the router's port on the home router, and reports why there is none (decision 0093). */
+/**
+ * The feature behind `--port-mapping`. It keeps a mapping of weave's port on the home router, or reports why there is
+ * none (decision 0093).
+ */
 import { portMappingTexts } from "../../api/port-mapping.ts";
 import { type Endpoint, formatEndpoint, parseHostPort } from "../../base/address.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import { listRoutes, mainTable, routeTo } from "../../host/netlink/route.ts";
 import { coalesced } from "../../host/serialize.ts";
@@ -9,16 +13,16 @@ import type { Feature, FeatureContext } from "../feature.ts";
 import type { Way } from "./gateway.ts";
 import { createMapping, isPublicIpv4, type Mapping, mapBoth, removeMapping } from "./mapping.ts";
 
-/** Durable, so that the router gets the same mapping after a restart: PCP's nonce, and the external port. */
+/** The store keys of PCP's nonce and of the external port. Both are stored so that a restart gets the same mapping. */
 const nonceKey = "port-mapping/nonce";
 const portKey = "port-mapping/port";
-/** A slow gateway delays a command or the router's end by this time at most. */
+/** The longest time by which a slow gateway can delay a command or the router's shutdown. */
 const waitMsMax = 7_000;
 
 export class PortMapping implements Feature {
   readonly name: string = portMappingTexts.name;
   readonly warningKind = "connections";
-  /** Far more often than the lease needs, to notice a gateway's reboot or new address. */
+  /** Renews the mapping far more often than its lease requires, to notice a reboot or a new address of the gateway. */
   readonly tasks = [{ everyMs: 30_000, run: () => this.#reconcile() }];
   readonly #context: FeatureContext;
   readonly #connections: () => readonly ConnectionStatus[];
@@ -39,13 +43,13 @@ export class PortMapping implements Feature {
     void this.#reconcile();
   }
 
-  /** Asks the gateway again. */
+  /** Renews the mapping now, and returns its external address and port. Waits at most `waitMsMax` for the gateway. */
   async current(): Promise<Endpoint | undefined> {
     await Promise.race([this.#reconcile(), this.#context.clock.sleep(waitMsMax)]);
     return this.external;
   }
 
-  /** Removes the mapping. */
+  /** Removes the mapping from the gateway, and stops renewing it. */
   async end(): Promise<void> {
     this.#hasEnded = true;
     await this.current();
@@ -65,7 +69,10 @@ export class PortMapping implements Feature {
     ];
   }
 
-  /** Only hosts on the internet can test a mapping. */
+  /**
+   * Returns why the mapping seems not to work, judging by the connections with hosts on the internet. A host cannot
+   * test its own mapping, because many gateways do not forward connections from the LAN to their external address.
+   */
   #contradiction({ way, external }: Mapping): string | undefined {
     const { self, peers, port } = this.#context;
     const hostOf = (address: string) => parseHostPort(address, port)?.host ?? "";
@@ -85,7 +92,7 @@ export class PortMapping implements Feature {
     return undefined;
   }
 
-  /** Never fails. */
+  /** Creates or renews the mapping, or removes it after `end`. It never rejects: an error is kept in `#failure`. */
   readonly #reconcile = coalesced(async () => {
     const before = { line: this.statusLine(), failure: this.#failure };
     try {
@@ -113,8 +120,11 @@ export class PortMapping implements Feature {
     const way = await defaultWay(port);
     const last = this.#mapping;
     if (last?.way.gateway === way.gateway && last.way.local === way.local) {
-      // After a reboot the gateway may have another URL or protocol.
-      const renewed = await mapBoth(way, last.gateway, last.external.port).catch(() => undefined);
+      // If the renewal fails, discovery starts again below: after a reboot the gateway may have another URL or
+      // protocol.
+      const renewed = await mapBoth(way, last.gateway, last.external.port).catch(
+        fallBackTo(undefined, "port-mapping-is-requested-anew"),
+      );
       if (renewed) return renewed;
     }
     const nonce = store.get(nonceKey) ?? random.bytes(12);
@@ -125,7 +135,7 @@ export class PortMapping implements Feature {
 
 async function defaultWay(port: number): Promise<Way> {
   const routes = await listRoutes({ family: "IPv4", table: mainTable, prefixLength: 0 });
-  const gateway = routes.toSorted((a, b) => (a.metric ?? 0) - (b.metric ?? 0)).find((one) => one.gateway)?.gateway;
+  const gateway = routes.toSorted((a, b) => (a.metric ?? 0) - (b.metric ?? 0)).find((route) => route.gateway)?.gateway;
   const local = gateway && (await routeTo(gateway))?.source;
   if (!gateway || !local) throw new Error("this host has no IPv4 default gateway");
   return { gateway, local, port };

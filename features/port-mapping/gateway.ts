@@ -1,4 +1,4 @@
-/** The home router as all three protocols see it, and questions to it by UDP. */
+/** The interface to the home router that PCP, NAT-PMP and UPnP all implement, and their exchange of UDP requests. */
 
 import { createSocket } from "node:dgram";
 import type { Endpoint } from "../../base/address.ts";
@@ -6,27 +6,33 @@ import type { Endpoint } from "../../base/address.ts";
 export type Transport = "TCP" | "UDP";
 
 export interface Way {
-  /** IPv4 addresses of the home router, and of this host towards it. */
+  /** `gateway` is the home router's IPv4 address, and `local` is this host's source address towards it. */
   readonly gateway: string;
   readonly local: string;
-  /** This host's port. */
+  /** The port of this host to which the gateway should forward. */
   readonly port: number;
 }
 
-/** Errors have a message that continues "the gateway ...". */
+/** A client of one port mapping protocol. The messages of its errors complete the sentence "the gateway ...". */
 export interface Gateway {
   readonly protocol: "PCP" | "NAT-PMP" | "UPnP";
-  /** Creates or renews a mapping, perhaps of another port. The answer is unchecked. Undefined: the port is taken or not permitted. */
+  /**
+   * Creates or renews a mapping, and returns the external address and port as the gateway reports them, unvalidated.
+   * The port may differ from `externalPort`. Returns undefined if the port is taken or not permitted.
+   */
   map(transport: Transport, externalPort: number): Promise<Endpoint | undefined>;
   unmap(transport: Transport, externalPort: number): Promise<unknown>;
 }
 
-/** A mapping outlasts a crashed host by this time. */
+/** The lifetime that is requested for a mapping. After a crash of the host, the mapping remains at most this long. */
 export const leaseSeconds = 600;
 const repeatMs = 400;
 const timeoutMs = 2_000;
 
-/** Repeats the questions until a datagram of the gateway passes `isAnswer`. Undefined: none did. */
+/**
+ * Sends the UDP requests repeatedly, and returns the first datagram from the gateway that passes `isAnswer`. Returns
+ * undefined after a timeout or a socket error.
+ */
 export function ask(
   { gateway, local }: Way,
   questions: readonly { readonly bytes: Buffer | string; readonly host: string; readonly port: number }[],
@@ -35,7 +41,7 @@ export function ask(
   const socket = createSocket("udp4");
   const { promise, resolve } = Promise.withResolvers<Buffer | undefined>();
   const send = () => {
-    // A firewall may refuse one of the destinations.
+    // Errors of a send are ignored, because a firewall may refuse one destination and allow another.
     for (const { bytes, port, host } of questions) socket.send(bytes, port, host, () => {});
   };
   const timers = [setInterval(send, repeatMs), setTimeout(() => resolve(undefined), timeoutMs)];

@@ -1,4 +1,4 @@
-/** One external port for both TCP and UDP, by the first protocol that grants it. */
+/** Maps the same external port for TCP and UDP, with the first of PCP, NAT-PMP and UPnP that succeeds. */
 
 import { randomInt } from "node:crypto";
 import { cidrContains, type Endpoint, parseAddressWithPrefix } from "../../base/address.ts";
@@ -22,7 +22,10 @@ export function isPublicIpv4(host: string): boolean {
   return address !== undefined && !notPublic.some((network) => cidrContains(network, address));
 }
 
-/** @throws an error with the cause, for the user */
+/**
+ * Tries PCP, NAT-PMP and UPnP in this order. `nonce` identifies a PCP mapping.
+ * @throws an error whose message tells the user the cause
+ */
 export async function createMapping(way: Way, nonce: Uint8Array, wantedPort: number): Promise<Mapping> {
   let cause = "does not answer PCP, NAT-PMP or UPnP";
   for (const find of [findPcp, findNatPmp, findUpnp])
@@ -35,7 +38,10 @@ export async function createMapping(way: Way, nonce: Uint8Array, wantedPort: num
   throw new Error(`the gateway ${way.gateway} ${cause}`);
 }
 
-/** Also renews. @throws as `Gateway` */
+/**
+ * Creates or renews the TCP and UDP mappings of one external port. Tries random ports if `wantedPort` is refused.
+ * @throws an error whose message completes the sentence "the gateway ..."
+ */
 export async function mapBoth(way: Way, gateway: Gateway, wantedPort: number): Promise<Mapping> {
   for (let tried = 0; tried < portsTriedMax; tried++) {
     const external = await gateway.map("TCP", tried === 0 ? wantedPort : randomInt(20_000, 30_000));
@@ -45,7 +51,7 @@ export async function mapBoth(way: Way, gateway: Gateway, wantedPort: number): P
       isComplete = await mapUdpBeside(external, way, gateway);
       if (isComplete) return { way, gateway, external };
     } finally {
-      // Some gateways keep a mapping for ever.
+      // Remove an unused TCP mapping, because some gateways never let a mapping expire.
       if (!isComplete)
         await gateway.unmap("TCP", external.port).catch(() => ignoreError("unused-port-mapping-remains"));
     }
@@ -53,13 +59,17 @@ export async function mapBoth(way: Way, gateway: Gateway, wantedPort: number): P
   throw new Error(`refused ${portsTriedMax} ports as taken or not permitted`);
 }
 
-/** False: UDP cannot have the port that TCP got. @throws as `Gateway` */
+/**
+ * Maps UDP at the external port that TCP got. Returns false if that port is unavailable or unsuitable.
+ * @throws an error whose message completes the sentence "the gateway ..."
+ */
 async function mapUdpBeside({ host, port }: Endpoint, way: Way, gateway: Gateway): Promise<boolean> {
   if (!isPublicIpv4(host) || port === 0)
     throw new Error(
       `reports ${host.slice(0, 40)}:${port}, which is not a public address: it may be behind another NAT`,
     );
-  // Gateways like to offer the next port, but peers let only VXLAN leave for the two after weave's own.
+  // Gateways often offer the next higher port. The two ports after weave's own are unsuitable: other hosts let only
+  // VXLAN packets out to these port numbers, so their other packets would never reach the mapping.
   if ([1, 2].includes(port - way.port)) return false;
   const udp = await gateway.map("UDP", port);
   if (udp && udp.port !== port)

@@ -1,4 +1,7 @@
-/** PCP (RFC 6887) and its predecessor NAT-PMP (RFC 6886), which share a port. Both begin with version, opcode and result. */
+/**
+ * Clients of PCP (RFC 6887) and its predecessor NAT-PMP (RFC 6886), which share a UDP port. In both protocols a
+ * response begins with version, opcode and result code.
+ */
 import { ask, type Gateway, leaseSeconds, type Transport, type Way } from "./gateway.ts";
 
 const serverPort = 5351;
@@ -24,7 +27,10 @@ function succeeded(answer: Buffer | undefined, length: number): Buffer {
 
 const ipv4At = (bytes: Buffer, offset: number) => bytes.subarray(offset, offset + 4).join(".");
 
-/** `nonce`: 12 bytes; only the same ones change a mapping. Undefined: the gateway has no PCP. */
+/**
+ * Returns a PCP client, or undefined if the gateway does not answer PCP. `nonce` has 12 bytes. The gateway lets only
+ * requests with the same nonce change a mapping.
+ */
 export async function findPcp(way: Way, nonce: Uint8Array): Promise<Gateway | undefined> {
   const announce = Buffer.alloc(pcpHeaderBytes);
   announce[0] = pcpVersion;
@@ -32,12 +38,12 @@ export async function findPcp(way: Way, nonce: Uint8Array): Promise<Gateway | un
   if ((await exchange(way, announce))?.[0] !== pcpVersion) return undefined;
   const map = async (transport: Transport, externalPort: number, seconds = leaseSeconds) => {
     const request = Buffer.concat([announce, nonce], pcpMapBytes);
-    request[1] = 1; // MAP
+    request[1] = 1; // The opcode MAP.
     request.writeUInt32BE(seconds, 4);
     request[36] = transport === "TCP" ? 6 : 17;
     request.writeUInt16BE(way.port, 40);
     request.writeUInt16BE(externalPort, 42);
-    request.writeUInt16BE(0xffff, 54); // any IPv4 address
+    request.writeUInt16BE(0xffff, 54); // The suggested external address ::ffff:0.0.0.0 means any IPv4 address.
     const hasNonce = (bytes: Buffer) => bytes.subarray(pcpHeaderBytes, 36).equals(nonce);
     const answer = succeeded(await exchange(way, request, hasNonce), pcpMapBytes);
     return { host: ipv4At(answer, 56), port: answer.readUInt16BE(42) };
@@ -45,7 +51,7 @@ export async function findPcp(way: Way, nonce: Uint8Array): Promise<Gateway | un
   return { protocol: "PCP", map, unmap: (transport) => map(transport, 0, 0) };
 }
 
-/** Undefined: the gateway has no NAT-PMP. */
+/** Returns a NAT-PMP client, or undefined if the gateway does not answer NAT-PMP. */
 export async function findNatPmp(way: Way): Promise<Gateway | undefined> {
   const askAddress = () => exchange(way, Buffer.alloc(2));
   if ((await askAddress())?.[0] !== 0) return undefined;

@@ -1,4 +1,7 @@
-/** UPnP's Internet Gateway Device, versions 1 and 2. Requests go only to the gateway's own address, and follow no redirect. */
+/**
+ * A client of UPnP's Internet Gateway Device, versions 1 and 2. HTTP requests go only to the gateway's own address, and
+ * follow no redirects.
+ */
 import { type IncomingMessage, request } from "node:http";
 import { wholeText } from "../../base/streams.ts";
 import { ask, type Gateway, leaseSeconds, type Transport, type Way } from "./gateway.ts";
@@ -9,18 +12,21 @@ const timeoutMs = 4_000;
 const serviceTypes = /^urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:[12]$/;
 const faults = { notAuthorized: 606, portTaken: 718, onlyPermanent: 725 };
 
-/** Undefined: the gateway has no UPnP. */
+/**
+ * Discovers the gateway by SSDP and returns a UPnP client, or undefined if the gateway does not answer.
+ * @throws an error whose message completes the sentence "the gateway ..."
+ */
 export async function findUpnp(way: Way): Promise<Gateway | undefined> {
   const device = "urn:schemas-upnp-org:device:InternetGatewayDevice:1";
   const bytes = `M-SEARCH * HTTP/1.1\r\nHOST: ${ssdp.host}:${ssdp.port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${device}\r\n\r\n`;
-  // The unicast question also opens this host's firewall for the answer to the multicast one.
+  // The unicast search also opens this host's stateful firewall for the response to the multicast search.
   const questions = [way.gateway, ssdp.host].map((host) => ({ bytes, host, port: ssdp.port }));
   const found = await ask(way, questions, (answer) => answer.includes("InternetGatewayDevice"));
   if (!found) return undefined;
   const location = urlOn(way, /^location: *(\S+)/im.exec(found.toString())?.[1]);
   const { text } = await fetchText(location);
-  const services = text.split("<service>").filter((one) => serviceTypes.test(field(one, "serviceType") ?? ""));
-  // A DSL router lists both kinds of connection, and uses one.
+  const services = text.split("<service>").filter((service) => serviceTypes.test(field(service, "serviceType") ?? ""));
+  // A DSL router lists both an IP and a PPP connection. Take the service that has an external address.
   for (const service of services.slice(0, 3)) {
     const url = urlOn(way, field(service, "controlURL"), field(text, "URLBase") || location.href);
     const call = callerOf(url, field(service, "serviceType") ?? "");
@@ -29,7 +35,9 @@ export async function findUpnp(way: Way): Promise<Gateway | undefined> {
   throw new Error(services.length > 0 ? "has no public address" : "sent a description without port mapping");
 }
 
-/** `fault` is 0 after success. */
+/**
+ * Calls a SOAP action of the gateway. `fault` is 0 on success, and otherwise the UPnP error code or the HTTP status.
+ */
 type Call = (
   action: string,
   values: Readonly<Record<string, string | number>>,
@@ -54,7 +62,8 @@ function gatewayOf(way: Way, call: Call): Gateway {
         call("AddPortMapping", { ...keyOf(transport, port), ...inside, leaseDuration });
       const first = await add(leaseSeconds);
       const { fault } = first.fault === faults.onlyPermanent ? await add(0) : first;
-      // A gateway may report a renewal as a conflict. Another port each time would fill its table, and break tokens.
+      // A gateway may report the renewal of our own mapping as a conflict. Choosing another port each time would fill
+      // the gateway's table, and break invitation tokens, which contain the port.
       if (fault === faults.portTaken && (await isOurs(transport, port))) return { host, port };
       if (fault === faults.portTaken || fault === faults.notAuthorized) return undefined;
       if (fault !== 0) throw new Error(`refused the mapping with code ${fault}`);

@@ -1,6 +1,7 @@
 /**
- * Binds a published port to the host of its container (decision 0162). Any member can give a container any name, so a port that followed
- * the name alone would go to another member while its container restarts.
+ * Binds a published port to the host of its container (features/publish/README.md#moving-a-port-or-a-flow). Any member
+ * can give a container any name. So a port that followed the name alone could go to another member while its container
+ * restarts.
  */
 import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -27,17 +28,21 @@ export function hasName(entry: DirectoryEntry | undefined, service: Service, dom
   return entry.names.some(({ name }) => name === wanted);
 }
 
-/** The hosts for which an admin approved the name, or else all hosts that run a container with it. O(directory). */
+/**
+ * Returns the hosts that claim the service's name: those for which an admin approved it, or, without an approval, all
+ * hosts that run a container with that name. Takes O(directory entries).
+ */
 export function claimantsOf({ directory, names, domain }: BindingDeps, service: Service): readonly PeerKey[] {
   const name = nameFor(service.name, domain);
   const records = names.seenFrom([numberOf(service.network)]).named(name) ?? [];
   const approved = records.filter((record) => record.level === "approved" && record.name === name);
-  const holders = approved.length > 0 ? approved : directory.all().filter((entry) => hasName(entry, service, domain));
-  return [...new Set(holders.map(({ host }) => host))];
+  const claims = approved.length > 0 ? approved : directory.all().filter((entry) => hasName(entry, service, domain));
+  return [...new Set(claims.map(({ host }) => host))];
 }
 
 /**
- * The host to which `weave publish add` binds a port if the user names none. `old`: the publication that it replaces.
+ * Returns the host to which `weave publish add` binds a port if the user names none. `old` is the publication that the
+ * command replaces, if there is one.
  * @throws PUBLISH_REFUSED unless exactly one host is possible
  */
 export function firstHostOf(deps: BindingDeps, service: Service, old: Publication | undefined): PeerKey {
@@ -52,13 +57,17 @@ export function firstHostOf(deps: BindingDeps, service: Service, old: Publicatio
   throw apiError("PUBLISH_REFUSED", `${reason}. Choose its host with --host, or allow every host with --may-move`);
 }
 
-/** Completes the sentence "the port ...". Undefined: no other host claims the name of a bound port. O(directory). */
+/**
+ * Returns a warning if another host claims the container name of a bound port, and otherwise undefined. The text
+ * completes the sentence "the port ...". Takes O(directory entries).
+ */
 export function rivalsWarning(deps: BindingDeps, publication: Publication): string | undefined {
   const { boundTo, name } = publication;
   if (boundTo === null) return undefined;
   const rivals = claimantsOf(deps, publication).filter((host) => host !== boundTo);
   if (rivals.length === 0) return undefined;
-  const [own, others] = [hostNameOf(deps, boundTo), hostNames(deps, rivals)];
+  const own = hostNameOf(deps, boundTo);
+  const others = hostNames(deps, rivals);
   return [
     `stays with ${own}, but the name ${name} is claimed by ${others.join(", ")}.`,
     `To move the port, run ${addCommand(publication)} --host ${others[0]}.`,
@@ -66,7 +75,7 @@ export function rivalsWarning(deps: BindingDeps, publication: Publication): stri
   ].join(" ");
 }
 
-/** The key stands in for the name of a host that has left the mesh. */
+/** Returns the host's name, or its key if the host has left the mesh. */
 export function hostNameOf({ host }: Pick<BindingDeps, "host">, key: PeerKey): string {
   return host(key)?.name || key;
 }

@@ -1,43 +1,52 @@
 /**
- * Finds the published ports of this host's containers at which no program listens, and tells the publishing hosts through the host's
- * record. It reads the container's list of sockets, because a test connection would reach the server's log and could get the host banned.
+ * Finds the published ports of this host's containers at which no program listens, and tells the publishing hosts
+ * through the host's gossiped record. It reads the container's list of sockets. A test connection would appear in the
+ * server's log, and could make the server ban this host.
  */
+import { isDeepStrictEqual } from "node:util";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
-import { sandboxOf } from "../../host/attachment.ts";
-import { listeningPortsIn } from "../../host/port-holder.ts";
+import { sandboxOf } from "../../host/containers/attachment.ts";
+import { listeningPortsIn } from "../../host/underlay/port-holder.ts";
 import { containerKernel } from "../containers/container-kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { type Ports, portsText, type Service } from "./ports.ts";
 import { type ReturnRoutesDeps, serves } from "./return-routes.ts";
 
-/** A server opens its ports soon after its start, so the pause between checks begins short, and doubles while nothing changes. */
+/**
+ * The pause between two checks of a container. A server opens its ports soon after it starts, so the pause begins
+ * short, and doubles while the result stays the same.
+ */
 export const pauseMs = { least: 1_000, most: 30_000 };
 
 interface Check {
-  /** The ports that were checked, and the closed ones among them, each as one text. */
-  readonly ports: string;
-  readonly closed: string;
+  /** The ports that were checked, each as `portsText` formats it. */
+  readonly ports: readonly string[];
+  /** Those of `ports` at which no program listened. */
+  readonly closed: readonly string[];
   readonly at: Millis;
   readonly pauseMs: Millis;
 }
 
 export class ClosedPorts {
   readonly #deps: ReturnRoutesDeps;
-  /** By the name of the container's interface on the host. */
+  /** The last check of each container, by the name of the container's interface on the host. */
   #checks = new Map<string, Check>();
 
   constructor(deps: ReturnRoutesDeps) {
     this.#deps = deps;
   }
 
-  /** Whether a container that was checked before is due again. */
+  /** Whether the pause of any container has elapsed, so that `check` should run again. */
   get isDue(): boolean {
     const now = this.#deps.clock.now();
     return [...this.#checks.values()].some((check) => now >= check.at + check.pauseMs);
   }
 
-  /** Checks the containers that are new or due. `services`: all that this host or another one may publish. Calls must not overlap. */
+  /**
+   * Checks the containers that are new or whose pause has elapsed. `services` lists everything that this host or
+   * another host may publish. Calls must not overlap.
+   */
   async check(services: readonly Service[]): Promise<void> {
     if (services.length + this.#checks.size === 0) return;
     const { table, domain, record } = this.#deps;
@@ -51,27 +60,29 @@ export class ClosedPorts {
   }
 
   async #checkIfDue(row: EndpointRow, ports: readonly Ports[]): Promise<Check> {
-    const [now, last, text] = [
-      this.#deps.clock.now(),
-      this.#checks.get(row.hostInterface),
-      ports.map(portsText).join(),
-    ];
-    if (last?.ports === text && now < last.at + last.pauseMs) return last;
+    const now = this.#deps.clock.now();
+    const last = this.#checks.get(row.hostInterface);
+    const checked = ports.map(portsText);
+    const hasSamePorts = last !== undefined && isDeepStrictEqual(last.ports, checked);
+    if (hasSamePorts && now < last.at + last.pauseMs) return last;
     const closed = await this.#closedAmong(row, ports);
     this.#deps.record.annotate(row.hostInterface, { closedPorts: closed.length > 0 ? closed : undefined });
-    const isSame = last?.ports === text && last.closed === closed.join();
+    const isSame = hasSamePorts && isDeepStrictEqual(last.closed, closed);
     const pause = isSame ? Math.min(pauseMs.most, 2 * last.pauseMs) : pauseMs.least;
-    return { ports: text, closed: closed.join(), at: now, pauseMs: pause };
+    return { ports: checked, closed, at: now, pauseMs: pause };
   }
 
-  /** A range is closed only if all its ports are. Empty if the sockets cannot be read, for example because the container has ended. */
+  /**
+   * Returns the port ranges in which the container listens on no port at all. Returns none if its sockets cannot be
+   * read, for example because the container has stopped.
+   */
   async #closedAmong(row: EndpointRow, ports: readonly Ports[]): Promise<readonly string[]> {
     try {
       const key = sandboxOf(row);
       const namespace =
         (key === undefined ? undefined : await containerKernel.namespaceOfSandbox(key)) ??
         (await containerKernel.namespaceAt(row.inside?.netns ?? ""));
-      // The path may name a process that has ended, and whose id another one has now.
+      // The namespace's path may name a process that has exited, and whose PID another process has now.
       if (namespace === undefined || namespace.identity !== row.inside?.identity) return [];
       const listening = await listeningPortsIn(namespace.netns);
       const isOpen = ({ protocol, first, last }: Ports) =>

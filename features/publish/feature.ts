@@ -1,4 +1,6 @@
-/** `weave publish`: a host forwards its ports to containers on any host (decision 0134). */
+/**
+ * `weave publish`: a host forwards its ports to containers on any host (features/publish/README.md#published-ports).
+ */
 import type { PublicationView } from "../../api/publish.ts";
 import { event } from "../../base/machine.ts";
 import { coalesced } from "../../host/serialize.ts";
@@ -12,7 +14,9 @@ import { type Publication, portsText } from "./ports.ts";
 import { Publisher } from "./publisher.ts";
 import { ReturnRoutes, type ReturnRoutesDeps } from "./return-routes.ts";
 
-/** `returnRoutes` is a feature of its own, because it begins earlier. */
+/**
+ * Creates the feature. The router registers its `returnRoutes` as a separate feature, because that must begin earlier.
+ */
 export function publishFeature(deps: ReturnRoutesDeps): Feature & {
   readonly returnRoutes: ReturnRoutes;
   readonly publications: () => readonly PublicationView[];
@@ -28,7 +32,8 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & {
   const apply = coalesced(async () => {
     if (!isRunning) return;
     await publisher.reconcile();
-    // Before the return routes, for which `weave publish add` waits, so that it can report a closed port.
+    // Check for listening programs before writing the return routes. `weave publish add` waits for these routes, so by
+    // then it also knows whether the port is closed.
     if (isRunning) await checkPorts();
     if (isRunning) await returnRoutes.refresh();
     warnings = [];
@@ -69,9 +74,12 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & {
       isRunning = false;
       health.watch([]);
     },
-    update: (names) => void (publisher.approved.update(names).length > 0 && reconcile()),
+    update(names) {
+      if (publisher.approved.update(names).length > 0) void reconcile();
+    },
     presentChanged: () => void reconcile(),
-    statusLine: () => publisher.all.map((one) => `${portsText(one.hostPorts)} to ${one.name}`).join(", ") || undefined,
+    statusLine: () =>
+      publisher.all.map(({ hostPorts, name }) => `${portsText(hostPorts)} to ${name}`).join(", ") || undefined,
     warningKind: "networks",
     warnings: () => [...warnings, ...portWarnings()],
   };

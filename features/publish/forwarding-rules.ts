@@ -1,8 +1,11 @@
-/** The rules of the publishing host. features/containers/ingress-rules.ts admits what they translate. Pure. */
+/**
+ * The NAT rules of the publishing host. features/containers/ingress-rules.ts admits the connections that these rules
+ * translate. Pure.
+ */
 import { type IpFamily, ipFamilies, publicIpv6 } from "../../base/ip.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { anyBridge } from "../../host/devices/network-devices.ts";
 import { sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
-import { anyBridge } from "../../host/network-devices.ts";
 import {
   drop,
   hairpin,
@@ -19,19 +22,25 @@ import {
 import type { Ports, Publication } from "./ports.ts";
 
 export interface Clients {
-  /** The IPv4 networks that containers do not answer through this host. */
+  /** The IPv4 networks that containers' return routes leave out. Replies to clients there would bypass this host. */
   readonly excluded: readonly string[];
-  /** The containers that may leave the mesh through this host, each as a bridge and an IPv4 address or network. They do not overlap. */
+  /**
+   * The containers that use this host as their gateway out of the mesh, each as a bridge and an IPv4 address or
+   * network. The entries do not overlap.
+   */
   readonly ofGateway: readonly (readonly [bridge: string, source: string])[];
 }
 
 export const publishTable = sectionOf("inet", "publish");
-/** The bridges of Docker and podman, with `docker_gwbridge`, by which the mesh's containers leave. */
+/**
+ * The bridges of Docker and podman. They include `docker_gwbridge`, through which the mesh's containers reach the
+ * outside.
+ */
 const containerBridges = ["docker*", "br-*", "podman*"];
 const gatewayClients: NamedSet = { name: "gateway_clients", key: ["ifname", "ipv4_addr"], flags: ["interval"] };
 
 export const headerOf = { IPv4: "ip", IPv6: "ip6" } as const;
-/** No port is published at the host's loopback and link-local addresses. */
+/** Matches the destinations at which ports are published: not the host's loopback and link-local addresses. */
 const isToPublishable: Readonly<Record<IpFamily, Rule>> = {
   IPv4: [linkLocalAddress, "127.0.0.0/8"].map((addresses) => match("ip daddr", "!=", addresses)),
   IPv6: [match("ip6 daddr", "==", { from: "2000::", to: "fe00::" })],
@@ -59,28 +68,32 @@ function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGatew
   const target = family === "IPv4" ? publication.target : publication.targetIpv6;
   const { isFromPublic, isToPublic, wasToPublic } = publicMatches(family, excluded);
   const toPorts = [
-    // The port comes first, so that the host's other traffic takes the early exit (decision 0152).
+    // Match the port first, so that the host's other traffic fails the first match and skips all rules (decision 0152).
     ...hasPorts("th dport", hostPorts).toReversed(),
     ...isToPublishable[family],
     match("fib daddr type", "==", "local"),
   ];
   const ofClient = [...toPorts, ...(publication.masquerade ? [] : isFromPublic)];
-  // The container may be on another host. With one packet in the name of a machine in this host's LAN, its "replies" would reach that machine.
+  // Reverse-path check. The container may be on another host. Without the check, one packet with the forged source of a
+  // machine in this host's LAN would let the container send "replies" to that machine.
   const hasReturnRoute = match("fib saddr . iif oif", "!=", 0);
   const fromOutside = [...ofClient, match("iifname", "!=", anyBridge), hasReturnRoute];
-  // The kernel answers the host's own programs, and a server may listen at a loopback address.
+  // New connections that were not translated are refused, except on `lo`: the kernel answers the host's own programs
+  // itself, and a local server may listen at a loopback address.
   const isLeftOver = [...toPorts, match("ct state", "==", "new"), match("iifname", "!=", "lo")];
-  // An IPv6 client should try IPv4 at once, but may take ICMP for a passing error. IPv4 keeps ICMP, because with br_netfilter a reset
-  // does not reach this host's containers.
+  // An IPv6 client gets a TCP reset, so that it tries IPv4 at once; it might treat an ICMP error as temporary. IPv4
+  // clients get ICMP, because with br_netfilter a reset does not reach this host's containers.
   const refuse = ports.protocol === "tcp" && family === "IPv6" ? resetTcp : refusePort;
   const refused = [[...isLeftOver, match("ct status", "!=", "dnat"), refuse(target ? "private_client" : "no_gateway")]];
   const untranslated = { arriving: [], sent: [], leaving: [], refused };
-  // Without the drop the kernel would track a flow to the host itself, which a later container never gets.
+  // While the port has no container, packets are dropped. Otherwise conntrack would record a flow to the host itself,
+  // and that flow would never be translated to a container that starts later.
   if (publication.target === undefined) return { ...untranslated, arriving: [[...fromOutside, drop("no_gateway")]] };
   if (target === undefined) return untranslated;
 
   const translate = translateTo(target, ports.last > ports.first ? undefined : ports.first);
-  // They get the public address that they called, as from a NAT. A bridge that has this address is the host's uplink.
+  // Hairpinning: local containers reach the port at the host's public address, as they would behind a NAT. If the
+  // packet's destination is an address of the bridge itself, that bridge is the host's uplink, and is excluded.
   const ofContainers = containerBridges.map((bridge) => [
     ...toPorts,
     match("iifname", "==", bridge),
@@ -110,7 +123,7 @@ function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGatew
 
 export function forwardingTable(all: readonly Publication[], clients: Clients): TableSpec {
   const parts = all.flatMap((publication) => ipFamilies.map((family) => rulesOf(publication, family, clients)));
-  const rulesFor = (part: keyof (typeof parts)[number]) => parts.flatMap((one) => one[part]);
+  const rulesFor = (part: keyof (typeof parts)[number]) => parts.flatMap((rules) => rules[part]);
   const chains = stageChains({
     dnat_ports: rulesFor("arriving"),
     output_dnat_ports: rulesFor("sent"),
@@ -120,7 +133,11 @@ export function forwardingTable(all: readonly Publication[], clients: Clients): 
   return { ...publishTable, sets: [setOf(gatewayClients, clients.ofGateway)], chains };
 }
 
-/** Each matches both directions of the connections to one published port. A gateway's client may be on another network than the target. */
+/**
+ * Returns a match for each published port that covers both directions of its connections. These connections are exempt
+ * from the isolation of networks, because a container that uses this host as its gateway may be on another network than
+ * the port's container.
+ */
 export function publishedConnections(all: readonly Publication[], { excluded, ofGateway }: Clients): readonly Rule[] {
   if (ofGateway.length === 0) return [];
   return all.flatMap(({ target, hostPorts }) =>

@@ -1,6 +1,7 @@
 /**
- * Finds the publishing hosts that have failed, so that their UDP flows may move to another one (decision 0162). A host counts as failed
- * only if the datapath has no working path to it. The datapath's heartbeats are authenticated from end to end, and need no router.
+ * Finds the publishing hosts that have failed, so that their UDP flows may move to another one
+ * (features/publish/README.md#moving-a-port-or-a-flow). A host counts as failed only if the datapath has no working
+ * path to it. The datapath's heartbeats are authenticated from end to end, and need no router.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
@@ -12,9 +13,15 @@ type HealthDeps = Pick<FeatureContext, "self" | "clock"> & {
 };
 
 const roundMs: Millis = 500;
-/** The datapath needs about 2 s to replace a dead path by a relay. It is a count, so that a stalled router blames no host. */
+/**
+ * A host has failed after more than this many rounds without a path. The datapath needs about 2 s to replace a dead
+ * path with a relay. Rounds are counted instead of time, so that a stalled router declares no host failed.
+ */
 const silentRoundsMax = 5;
-/** A router that has just started knows no peers, although their packets pass. */
+/**
+ * For this time after the router's start, an unknown peer does not count as silent. A new router knows no peers yet,
+ * although their packets still pass.
+ */
 const startMs: Millis = 30_000;
 
 export class GatewayHealth {
@@ -25,14 +32,14 @@ export class GatewayHealth {
   #silentRounds = new Map<PeerKey, number>();
   #cancelRound: (() => void) | undefined;
 
-  /** `changed` is called when a watched host has failed or is back. */
+  /** `changed` is called when a watched host has failed or has recovered. */
   constructor(deps: HealthDeps, changed: () => void) {
     this.#deps = deps;
     this.#changed = changed;
     this.#startedAt = deps.clock.now();
   }
 
-  /** Replaces the watched hosts. Without any there is no timer. */
+  /** Replaces the set of watched hosts. An empty list stops the timer. */
   watch(hosts: readonly PeerKey[]): void {
     const others = hosts.filter((host) => host !== this.#deps.self);
     this.#silentRounds = new Map(others.map((host) => [host, this.#silentRounds.get(host) ?? 0]));
@@ -43,7 +50,7 @@ export class GatewayHealth {
     }
   }
 
-  /** False for a host that is not watched. */
+  /** Whether the datapath has had no path to the host for about 3 s. Always false for a host that is not watched. */
   hasFailed(host: PeerKey): boolean {
     return (this.#silentRounds.get(host) ?? 0) > silentRoundsMax;
   }
@@ -64,7 +71,10 @@ export class GatewayHealth {
   }
 }
 
-/** An idle path counts, because the container's first response to a client makes the datapath test it. */
+/**
+ * Whether the datapath has a usable path to the peer. An idle path counts as usable, because the container's first
+ * response to a client makes the datapath test that path.
+ */
 function hasPath({ candidates }: Pick<DatapathPeerStatus, "candidates">): boolean {
   return candidates.some(({ state, isSilent }) => ["in-use", "ready", "idle"].includes(state) && !isSilent);
 }

@@ -5,7 +5,7 @@ import type { PublicationView } from "../../api/publish.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { listeningPorts } from "../../host/port-holder.ts";
+import { listeningPorts } from "../../host/underlay/port-holder.ts";
 import { invalid, nameFor } from "../containers/dns-name.ts";
 import { numberOf } from "../networks/network.ts";
 import { firstHostOf, rivalsWarning } from "./binding.ts";
@@ -21,9 +21,12 @@ import {
 } from "./ports.ts";
 import type { PublishDeps, Publisher } from "./publisher.ts";
 
-/** As Docker and podman allow it. */
+/** The syntax of container names that Docker and podman allow. */
 const containerName = /^\w[\w.-]*$/;
-/** How long `weave publish add` waits for news from the container's host, so that the port usually works when it returns. */
+/**
+ * How long `weave publish add` waits for the container's host to report the container or its return route, so that the
+ * port usually works when the command returns.
+ */
 const newsMsMax = 2_000;
 const pollMs = 50;
 
@@ -60,51 +63,58 @@ function viewOf(
     mayMove: boundTo === null,
     target,
     host: boundTo === null ? deps.directory.at(target ?? "")?.hostName : deps.host(boundTo)?.name,
-    // The router does not warn about a closed port, because a runtime with its own kernel, such as gVisor, hides its sockets.
+    // A closed port is shown here, but causes no warning in `weave status`. It may be a false alarm, because a runtime
+    // with its own kernel, such as gVisor, hides its sockets.
     problem: problem ?? publisher.whyClosed(publication),
     whyIpv4Only: publisher.whyIpv4Only(publication),
     warning: rivalsWarning(deps, publication),
   };
 }
 
-/** The value of `Publication.boundTo` that the user gave. Undefined: the user gave none. @throws PUBLISH_INVALID, PEER_UNKNOWN */
+/**
+ * Converts `--host` and `--may-move` to a value of `Publication.boundTo`. Returns undefined if the user gave neither.
+ * @throws PUBLISH_INVALID, PEER_UNKNOWN
+ */
 function requestedHost(deps: PublishDeps, host: string | undefined, mayMove: boolean): PeerKey | null | undefined {
   if (host === undefined) return mayMove ? null : undefined;
   if (!mayMove) return deps.peerKeyOf(host);
   throw apiError("PUBLISH_INVALID", "--host keeps the port on one host, and --may-move does not. Use only one of them");
 }
 
-function refusalOf(deps: PublishDeps, publisher: Publisher, one: Service & Pick<Publication, "hostPorts">) {
+function refusalOf(deps: PublishDeps, publisher: Publisher, wanted: Service & Pick<Publication, "hostPorts">) {
   if (deps.isNode) return "a Kubernetes node publishes ports by a Service. Use a host outside the cluster";
   if (deps.ipam().mode === "routed") return "a routed mesh has no gateways. Run a proxy with docker run -p";
-  if (!deps.mayUseNetwork(deps.self, numberOf(one.network)))
-    return `this host is confined to other networks than ${one.network}. weave host ls lists them`;
-  const used = publisher.usedAmong(one.hostPorts, listeningPorts());
-  return used && `${used}. Choose another port of this host, as in HOST_PORT:${one.ports.first}`;
+  if (!deps.mayUseNetwork(deps.self, numberOf(wanted.network)))
+    return `this host is confined to other networks than ${wanted.network}. weave host ls lists them`;
+  const used = publisher.usedAmong(wanted.hostPorts, listeningPorts());
+  return used && `${used}. Choose another port of this host, as in HOST_PORT:${wanted.ports.first}`;
 }
 
 export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: () => Promise<void>) {
   const mayUse = ({ network }: Service) => deps.mayUseNetwork(deps.self, numberOf(network));
   const publishedAt = (ports: Publication["ports"]) => publisher.all.find(({ hostPorts }) => overlap(hostPorts, ports));
 
-  /** Undefined withdraws the approval. @throws NOT_AN_ADMIN, PUBLISH_UNKNOWN */
+  /** Writes an approval, or withdraws it if `value` is undefined. @throws NOT_AN_ADMIN, PUBLISH_UNKNOWN */
   async function approve(host: PeerKey, service: Service, value: object | undefined) {
     const key = { host, id: idOf(service) };
     if (value || publisher.approved.wasEverSet(key)) return { changed: await publisher.approved.change(key, value) };
     throw apiError("PUBLISH_UNKNOWN", "that host never had this approval. weave publish ls lists the approvals");
   }
 
-  /** Replaces or removes the publication at these ports. An admin's approvals for itself follow. */
+  /**
+   * Replaces the publication at these host ports with `added`, or removes it. If this host is an admin, it also writes
+   * or withdraws its own approval.
+   */
   async function change(ports: Publication["ports"], added?: Publication) {
     const old = publishedAt(ports);
     if (old && portsText(old.hostPorts) !== portsText(ports)) throw takenBy(old);
     if (old && added && (old.name !== added.name || old.network !== added.network)) throw takenBy(old);
-    const others = publisher.all.filter((one) => one !== old);
+    const others = publisher.all.filter((publication) => publication !== old);
     let changed = publisher.replace(added ? [...others, { ...added, target: old?.target }] : others);
-    for (const one of [old ?? [], added ?? []].flat()) {
-      const isNeeded = publisher.all.some((other) => !other.masquerade && idOf(other) === idOf(one));
-      if (!deps.isAdmin(deps.self) || one.masquerade) continue;
-      const approval = await approve(deps.self, one, isNeeded ? {} : undefined).catch(ignoring("PUBLISH_UNKNOWN"));
+    for (const service of [old, added].filter((publication) => publication !== undefined)) {
+      const isNeeded = publisher.all.some((stored) => !stored.masquerade && idOf(stored) === idOf(service));
+      if (!deps.isAdmin(deps.self) || service.masquerade) continue;
+      const approval = await approve(deps.self, service, isNeeded ? {} : undefined).catch(ignoring("PUBLISH_UNKNOWN"));
       if (approval?.changed) changed = true;
     }
     await apply();
@@ -113,10 +123,13 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
 
   return {
     "GET /v1/published": () => {
-      const approvals = approvalsAmong(publisher.approved).flatMap((one) => {
-        const { name = one.host, state } = deps.members().hosts.find(({ peer }) => peer === one.host) ?? {};
-        // A new host may have an ejected host's name, but never its approvals.
-        return mayUse(one) && state !== "ejected" ? { ...one, ports: portsText(one.ports), host: name } : [];
+      const approvals = approvalsAmong(publisher.approved).flatMap((approval) => {
+        const { name = approval.host, state } = deps.members().hosts.find(({ peer }) => peer === approval.host) ?? {};
+        // Hide an ejected host's approvals. A new host may have the same name, and would seem to have these approvals,
+        // although it never inherits them.
+        return mayUse(approval) && state !== "ejected"
+          ? { ...approval, ports: portsText(approval.ports), host: name }
+          : [];
       });
       return {
         published: publicationViews(deps, publisher),
@@ -129,7 +142,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       const host = requestedHost(deps, request.host, request.mayMove);
       const reason = refusalOf(deps, publisher, added);
       if (reason) throw apiError("PUBLISH_REFUSED", `cannot publish ${portsText(added.hostPorts)}: ${reason}`);
-      // A mistyped name would keep the port, for whichever member takes that name.
+      // Refuse an unknown name: with a mistyped name, the port would go to whichever member later takes that name.
       const isUnknown = () => !request.mayBeAbsent && !publishedAt(added.hostPorts) && !publisher.knows(added);
       await waitWhile(isUnknown);
       if (isUnknown()) {
@@ -145,19 +158,21 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
     },
     "DELETE /v1/published": ({ ports }) => {
       const { hostPorts } = parsePorts(ports);
-      // Without this, a forgotten /udp would succeed and leave the port open.
+      // If the user forgot the suffix /udp, fail. Otherwise the command would succeed and leave the UDP port open.
       const udp = !ports.includes("/") && !publishedAt(hostPorts) && publishedAt({ ...hostPorts, protocol: "udp" });
       if (udp) throw takenBy(udp);
       return change(hostPorts);
     },
     "PUT /v1/published/approvals": (request) => {
-      const [host, service] = [deps.peerKeyOf(request.host), serviceOf(deps, request)];
+      const host = deps.peerKeyOf(request.host);
+      const service = serviceOf(deps, request);
       if (!isConfinedFrom(deps, host, service)) return approve(host, service, {});
       const text = `${request.host} is confined to other networks than ${service.network}. weave host confine changes that`;
       throw apiError("PUBLISH_REFUSED", text);
     },
     "DELETE /v1/published/approvals": async (request) => {
-      const [host, service] = [deps.peerKeyOf(request.host), serviceOf(deps, request)];
+      const host = deps.peerKeyOf(request.host);
+      const service = serviceOf(deps, request);
       const answer = await approve(host, service, undefined);
       const [range] = publisher.approvalsOf(host, service);
       if (!range) return answer;
@@ -169,7 +184,10 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
   } satisfies Partial<Handlers>;
 }
 
-/** False for a host that is not a member: the shared values refuse it, and say why. */
+/**
+ * Whether the host is a member that may not use the service's network. False for a host that is not a member: writing
+ * its approval then fails with a more specific error.
+ */
 function isConfinedFrom(deps: PublishDeps, host: PeerKey, { network }: Service): boolean {
   const isMember = deps.members().hosts.some(({ peer, state }) => peer === host && state !== "ejected");
   return isMember && !deps.mayUseNetwork(host, numberOf(network));
@@ -177,5 +195,8 @@ function isConfinedFrom(deps: PublishDeps, host: PeerKey, { network }: Service):
 
 function takenBy({ hostPorts, name }: Publication): Error {
   const ports = portsText(hostPorts);
-  return apiError("PUBLISH_REFUSED", `this host publishes ${ports} for ${name}. weave publish rm ${ports} ends that`);
+  return apiError(
+    "PUBLISH_REFUSED",
+    `this host publishes ${ports} for ${name}. To remove it, run weave publish rm ${ports}`,
+  );
 }

@@ -1,25 +1,31 @@
 /** Published ports as users write them, and the approvals that let a host publish them. Pure. */
 import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
-import { type Parsed, wholeNumber } from "../../api/schema.ts";
+import type { Parsed } from "../../api/schema.ts";
 import { parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { isIp } from "../../base/ip.ts";
+import { wholeNumber } from "../../base/json/schema.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { SharedValue } from "../shared-value.ts";
 
 export const protocolNumbers = { tcp: 6, udp: 17 } as const;
-/** A routing rule cannot name port 65535. */
+/**
+ * The highest port that can be published. A Linux routing rule, which the return route needs, cannot match port 65535.
+ */
 const portMax = 65_534;
 
-/** Both ends belong to the range. */
+/** A protocol and a range of ports, including both `first` and `last`. */
 export type Ports = Parsed<typeof PortsSchema>;
 
-/** Ports of the containers with one name. */
+/** A range of ports of all containers that have one name on one network. */
 export type Service = Pick<Publication, "network" | "name" | "ports">;
 
-/** `host` may publish the service with its clients' addresses. */
+/**
+ * An admin's permission for `host` to publish the service without masquerading, so that the container sees the clients'
+ * addresses.
+ */
 export type Approval = Service & { readonly host: PeerKey };
 
 export type Publication = Readonly<v.InferOutput<typeof PublicationSchema>>;
@@ -33,30 +39,33 @@ const PortsSchema = v.object({
 });
 export const PublicationSchema = v.object({
   network: v.string(),
-  /** Without the mesh's domain. */
+  /** The container's name, without the mesh's domain. */
   name: v.string(),
   hostPorts: PortsSchema,
   ports: PortsSchema,
   masquerade: v.boolean(),
-  /** The key of the only host whose containers get the connections. Null: the port follows the name to any host. */
+  /** The key of the only host whose containers get the connections. Null if the port follows the name to any host. */
   boundTo: v.nullable(v.custom<PeerKey>((key) => typeof key === "string")),
-  /** The address of the container that gets the connections. */
+  /** The IPv4 address of the container that gets new connections. Absent while no container is ready. */
   target: v.optional(v.pipe(v.string(), v.check(isIpv4))),
-  /** Its IPv6 address. Absent: the port refuses IPv6 clients. */
+  /** The IPv6 address of the same container. Absent if the port refuses IPv6 clients. */
   targetIpv6: v.optional(v.pipe(v.string(), v.check(isIp))),
 });
 
-/** Only its existence counts, and only admins write it. NAME is as `idOf` returns it. */
+/**
+ * Lets the host KEY publish the service NAME, which is formatted by `idOf`. The value has no content: its existence is
+ * the approval. Only admins can write it.
+ */
 export const publishApprovals = new SharedValue({ name: "publish/KEY/NAME", schema: v.object({}) });
 
 export const portsText = ({ protocol, first, last }: Ports) => `${first}${last > first ? `-${last}` : ""}/${protocol}`;
 export const idOf = ({ network, name, ports }: Service) => `${network}/${name}/${portsText(ports)}`;
-/** `gateway`: the publishing host's address, in the family of the route. */
+/** Names a return route in a host's record. `gateway` is the publishing host's address in the route's IP family. */
 export const returnRouteId = (gateway: string, ports: Ports) => `${gateway} ${portsText(ports)}`;
-/** The ports in a text of `returnRouteId`. */
+/** Extracts the ports from an id that `returnRouteId` has made. */
 export const portsOfReturnRoute = (id: string) => readPorts(id.slice(id.indexOf(" ") + 1))?.ports;
 export const overlap = (a: Ports, b: Ports) => a.protocol === b.protocol && a.first <= b.last && b.first <= a.last;
-/** Whether `part` has the same containers as `whole`, and no other ports. */
+/** Whether both services have the same network and name, and the ports of `part` are within those of `whole`. */
 export const covers = (whole: Service, part: Service) =>
   idOf({ ...whole, ports: part.ports }) === idOf(part) &&
   whole.ports.protocol === part.ports.protocol &&
@@ -66,7 +75,7 @@ export const covers = (whole: Service, part: Service) =>
 /** The option that names the service's network in a command, with a space before it. Empty for the default network. */
 export const networkOption = ({ network }: Service) => (network === defaultNetworkName ? "" : ` --network ${network}`);
 
-/** As `parsePorts` reads it: `25/tcp`, or `2222:22/tcp`. */
+/** Formats a port mapping in the notation that `parsePorts` reads, such as `25/tcp` or `2222:22/tcp`. */
 export function mappingText({ hostPorts, ports }: Pick<Publication, "hostPorts" | "ports">): string {
   return `${hostPorts.first === ports.first ? "" : `${hostPorts.first}:`}${portsText(ports)}`;
 }
@@ -85,7 +94,10 @@ export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): 
   });
 }
 
-/** The host of each approval on the default network. O(values). */
+/**
+ * Returns the hosts that are approved to publish a port on the default network, once for each approval. Takes
+ * O(shared values).
+ */
 export function publishersIn(values: SharedValuesView): readonly PeerKey[] {
   return [...values.all()].flatMap(([name, value]) => {
     const key = publishApprovals.keyOf(name);
@@ -93,11 +105,13 @@ export function publishersIn(values: SharedValuesView): readonly PeerKey[] {
   });
 }
 
-/** Undefined: not valid. */
+/** Parses a port mapping such as `25`, `2222:22` or `27015-27020/udp`. Returns undefined if the text is not valid. */
 export function readPorts(text: string): Pick<Publication, "hostPorts" | "ports"> | undefined {
   const [, from, to = from, inside, suffix] = /^(\d+)(?:-(\d+)|:(\d+))?(?:\/(tcp|udp))?$/.exec(text) ?? [];
-  const [first, last, port] = [Number(from), Number(to), Number(inside ?? from)];
-  if (![first, last, port].every((one) => one >= 1 && one <= portMax) || first > last) return undefined;
+  const first = Number(from);
+  const last = Number(to);
+  const port = Number(inside ?? from);
+  if (![first, last, port].every((number) => number >= 1 && number <= portMax) || first > last) return undefined;
   const protocol = suffix === "udp" ? "udp" : "tcp";
   return { hostPorts: { protocol, first, last }, ports: { protocol, first: port, last: port + last - first } };
 }

@@ -1,16 +1,17 @@
-/** The ports that this host publishes: stores them, chooses a container for each, and keeps the kernel in step. */
+/** Stores the ports that this host publishes, chooses a container for each, and keeps the kernel's rules up to date. */
+
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import { jsonIn } from "../../base/fields.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf, type IpFamily, ipOf } from "../../base/ip.ts";
+import { isSameJson, jsonIn } from "../../base/json/values.ts";
+import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
+import { type Destination, forgetByDestination } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
-import { bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
-import { type ListeningPorts, listeningPorts } from "../../host/port-holder.ts";
-import { type Destination, forgetByDestination } from "../../host/tracked-connections.ts";
+import { type ListeningPorts, listeningPorts } from "../../host/underlay/port-holder.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn } from "../containers/endpoint-row.ts";
@@ -60,30 +61,41 @@ const bridgesOf = (all: readonly Publication[]) => ({
   IPv4: all.map(bridgeFor),
   IPv6: all.filter(({ targetIpv6 }) => targetIpv6 !== undefined).map(bridgeFor),
 });
-const forwardingOf = (one: Publication) => [one.network, one.name, one.hostPorts, one.ports, one.masquerade];
-const orderOf = ({ hostPorts }: Publication) => 2 * hostPorts.first + Number(hostPorts.protocol === "udp");
+const forwardingOf = ({ network, name, hostPorts, ports, masquerade }: Publication) => [
+  network,
+  name,
+  hostPorts,
+  ports,
+  masquerade,
+];
+/** Sorts publications by their first host port, and TCP before UDP. */
+const orderOf = ({ hostPorts }: Publication) => 2 * hostPorts.first + (hostPorts.protocol === "udp" ? 1 : 0);
 
-/** This host's addresses, without prefix lengths. `family` absent: of both families. */
+/** Returns this host's IP addresses without prefix lengths: those of `family`, or by default of both families. */
 export async function ownAddresses(family?: IpFamily): Promise<readonly string[]> {
   const all = (await listAddresses()).map(({ address }) => ipOf(address));
   return family === undefined ? all : all.filter((address) => familyOf(address) === family);
 }
 
-/** The networks that are not those of clients: private ones, the mesh's range, and those of routes. O(values). */
+/**
+ * Returns the networks that containers must not route through a publishing host: all that are not public, the mesh's
+ * range, and the destinations of approved routes. Takes O(shared values).
+ */
 export function notClients({ values, settings }: PublishDeps): readonly string[] {
   const routes = approvalsIn(values, routeApprovals).map(({ network }) => network);
   return [...notPublic, settings().range, ...routes.filter((network) => !isDefault(network))].map(formatCidr);
 }
 
 /**
- * The entry with a host's own address on a network. All hosts must choose the same one, although they list the entries in different orders.
- * A gateway's address comes last, because it appears with the host's first container of CNI or podman.
+ * Returns the directory entry with a host's own address on a network. The entries are sorted, because all hosts must
+ * choose the same entry although they list them in different orders. An address that serves as containers' gateway
+ * comes last, because it appears only with the host's first CNI or podman container.
  */
 export function hostEntryIn(directory: DirectoryView, host: PeerKey, network: number) {
   const rankOf = ({ isGateway, addresses }: DirectoryEntry) => `${isGateway ? 1 : 0} ${addresses[0]}`;
   return directory
     .of(host)
-    .filter((one) => one.kind === "host" && one.network === network && one.addresses.length > 0)
+    .filter((entry) => entry.kind === "host" && entry.network === network && entry.addresses.length > 0)
     .toSorted((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1))[0];
 }
 
@@ -91,9 +103,15 @@ export class Publisher {
   readonly approved: ReturnType<typeof publishApprovals.on>;
   all: readonly Publication[];
   readonly #deps: PublishDeps;
-  /** As the kernel has them. At first it is a copy, so that the first `reconcile` does all. */
+  /**
+   * The publications whose rules are in the kernel. It starts as a copy of `all`, not the same array, so that the first
+   * `reconcile` sees a change and does all its steps.
+   */
   #applied: readonly Publication[];
-  /** As `ipv6ObstacleOfHost` returned it in the last `reconcile` with a publication. */
+  /**
+   * Why this host cannot forward IPv6 clients, or undefined if it can. `reconcile` updates it while a port is
+   * published.
+   */
   #ipv6Obstacle: string | undefined = "this host has not checked its IPv6 settings yet";
 
   constructor(deps: PublishDeps) {
@@ -101,28 +119,36 @@ export class Publisher {
     this.approved = publishApprovals.on(deps);
     this.all = v.parse(StoredSchema, jsonIn(deps.store.get(storeKey)));
     this.#applied = [...this.all];
-    // Before the ingress guard begins, or a restart would turn forwarding off for a moment.
+    // Register the bridges before the host's ingress firewall starts. Otherwise a restart of the router would turn
+    // forwarding off for a moment.
     deps.ingress.published = bridgesOf(this.all);
   }
 
-  /** Stores the publications with their containers, so that a restart chooses the same replicas. False: nothing has changed. */
+  /**
+   * Chooses a container for each publication, and stores both, so that a restart chooses the same replicas. Returns
+   * false if nothing has changed.
+   */
   replace(wanted: readonly Publication[]): boolean {
     const all = wanted
-      .map((one) => ({ ...one, target: this.#choose(one) }))
-      .map((one) => ({ ...one, targetIpv6: this.whyIpv4Only(one) ? undefined : this.#ipv6Of(one.target) }))
+      .map((publication) => ({ ...publication, target: this.#choose(publication) }))
+      .map((publication) => ({
+        ...publication,
+        targetIpv6: this.whyIpv4Only(publication) ? undefined : this.#ipv6Of(publication.target),
+      }))
       .toSorted((a, b) => orderOf(a) - orderOf(b));
-    if (JSON.stringify(all) === JSON.stringify(this.all)) return false;
+    if (isSameJson(all, this.all)) return false;
     this.#deps.store.write([{ key: storeKey, value: utf8Encode(JSON.stringify(all)) }]);
     this.all = all;
     return true;
   }
 
-  /** @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED */
+  /** Chooses the containers again, and updates the kernel. @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED */
   async reconcile(): Promise<void> {
     const { ingress, kernel, directory, networks, mtu } = this.#deps;
     if (this.all.length > 0) this.#ipv6Obstacle = await ipv6ObstacleOfHost(mtu);
     this.replace(this.all);
-    const [all, before] = [this.all, this.#applied];
+    const all = this.all;
+    const before = this.#applied;
     this.#deps.check(all.flatMap(({ target = "" }) => directory.at(target)?.host ?? []));
     const clients = all.length > 0 ? this.#clients() : { excluded: [], ofGateway: [] };
     await kernel.set("published ports", { tables: [forwardingTable(all, clients)] });
@@ -132,7 +158,8 @@ export class Publisher {
     await ingress.apply();
     await kernel.set("next hops of published ports", this.#nextHops(all));
     await this.#deps.assureForwarding();
-    // A TCP connection may finish on a replica that is no longer chosen.
+    // Existing flows are kept if the target is unchanged. TCP connections may also finish on a replica that is no
+    // longer the target.
     const mayStay = (old: Publication, now: Publication) =>
       isDeepStrictEqual(forwardingOf(old), forwardingOf(now)) &&
       ((old.target === now.target && [undefined, now.targetIpv6].includes(old.targetIpv6)) ||
@@ -141,7 +168,10 @@ export class Publisher {
     this.#applied = all;
   }
 
-  /** The kernel translates only a flow's first packet. So this ends the flows of `ended`, and UDP flows that began without a rule. */
+  /**
+   * Deletes the conntrack entries of the `ended` publications, and of UDP flows that began before their port had a
+   * rule. This is needed because the kernel applies NAT rules only to a flow's first packet.
+   */
   async forgetFlows(ended: readonly Publication[]): Promise<void> {
     const udp = this.all.filter(({ ports }) => ports.protocol === "udp");
     if (ended.length + udp.length === 0) return;
@@ -152,19 +182,25 @@ export class Publisher {
       const meant =
         flow.server === flow.address
           ? udp
-          : ended.filter((one) => [one.target, one.targetIpv6].includes(flow.server ?? ""));
-      return own.includes(flow.address ?? "") && meant.some((one) => isFor(one, flow));
+          : ended.filter((publication) => [publication.target, publication.targetIpv6].includes(flow.server ?? ""));
+      return own.includes(flow.address ?? "") && meant.some((publication) => isFor(publication, flow));
     });
   }
 
-  /** Each problem completes the sentence "the port ...". Undefined: this host knows of none. Reads the list of all sockets. */
+  /**
+   * Returns the problem of each publication, or undefined where this host knows of none. Each text completes the
+   * sentence "the port ...". The call reads the host's list of all sockets.
+   */
   problems(): ReadonlyMap<Publication, string | undefined> {
     if (this.all.length === 0) return new Map();
     const listening = listeningPorts();
-    return new Map(this.all.map((one) => [one, this.#problemOf(one, listening)]));
+    return new Map(this.all.map((publication) => [publication, this.#problemOf(publication, listening)]));
   }
 
-  /** Completes the sentence "the port ...", if the container's host reports that no program listens (closed-ports.ts). */
+  /**
+   * Returns a text if the container's host reports that no program listens on the port (closed-ports.ts). The text
+   * completes the sentence "the port ...".
+   */
   whyClosed(publication: Publication): string | undefined {
     const closed = this.#deps.directory.at(publication.target ?? "")?.closedPorts;
     if (closed === undefined) return undefined;
@@ -173,7 +209,7 @@ export class Publisher {
     return `waits for a program in ${publication.name} to listen on ${portsText(publication.ports)}, at an address other than localhost`;
   }
 
-  /** Why the port refuses IPv6 clients. Undefined: it serves them, or it has no target. */
+  /** Returns why the port refuses IPv6 clients. Returns undefined if it serves them, or if it has no container. */
   whyIpv4Only(publication: Publication): string | undefined {
     const { name, target } = publication;
     const entry = this.#deps.directory.at(target ?? "");
@@ -182,27 +218,32 @@ export class Publisher {
       return `${name} has no IPv6 address. Give its network IPv6 (docs/guides/networks.md#ipv6), and restart it`;
     if (this.#ipv6Obstacle !== undefined || publication.masquerade) return this.#ipv6Obstacle;
     if (this.#hasReturnRoute(publication, entry, this.#ipv6Of(this.#ownAddressFor(publication)))) return undefined;
-    return `${name} cannot answer IPv6 through this host. If this stays, run weave status on ${entry.hostName}`;
+    return `${name} cannot answer IPv6 through this host. If this persists, run weave status on ${entry.hostName}`;
   }
 
-  /** The return routes that this host's containers get. It needs no approval for its own: it is their root anyway. */
+  /**
+   * Returns the approvals from which this host's containers get return routes. They include this host's own
+   * publications, which need no admin's approval, because the host has root access to its containers anyway.
+   */
   granted(): readonly Approval[] {
-    const own = this.all.filter((one) => !this.#isApproved(one)).map((one) => ({ ...one, host: this.#deps.self }));
+    const own = this.all
+      .filter((publication) => !this.#isApproved(publication))
+      .map((publication) => ({ ...publication, host: this.#deps.self }));
     return [...approvalsAmong(this.approved), ...own];
   }
 
   /** The approvals that let `host` publish the service. */
   approvalsOf(host: PeerKey, service: Service): readonly Approval[] {
-    return approvalsAmong(this.approved).filter((one) => one.host === host && covers(one, service));
+    return approvalsAmong(this.approved).filter((approval) => approval.host === host && covers(approval, service));
   }
 
-  /** Whether any host lists a container with the name. O(directory). */
+  /** Whether any host lists a container with the service's name on its network. Takes O(directory entries). */
   knows(service: Service): boolean {
     const { directory, domain } = this.#deps;
-    return directory.all().some((one) => hasName(one, service, domain));
+    return directory.all().some((entry) => hasName(entry, service, domain));
   }
 
-  /** A container has the name, but its host has not reported the return route yet. */
+  /** Whether a suitable container exists, but its host has not reported the container's return route yet. */
   awaitsReturnRoute(publication: Publication): boolean {
     return publication.target === undefined && this.#replicasOf(publication).length > 0;
   }
@@ -210,21 +251,23 @@ export class Publisher {
   #problemOf(publication: Publication, listening: ListeningPorts): string | undefined {
     const { self, directory, table, present } = this.#deps;
     const { name, network, ports, hostPorts, boundTo, target = "" } = publication;
-    const [own, entry] = [hostEntryIn(directory, self, numberOf(network)), directory.at(target)];
+    const own = hostEntryIn(directory, self, numberOf(network));
+    const entry = directory.at(target);
     const waitsFor = (command: string) => `waits for an approval. Run this on an admin: ${command}`;
-    // First, because the rules take the port also while it has no container.
+    // First report a local server that the port hides, because the rules capture the port even without a container.
     const used = this.usedAmong(hostPorts, listening);
     if (used)
       return `hides another server: ${used}. To reach that server, run weave publish rm ${portsText(hostPorts)}`;
-    // On the default network a host takes its address by itself, and `weave expose` would open all of its ports.
+    // On the default network, do not suggest `weave expose`: the host takes its address by itself, and that command
+    // would open all of its ports.
     if (!own && network === defaultNetworkName)
-      return "waits until this host has its address on the mesh. If this stays, a warning of weave status says why";
+      return "waits until this host has its address on the mesh. If this persists, a warning of weave status says why";
     if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
     if (boundTo !== self && !this.#isApproved(publication) && this.#replicasOf(publication).length === 0)
       return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${networkOption(publication)}`);
     if (this.awaitsReturnRoute(publication)) {
       const host = directory.at(this.#replicasOf(publication)[0] ?? "")?.hostName;
-      return `waits until ${name} can answer through this host. If this stays, run weave status on ${host}`;
+      return `waits until ${name} can answer through this host. If this persists, run weave status on ${host}`;
     }
     if (!entry && boundTo !== null && !this.#deps.mayUseNetwork(boundTo, numberOf(network)))
       return `stays with a host that is no longer on the network ${network}. Run ${addCommand(publication)} --host HOST`;
@@ -238,20 +281,27 @@ export class Publisher {
       return waitsFor(`weave route approve --use default ${entry.hostName}`);
     const isRouted = table.all().some((row) => row.routes && addressesOn(row).includes(target));
     if (isRouted && !this.#hostsOfDefault(routeApprovals).includes(self))
-      return "leads to a container of this host that answers by its weave.route. Remove that label";
+      return "leads to a container of this host whose label weave.route sends its replies to a gateway. Remove that label";
     return undefined;
   }
 
-  /** Why the ports are not free; undefined: they are. */
+  /**
+   * Returns a text that names a port of the range that weave or another program on this host uses. Returns undefined if
+   * all are free.
+   */
   usedAmong({ protocol, first, last }: Ports, listening: ListeningPorts): string | undefined {
-    // The control port, and those of the fast path and the tunnels.
+    // Weave uses its control port and the next two ports, for the fast path and the tunnels.
     const own = [0, 1, 2].map((offset) => this.#deps.port + offset);
     const used = [...own, ...listening[protocol]].find((port) => first <= port && port <= last);
     if (used === undefined) return undefined;
     return own.includes(used) ? `weave uses port ${used}` : `this host uses port ${used}/${protocol} (see ss -tulpn)`;
   }
 
-  /** If the mesh has the route `default`, a confined host sends packets to public addresses only with an approval (decision 0120). */
+  /**
+   * Whether the container cannot reply to public clients because its host is confined. If the mesh has the route
+   * `default`, a confined host needs an approval to send to public addresses
+   * (mesh/members/README.md#demoting-a-server).
+   */
   #isClosed({ host, network }: DirectoryEntry): boolean {
     const isConfined = this.#deps.members().hosts.some(({ peer, terms }) => peer === host && terms.networks);
     const gateways = this.#hostsOfDefault(routeApprovals);
@@ -263,21 +313,24 @@ export class Publisher {
     return approvalsIn(this.#deps.values, kind).flatMap(({ host, network }) => (isDefault(network) ? host : []));
   }
 
-  #isApproved(one: Publication): boolean {
-    return one.masquerade || this.approvalsOf(this.#deps.self, one).length > 0;
+  #isApproved(publication: Publication): boolean {
+    return publication.masquerade || this.approvalsOf(this.#deps.self, publication).length > 0;
   }
 
-  /** A replica without its return route would answer from the address of its own host. The present target stays while it can. */
+  /**
+   * Returns the IPv4 address of the replica that gets new connections, and prefers the present target. Without
+   * masquerading, a replica needs its return route, or its replies would come from the address of its own host.
+   */
   #choose(publication: Publication): string | undefined {
     const gateway = this.#ownAddressFor(publication);
     const ready = this.#replicasOf(publication).filter(
       (address) =>
         publication.masquerade || this.#hasReturnRoute(publication, this.#deps.directory.at(address), gateway),
     );
-    return ready.find((one) => one === publication.target) ?? ready[0];
+    return ready.find((address) => address === publication.target) ?? ready[0];
   }
 
-  /** `gateway`: this host's address, in the family that is asked for. */
+  /** Whether the container's host reports a return route via `gateway`, which is this host's IPv4 or IPv6 address. */
   #hasReturnRoute(publication: Publication, entry: DirectoryEntry | undefined, gateway = ""): boolean {
     const services = [publication, ...this.approvalsOf(this.#deps.self, publication)];
     return services.some(({ ports }) => entry?.returnRoutes?.includes(returnRouteId(gateway, ports)));
@@ -295,14 +348,18 @@ export class Publisher {
   #nextHops(all: readonly Publication[]): KernelState {
     const { ipv6Prefix, allocations } = this.#deps.ipam();
     const held = allocations.flatMap(({ addresses }) => addresses);
-    const targets = all.flatMap((one) => {
-      const own = one.targetIpv6 && held.find(({ address }) => formatIpv4(address) === this.#ownAddressFor(one));
-      return own && one.target ? { bridge: bridgeFor(one), own, target: one.target } : [];
+    const targets = all.flatMap((publication) => {
+      const own =
+        publication.targetIpv6 && held.find(({ address }) => formatIpv4(address) === this.#ownAddressFor(publication));
+      return own && publication.target ? { bridge: bridgeFor(publication), own, target: publication.target } : [];
     });
     return ipv6Prefix && targets.length > 0 ? ipv6NextHops(ipv6Prefix, this.#deps.mac, targets) : {};
   }
 
-  /** An exit gateway serves the whole default network. Any other gateway serves only this host's own containers. */
+  /**
+   * Returns which clients the forwarding rules serve, including the containers that use this host as their gateway. On
+   * an exit gateway these are all containers of the default network. On any other host they are at most its own.
+   */
   #clients(): Clients {
     const { ingress, table, settings } = this.#deps;
     const { isExit, bridges } = ingress.gatewayFor;
@@ -314,26 +371,35 @@ export class Publisher {
     return { excluded: notClients(this.#deps), ofGateway: [...all, ...own] };
   }
 
-  /** The sorted IPv4 addresses of the best containers to which this host may forward. */
+  /**
+   * Returns the sorted IPv4 addresses of the containers to which this host may forward the port. Unhealthy replicas
+   * count only if there is no healthy one.
+   */
   #replicasOf(publication: Publication): readonly string[] {
     const { names, domain, directory, self } = this.#deps;
-    const [network, name] = [numberOf(publication.network), nameFor(publication.name, domain)];
+    const network = numberOf(publication.network);
+    const name = nameFor(publication.name, domain);
     if (!hostEntryIn(directory, self, network)) return [];
-    // Another host can win the name in DNS, for example while the container is unhealthy. That must not stop a bound port.
+    // A port that is bound to one host does not find its containers through DNS. There another host can take over the
+    // name, for example while the container is unhealthy.
     const replicas =
       publication.boundTo === null
         ? (names.seenFrom([network]).named(name) ?? [])
         : healthiest(directory.of(publication.boundTo).filter((entry) => hasName(entry, publication, domain)));
-    const addresses = replicas.flatMap((one) => one.addresses.find(isIpv4) ?? []);
+    const addresses = replicas.flatMap((replica) => replica.addresses.find(isIpv4) ?? []);
     return addresses.filter((target) => this.#mayGet({ ...publication, target })).toSorted();
   }
 
-  /** Whether the target is a container with the name on a permitted host. Another host's container needs the approval. */
-  #mayGet(one: Publication): boolean {
+  /**
+   * Whether the publication's target may get its connections. It must be a container with the right name on a permitted
+   * host. A container on another host also needs an approval, unless the port is masqueraded.
+   */
+  #mayGet(publication: Publication): boolean {
     const { directory, domain, self } = this.#deps;
-    const entry = directory.at(one.target ?? "");
-    if (!hasName(entry, one, domain) || (one.boundTo !== null && entry?.host !== one.boundTo)) return false;
-    return entry?.host === self || this.#isApproved(one);
+    const entry = directory.at(publication.target ?? "");
+    if (!hasName(entry, publication, domain) || (publication.boundTo !== null && entry?.host !== publication.boundTo))
+      return false;
+    return entry?.host === self || this.#isApproved(publication);
   }
 }
 

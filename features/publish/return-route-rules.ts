@@ -1,8 +1,10 @@
 /**
- * The rules in a container that send its answers back through the publishing host (decision 0134). Pure.
+ * The rules inside a container that send its replies back through the publishing host
+ * (features/publish/README.md#published-ports). Pure.
  *
- * A routing rule gives packets from a published port the container's address and MTU on the mesh. Connection tracking then decides:
- * an answer goes to the host from which its connection came, and all other packets take the container's own routes.
+ * A routing rule gives packets from a published port the container's address and MTU on the mesh. Connection tracking
+ * then decides: a reply goes to the host from which its connection came, and all other packets take the container's own
+ * routes.
  */
 import { familyOf, publicIpv6 } from "../../base/ip.ts";
 import { chainsFrom, type KernelState, routingNumbers } from "../../host/kernel/state.ts";
@@ -15,12 +17,14 @@ import { overlap, type Ports, protocolNumbers } from "./ports.ts";
 export interface ReturnRoute {
   readonly address: string;
   readonly ports: Ports;
-  /** The publishing host's IPv4 address as a number, which marks its connections in both families. */
+  /**
+   * The publishing host's IPv4 address as a number. It is the conntrack mark of that host's IPv4 and IPv6 connections.
+   */
   readonly gateway: number;
   /** The publishing host's address in the family of `address`. */
   readonly nextHop: string;
   readonly gatewayMac: string;
-  /** Other publishing hosts may take over this host's UDP flows (gateway-health.ts). */
+  /** True if the publishing host has failed, so that others may take over its UDP flows (gateway-health.ts). */
   readonly hasFailed: boolean;
   /** Networks that never take this route, in the family of `address`. */
   readonly excluded: readonly string[];
@@ -29,9 +33,9 @@ export interface ReturnRoute {
 type ReturnRouteInside = ReturnRoute & { readonly name: string; readonly mtu: number };
 
 export const returnRoutesTable = { family: "inet", name: "weave_return_route" } as const;
-/** Each gateway has one of these routing tables, and one of the bits above `trackedMark`. */
+/** Each publishing host gets one of these routing tables, and one of the mark bits above `trackedMark`. */
 const tables = routingNumbers.slice(0, 6);
-/** Connection tracking has seen the packet, so its port no longer chooses its route. */
+/** Marks a packet that connection tracking has seen. The routing rule for the source port skips marked packets. */
 const trackedMark = 0x0100_0000;
 const hooks = {
   arriving: { type: "filter", hook: "prerouting", priority: -90 },
@@ -42,18 +46,21 @@ const isOpening = [match("tcp flags", "==", "syn"), match("tcp flags", "!=", "ac
 /** Every IPv6 path carries packets of this size (RFC 8200, 5). */
 const ipv6MtuMin = 1_280;
 
-const distinct = <Value>(all: readonly Value[]) => [...new Map(all.map((one) => [JSON.stringify(one), one])).values()];
+const distinct = <Value>(all: readonly Value[]) => [
+  ...new Map(all.map((value) => [JSON.stringify(value), value])).values(),
+];
 
 /**
- * Matches the connections that the route's host may claim. A UDP client keeps its port when it changes to another publishing host, so the
- * container sees the same flow. That flow stays with its host until the host fails or loses its approval, or others could steal it by forgery.
+ * Matches the connections that the route's publishing host may mark as its own. A UDP client keeps its port when it
+ * changes to another publishing host, so the container sees the same flow. The flow stays with its first host until
+ * that host fails or loses its approval. Otherwise another host could steal the flow with a forged packet.
  */
 function isUnclaimed({ ports, gateway }: ReturnRoute, all: readonly ReturnRoute[]): Rule {
-  const holders = all.filter((other) => other.gateway !== gateway && overlap(other.ports, ports) && !other.hasFailed);
+  const owners = all.filter((rival) => rival.gateway !== gateway && overlap(rival.ports, ports) && !rival.hasFailed);
   const marks =
     ports.protocol === "tcp"
       ? [match("ct mark", "==", 0)]
-      : distinct(holders.map((holder) => match("ct mark", "!=", holder.gateway)));
+      : distinct(owners.map((owner) => match("ct mark", "!=", owner.gateway)));
   return [match("ct direction", "==", "original"), ...marks];
 }
 
@@ -63,7 +70,8 @@ function rulesOf(route: ReturnRouteInside, markBits: number, all: readonly Retur
   const toPorts = [match(`${header} daddr`, "==", address), ...hasPorts("th dport", ports)];
   const fromPorts = [match(`${header} saddr`, "==", address), ...hasPorts("th sport", ports)];
   const isClaimed = match("ct mark", "==", gateway);
-  // These packets took the routing rule for their port, which for UDP in IPv6 names no address.
+  // Matches the packets that the routing rule for the source port has routed. For UDP over IPv6 that rule has no source
+  // address, so IPv6 packets are matched by their port alone.
   const isRoutedByPort =
     header === "ip6" ? [match("meta nfproto", "==", "ipv6"), ...hasPorts("th sport", ports)] : fromPorts;
   return {
@@ -74,11 +82,12 @@ function rulesOf(route: ReturnRouteInside, markBits: number, all: readonly Retur
         match("ether saddr", "==", route.gatewayMac),
         assign("ct mark", gateway),
       ],
-      // For the reverse-path filter.
+      // Incoming packets get the same marks as their replies, so that the reverse-path filter finds the return route.
       [...toPorts, addToMark(trackedMark), isClaimed, addToMark(markBits)],
     ],
     sent: [
-      // The kernel would take the container's own connection for the answer to a forged one (RFC 9293, 3.5).
+      // Drop the container's own SYN on a connection that a publishing host has marked. The kernel would take that SYN
+      // for a simultaneous open with a forged connection (RFC 9293, 3.5).
       [isClaimed, ...isOpening, drop("forged_source")],
       [...isRoutedByPort, addToMark(trackedMark)],
       [isClaimed, addToMark(markBits)],
@@ -92,7 +101,8 @@ function routingOf(route: ReturnRouteInside, table: number, markBits: number) {
   const family = familyOf(address);
   const isIpv4 = family === "IPv4";
   const common = { table, metric: isIpv4 ? undefined : ipv6Metric };
-  // Linux would store a path's smaller MTU at another route. With the lock, IPv4 routers may fragment. IPv6 routers never do.
+  // The route's MTU is locked, because Linux would store a smaller path MTU at the wrong route, where these replies do
+  // not see it. IPv4 routers may then fragment. IPv6 routers never do, so IPv6 uses its minimum MTU.
   const clients = isIpv4
     ? { destination: "0.0.0.0/0", lockedMtu: route.mtu }
     : { destination: publicIpv6, lockedMtu: ipv6MtuMin };
@@ -106,25 +116,30 @@ function routingOf(route: ReturnRouteInside, table: number, markBits: number) {
     routingRules: [
       { family, priority: table, table, markBits },
       { ...byPort, from: `${address}/${isIpv4 ? 32 : 128}` },
-      // Most UDP servers leave the choice of their address to the route. An IPv6 rule with any source does not match their packets.
+      // Most UDP servers bind no address, and let the route choose their source, so they need a rule of their own. In
+      // IPv6 that rule must have no `from`, because no source prefix matches their packets.
       ...(ports.protocol === "udp" ? [{ ...byPort, from: isIpv4 ? "0.0.0.0/32" : undefined }] : []),
     ],
   };
 }
 
-/** @throws if the routes have too many gateways */
+/**
+ * Returns the nftables rules, routes and routing rules for a container's network namespace.
+ * @throws if more hosts publish the container's ports than there are routing tables
+ */
 export function returnRoutesState(routes: readonly ReturnRouteInside[]): KernelState {
   const gateways = [...new Set(routes.map(({ gateway }) => gateway))];
   const parts = routes.map((route) => {
     const index = gateways.indexOf(route.gateway);
-    const [table, markBits] = [tables[index], trackedMark << (index + 1)];
+    const table = tables[index];
+    const markBits = trackedMark << (index + 1);
     if (table === undefined) throw new Error(`more than ${tables.length} hosts may publish them. Withdraw an approval`);
     return { ...rulesOf(route, markBits, routes), ...routingOf(route, table, markBits) };
   });
-  // The routes of one host share the rules that name neither a port nor an address.
+  // Remove duplicates: a rule that names no port or address is the same for all routes through one publishing host.
   const rules = Object.keys(hooks).map((name) => [
     name,
-    distinct(parts.flatMap((one) => one[name as keyof typeof hooks])),
+    distinct(parts.flatMap((part) => part[name as keyof typeof hooks])),
   ]);
   const chains = routes.length > 0 ? chainsFrom(Object.fromEntries(rules), hooks) : [];
   return {

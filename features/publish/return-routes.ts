@@ -1,4 +1,7 @@
-/** Declares the return routes (return-route-rules.ts) in this host's containers. They follow from approvals, so a publishing host cannot add one. */
+/**
+ * Declares the return routes (return-route-rules.ts) in this host's containers. They are derived from admins'
+ * approvals, so a publishing host cannot add a return route by itself.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { formatCidr, formatIpv4, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -7,7 +10,7 @@ import { familyOf } from "../../base/ip.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
-import { outsideAddresses, ownNetworks } from "../../host/route.ts";
+import { outsideAddresses, ownNetworks } from "../../host/underlay/route.ts";
 import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import type { HostRecord } from "../containers/host-record.ts";
@@ -30,13 +33,19 @@ export function serves({ network, names }: EndpointRow, service: Service, domain
   return numberOf(service.network) === network && names.some(({ name }) => name === nameFor(service.name, domain));
 }
 
-/** The hosts that may publish UDP ports of one container, if there are several. Only their flows can move. */
+/**
+ * Returns the hosts that may publish UDP ports of one container, or none if there is only one. Only these hosts need
+ * health checks, because only UDP flows can move to another publishing host.
+ */
 function alternativesAmong(approvals: readonly Approval[]): readonly PeerKey[] {
   const hosts = new Set(approvals.flatMap(({ host, ports }) => (ports.protocol === "udp" ? host : [])));
   return hosts.size > 1 ? [...hosts] : [];
 }
 
-/** The networks that return routes leave out. `foreign`: for all publishing hosts. `local`: this host's own, for the other hosts. */
+/**
+ * Returns the networks that return routes leave out. `foreign` applies to every return route. `local` has this host's
+ * own addresses and networks, and applies only to routes through other hosts.
+ */
 async function exclusionsOf(deps: PublishDeps): Promise<Record<"foreign" | "local", readonly string[]>> {
   const ipv4 = [...(await ownAddresses("IPv4")).map((ip) => `${ip}/32`), ...(await ownNetworks()).map(formatCidr)];
   const { addresses, networks } = await outsideAddresses();
@@ -57,31 +66,35 @@ export interface ReturnRoutesDeps extends PublishDeps {
   readonly namespaces: Pick<Namespaces, "declare">;
 }
 
-/** By port, for the interfaces that have any. */
+/** The return routes of each container interface that has any, by its bridge port (`EndpointRow.hostInterface`). */
 type Plan = ReadonlyMap<string, readonly ReturnRoute[]>;
 
 export class ReturnRoutes implements NamespaceOwner<Plan> {
   readonly name = "the return routes";
   readonly warningKind = "networks";
   readonly retriesAfterFallback = true;
-  /** Called when `inForce` has changed for a port. */
+  /** Called when the result of `inForce` has changed for a container's bridge port. */
   onChange = (): void => {};
   readonly #deps: ReturnRoutesDeps;
   readonly #granted: () => readonly Approval[];
   readonly #health: GatewayHealth;
   readonly #plansChanged: () => Promise<unknown>;
-  /** Undefined until `refresh` has succeeded. */
+  /** The approvals as `refresh` last read them. Undefined until `refresh` has succeeded. */
   #approvals: readonly Approval[] | undefined;
   #isAssuming = false;
-  /** Undefined while no container of this host is published. */
+  /** The networks that return routes leave out. Undefined while no container of this host is published. */
   #exclusions: Awaited<ReturnType<typeof exclusionsOf>> | undefined;
-  /** The ports of an earlier router that have not been written in this launch. */
+  /**
+   * The bridge ports of containers that ran before this router started, and whose namespaces it has not written yet.
+   */
   readonly #inherited: Set<string>;
-  /** By port, as `inForce`. */
+  /** For each container's bridge port, the ids (`returnRouteId`) of the return routes that the container has. */
   readonly #inForce = new Map<string, readonly string[]>();
-  /** By port, why a container answers no IPv6 clients, or none at all. */
+  /** For each container's bridge port, why its return routes are missing: only those for IPv6, or all. */
   readonly #failures = new Map<string, { readonly isIpv4InForce: boolean; readonly reason: string }>();
-  /** The ports of a plan whose interfaces have no IPv6 address, with their names. */
+  /**
+   * For each plan, the interfaces that have no IPv6 address, as a map from bridge port to name inside the container.
+   */
   readonly #withoutIpv6 = new WeakMap<Plan, ReadonlyMap<string, string>>();
 
   constructor(deps: ReturnRoutesDeps, granted: () => readonly Approval[], health: GatewayHealth) {
@@ -96,23 +109,31 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     });
   }
 
-  /** Call it before the host's record and the source check begin, so that a restart withdraws nothing. */
+  /**
+   * Reads the approvals and starts to maintain the return routes. Call it before the features for the host's record and
+   * for the source address check begin, so that a restart of the router withdraws no return route.
+   */
   async begin(): Promise<void> {
-    // This host's own addresses enter the directory when its record begins.
+    // Return routes through this host need its own addresses, which enter the directory only after this method has run,
+    // when the feature for the host's record begins.
     this.#deps.directory.watch(() => this.#assumeInherited());
     await this.refresh().catch(() => ignoreError("return-routes-are-retried"));
   }
 
-  /** The return routes that a port's container has, as `returnRouteId` names them. Undefined: none. */
+  /**
+   * Returns the ids (`returnRouteId`) of the return routes in the container at this bridge port, or undefined if it has
+   * none.
+   */
   inForce(port: string): readonly string[] | undefined {
     return this.#inForce.get(port);
   }
 
-  /** Reads the approvals and the host's networks again. The containers get a change in the background. */
+  /** Reads the approvals and the host's networks again. Changes are written into the containers in the background. */
   async refresh(): Promise<void> {
     const { table, domain } = this.#deps;
     const approvals = this.#granted();
-    // Most hosts publish nothing, and each change of a row leads here.
+    // Return early if there is nothing to do. Most hosts publish nothing, and every change of a container calls this
+    // method.
     if (approvals.length === 0 && this.#approvals?.length === 0) return;
     const isPublished = table.all().some((row) => approvals.some((approval) => serves(row, approval, domain)));
     this.#exclusions = isPublished ? await exclusionsOf(this.#deps) : undefined;
@@ -122,7 +143,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     void this.#plansChanged();
   }
 
-  /** Resolves when each container with a change has been tried. */
+  /** Resolves when the router has tried to write the routes of each container whose routes have changed. */
   tried(): Promise<unknown> {
     return this.#plansChanged();
   }
@@ -145,7 +166,8 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
   }
 
   async states(plan: Plan | undefined, entered: Entered): Promise<readonly KernelState[]> {
-    // The table is written first and removed last.
+    // Without a plan, clean up only if the nftables table exists. It is written first and removed last, so without it
+    // no return route is left.
     if (plan === undefined) return (await hasTable(returnRoutesTable, entered.netns)) ? [returnRoutesState([])] : [];
     const lacking = new Map<string, string>();
     for (const port of plan.keys()) {
@@ -154,7 +176,8 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
       if (!addresses.some(({ address }) => familyOf(address) === "IPv6")) lacking.set(port, name);
     }
     this.#withoutIpv6.set(plan, lacking);
-    // A failure in IPv6 must not cost the container its IPv4 clients.
+    // The second state has only the IPv4 routes. It is the fallback, so that an IPv6 failure does not cut off IPv4
+    // clients.
     return [false, true].map((isIpv4Only) => {
       const inside = [...plan].flatMap(([port, routes]) => {
         const { name, mtu } = interfaceOf(entered, port);
@@ -174,7 +197,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
       const device = plan && this.#withoutIpv6.get(plan)?.get(port);
       const reason = refusal ?? (device && `${device} has no IPv6 address. Switch IPv6 on, and restart the container`);
       const wasAssumed = this.#inherited.delete(port);
-      // After a refusal the container keeps what it had, as far as that is still approved.
+      // If the kernel refused the write, the container keeps its earlier routes. Report those that are still approved.
       const kept = idsOf(wanted).filter((id) => !wasAssumed && this.#inForce.get(port)?.includes(id));
       const ids = isWritten ? idsOf(reason ? withoutIpv6(wanted) : wanted) : kept;
       this.#setInForce(port, ids);
@@ -184,9 +207,12 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     }
   }
 
-  /** Until its namespace has been written again, a container that ran before this router is taken to have its routes. */
+  /**
+   * Assumes that a container that ran before this router started still has its return routes, until its namespace has
+   * been written again.
+   */
   #assumeInherited(): void {
-    // Each annotation changes the directory, whose watcher calls this function.
+    // Prevent recursion: `#setInForce` changes the directory, whose watcher calls this method.
     if (this.#isAssuming) return;
     this.#isAssuming = true;
     for (const port of this.#inherited) {
@@ -214,9 +240,11 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     const { self, directory, ipam } = this.#deps;
     const { foreign, local } = this.#exclusions;
     return this.#approvalsOf(row).flatMap(({ host, ports }) => {
-      // The directory has no entry of a host that is confined to other networks.
+      // `entry` is undefined if the publishing host is confined to other networks, because the directory omits that
+      // host.
       const entry = hostEntryIn(directory, host, row.network);
-      const [gateway, address] = [parseIpv4(entry?.addresses[0] ?? ""), addressesOn(row)[0]];
+      const gateway = parseIpv4(entry?.addresses[0] ?? "");
+      const address = addressesOn(row)[0];
       if (!entry || !gateway || !address) return [];
       const excluded = host === self ? foreign : [...foreign, ...local];
       const common = { gateway, gatewayMac: entry.hostId, hasFailed: this.#health.hasFailed(host), ports };
@@ -227,7 +255,8 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
         excluded: excluded.filter((network) => familyOf(network) === familyOf(own)),
       });
       const ipv4 = routeOf(address, formatIpv4(gateway));
-      const [own, nextHop] = [ipv4.address, ipv4.nextHop].map((text) => ipv6Beside(ipam().ipv6Prefix, text));
+      const own = ipv6Beside(ipam().ipv6Prefix, ipv4.address);
+      const nextHop = ipv6Beside(ipam().ipv6Prefix, ipv4.nextHop);
       return own && nextHop && addressesOn(row).includes(own) ? [ipv4, routeOf(own, nextHop)] : [ipv4];
     });
   }

@@ -1,13 +1,16 @@
-/** Keeps the address lists of the source check (host/source-rules.ts) in step with the host's networks, its containers and the routes. */
+/**
+ * Keeps the address lists of the source check (host/spoofing/source-rules.ts) in step with the host's networks, its
+ * containers and the routes.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { cidrContains } from "../../base/address.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import { type OutsideAddresses, outsideAddresses } from "../../host/route.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
 import { coalesced } from "../../host/serialize.ts";
-import type { Sources } from "../../host/source-rules.ts";
-import { guardSources } from "../../host/spoof.ts";
+import type { Sources } from "../../host/spoofing/source-rules.ts";
+import { guardSources } from "../../host/spoofing/spoof.ts";
+import { type OutsideAddresses, outsideAddresses } from "../../host/underlay/route.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
@@ -21,7 +24,9 @@ import { planSources, type SourcesInput } from "./plan.ts";
 interface SourcesDeps extends FeatureContext {
   readonly table: EndpointsView<EndpointRow>;
   readonly returnRoutes: Pick<ReturnRoutes, "inForce" | "onChange">;
-  /** The feature `routes` updates them, so it must come earlier in the router's list. */
+  /**
+   * The routes that hosts announce. The feature `routes` updates them, so it must come earlier in router/features.ts.
+   */
   readonly announced: Pick<Announcements, "all">;
 }
 
@@ -30,18 +35,18 @@ const retryMs = 5_000;
 
 export function sourcesFeature(deps: SourcesDeps): Feature {
   let isRunning = false;
-  /** Undefined: not read yet. */
+  /** The host's addresses and networks outside the mesh. Undefined until they have been read. */
   let host: OutsideAddresses | undefined;
   let containers: readonly EndpointRow[] = [];
   /** The mesh's range in both families, as of the last plan. */
-  let ranges = "";
+  let ranges: readonly string[] = [];
   let applied: Sources | undefined;
   let failure: string | undefined;
 
   const apply = coalesced(async () => {
     if (!isRunning || host === undefined) return;
     containers = specialContainers(deps);
-    ranges = rangesOf(deps.ipam()).join();
+    ranges = rangesOf(deps.ipam());
     const { ipv6Prefix } = deps.ipam();
     const rows = containers.map((row) => ({ ...row, returnRoutes: deps.returnRoutes.inForce(row.hostInterface) }));
     const sources = planSources({
@@ -90,18 +95,21 @@ export function sourcesFeature(deps: SourcesDeps): Feature {
       const isAboutRoutes = (name: string) => [announcements, routeApprovals, grants].some((kind) => kind.keyOf(name));
       if ([...names].some(isAboutRoutes)) void reconcile();
     },
-    // Only the offers of a cluster's nodes count.
+    // Only a Kubernetes node may offer Services, and the list of members says which hosts are nodes.
     membersChanged: () => void reconcile(),
-    // A host that joins learns the range and its IPv6 prefix with the owners.
+    // A joining host learns the mesh's range and IPv6 prefix together with the address owners.
     ownersChanged() {
-      if (ranges !== rangesOf(deps.ipam()).join()) void reconcile();
+      if (!areSameItems(ranges, rangesOf(deps.ipam()))) void reconcile();
     },
     warningKind: "protection",
     warnings: () => (failure === undefined ? [] : [`cannot update the check of source addresses: ${failure}`]),
   };
 }
 
-/** Whether the container changes the lists. Most have only addresses of the range, and cost nothing here. */
+/**
+ * Whether the container affects the address lists. Most containers have only addresses of the mesh's range, and cause
+ * no update.
+ */
 function isSpecial(row: Attachment, { settings, returnRoutes }: SourcesDeps): boolean {
   const { range } = settings();
   const isOutside = row.addresses.some(({ address }) => !cidrContains(range, address));
@@ -114,7 +122,7 @@ function specialContainers(deps: SourcesDeps): readonly EndpointRow[] {
   return deps.table.all().filter((row) => isSpecial(row, deps));
 }
 
-/** O(shared values). */
+/** Returns the approved routes that hosts announce, and the networks of all approvals. O(shared values). */
 function routesOf({ announced, values, self, ipam }: SourcesDeps): Pick<SourcesInput, "routes" | "approved"> {
   const routes = announced.all(ipam().range).filter(({ isApproved }) => isApproved);
   return {

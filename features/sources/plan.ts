@@ -1,4 +1,7 @@
-/** Derives the address lists by which host/source-rules.ts judges packets from the mesh (decision 0140). Pure. */
+/**
+ * Derives the address lists by which host/spoofing/source-rules.ts judges packets from the mesh
+ * (features/sources/README.md#source-checks). Pure.
+ */
 import { type Cidr, cidrSize, formatIpv4, networkOf } from "../../base/address.ts";
 import { derivedMac } from "../../base/derived-mac.ts";
 import {
@@ -15,8 +18,8 @@ import {
 import { differenceOf, unionOf } from "../../base/ip-ranges.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
-import type { OutsideAddresses } from "../../host/route.ts";
-import type { PublishedPorts, Sources } from "../../host/source-rules.ts";
+import type { PublishedPorts, Sources } from "../../host/spoofing/source-rules.ts";
+import type { OutsideAddresses } from "../../host/underlay/route.ts";
 import { joined, rangesOf } from "../../ipam-crdt/range.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { portsOfReturnRoute } from "../publish/ports.ts";
@@ -28,13 +31,15 @@ export type ContainerRow = Pick<EndpointRow, "addresses" | "ipv6" | "allowed" | 
 
 export interface SourcesInput {
   readonly range: Cidr;
-  /** Undefined until the mesh has one. */
+  /** The mesh's IPv6 prefix. Undefined until the mesh has one. */
   readonly ipv6Prefix: Uint8Array | undefined;
   readonly host: OutsideAddresses;
   readonly containers: readonly ContainerRow[];
   /** The approved routes that hosts announce, and the Service ranges that clusters offer. */
   readonly routes: readonly { readonly network: Cidr; readonly twoWay: boolean; readonly isOwn: boolean }[];
-  /** The networks of all approvals of routes, also of those whose gateway is a container. No host announces these. */
+  /**
+   * The networks of all approved routes. This includes routes whose gateway is a container, which no host announces.
+   */
   readonly approved: readonly Cidr[];
 }
 
@@ -42,10 +47,13 @@ const rangesIn = (texts: readonly string[]) => texts.flatMap((text) => parseIpOr
 const contains = (outer: IpRange, inner: IpRange) =>
   outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last;
 
-/** A program may take such a source for the IPv4 address in it (RFC 4291, 2.5.5.2). */
+/**
+ * IPv4-mapped IPv6 addresses are refused as sources, because a program may take one for the IPv4 address in it
+ * (RFC 4291, 2.5.5.2).
+ */
 const mappedIpv4 = rangesIn(["::ffff:0:0/96"]);
 
-/** O(containers + the host's networks × (routes + addresses outside the range)). */
+/** Computes the address lists. O(containers + the host's networks × (routes + addresses outside the range)). */
 export function planSources(input: SourcesInput): Sources {
   const { host, containers, routes, approved } = input;
   const mesh = meshRanges(input);
@@ -58,16 +66,19 @@ export function planSources(input: SourcesInput): Sources {
   const hasRouteUsers = containers.some((row) => row.routes !== undefined || row.podRoutes !== undefined);
   const sites = routes.filter(({ network }) => !isDefault(network));
   const usedSites = hasRouteUsers ? sites : [];
-  // A gateway on standby is in the route's network itself, and gets that network's packets from the active gateway.
+  // Count the routes for which this host is a gateway too. A standby gateway is in the route's network itself, and gets
+  // that network's packets from the active gateway.
   const ownSites = sites.filter((site) => sites.some(({ network, isOwn }) => isOwn && overlap(network, site.network)));
   const connecting = behind([...usedSites, ...ownSites].flatMap((site) => (site.twoWay ? site.network : [])));
-  // A container with an address in one of the host's networks meets that network's devices through a LAN port.
-  const isShared = (network: IpRange) => attached.some((one) => contains(network, one));
+  // A host network is shared with the mesh if a container has an address in it. That container reaches the network's
+  // machines through a LAN port.
+  const isShared = (network: IpRange) => attached.some((used) => contains(network, used));
   const unshared = networks.filter((network) => !isShared(network));
   const addresses = differenceOf(rangesIn(host.addresses), networks.filter(isShared));
   const own = [...differenceOf(unshared, connecting), ...addresses, ...mappedIpv4];
 
-  // Routes are for IPv4, but a container that is the exit gateway may forward both families.
+  // An approved default route allows public sources in both families. Routes are only for IPv4, but a container that is
+  // the exit gateway may forward IPv6 too.
   const internet = approved.some(isDefault) ? [] : [...behind([everywhere]), ...rangesIn([publicIpv6])];
   const unusedNetworks = differenceOf(networks, behind(usedSites.map(({ network }) => network)));
   return {
@@ -81,7 +92,7 @@ export function planSources(input: SourcesInput): Sources {
   };
 }
 
-/** The range in both families, and the link-local addresses that follow from it. */
+/** Returns the mesh's range in both families, and the IPv6 link-local addresses that are derived from its addresses. */
 function meshRanges({ range, ipv6Prefix }: SourcesInput): readonly IpRange[] {
   const ranges = rangesIn(rangesOf({ range, ipv6Prefix }));
   if (ipv6Prefix === undefined) return ranges;
@@ -94,15 +105,18 @@ function lastAddressOf(cidr: Cidr): number {
   return networkOf(cidr) + cidrSize(cidr.prefixLength) - 1;
 }
 
-/** The container's addresses, and the further ones that it may use. */
+/** Returns the container's addresses, and those that `--allow-address` adds. */
 function usedBy({ addresses, ipv6, allowed = [] }: ContainerRow): readonly IpRange[] {
   const ipv4 = addresses.map(({ address }) => formatIpv4(address));
   return rangesIn([...ipv4, ...ipv6.map((text) => ipOf(text)), ...allowed]);
 }
 
-/** Several hosts may publish overlapping ports, and the kernel refuses intervals that overlap. */
+/**
+ * Returns the container's published ports as disjoint ranges. Several hosts may publish overlapping ports, and the
+ * kernel refuses overlapping intervals.
+ */
 function publishedBy(row: ContainerRow, family: IpFamily): readonly PublishedPorts[] {
-  const address = addressesOn(row).find((one) => familyOf(one) === family);
+  const address = addressesOn(row).find((own) => familyOf(own) === family);
   const returnRoutes = (row.returnRoutes ?? []).filter((id) => familyOf(id) === family);
   const all = returnRoutes.flatMap((id) => portsOfReturnRoute(id) ?? []);
   if (address === undefined) return [];

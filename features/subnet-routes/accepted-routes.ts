@@ -1,6 +1,7 @@
 /**
- * The routes that this host's own programs use only after its root has accepted them (decision 0160). A gateway can read and forge
- * the traffic of its route, and an admin can make any host a gateway. The list is private to this host.
+ * The routes that this host's own programs use only after the host's root user has accepted them
+ * (mesh/members/README.md#limits-set-by-root). Root must agree because a gateway can read and forge the traffic of its
+ * route, and an admin can make any host a gateway. The list of accepted networks is private to this host.
  */
 import type { RouteView } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
@@ -16,15 +17,20 @@ const present = Uint8Array.of(1);
 
 export type AcceptanceReason = NonNullable<RouteView["unaccepted"]>;
 
-/** The facts about this host that decide whether a route needs its root's agreement. */
+/** The facts about this host that decide whether a route needs `weave route accept`. */
 export interface HostFacts {
   readonly accepted: readonly Cidr[];
   readonly nameServers: readonly Ipv4[];
-  /** The host joined for some networks only, and its root has not ended that limit. */
+  /**
+   * True if the host restricted itself to some networks when it joined, and its root user has not lifted that limit.
+   */
   readonly hasLimit: boolean;
 }
 
-/** Why the host's programs do not use the route yet; undefined: they may. They never use `default`, so it waits for nothing. */
+/**
+ * Returns why the route needs `weave route accept` before the host's programs use it, or undefined if it does not. The
+ * route `default` never does, because the host's programs never use it.
+ */
 export function whyUnaccepted(
   route: Cidr,
   { accepted, nameServers, hasLimit }: HostFacts,
@@ -40,9 +46,11 @@ function isCovered(route: Cidr, accepted: readonly Cidr[]): boolean {
 }
 
 export class AcceptedRoutes {
-  /** Called after each change. */
+  /** Called after a network was accepted, or its acceptance was withdrawn. */
   changed = async (_network: Cidr): Promise<void> => {};
-  /** Throws if the host would go on sending the network's traffic to the mesh. */
+  /**
+   * Called before an acceptance is withdrawn. It throws if the host would still send the network's traffic to the mesh.
+   */
   assertRemovable = async (_network: Cidr): Promise<void> => {};
   readonly #store: FeatureContext["store"];
 
@@ -58,7 +66,10 @@ export class AcceptedRoutes {
     return isCovered(route, this.all());
   }
 
-  /** Accepts all routes within the network, also future ones. False: it was accepted already. @throws ROUTE_INVALID */
+  /**
+   * Accepts all present and future routes within the network. Returns false if the network was accepted already.
+   * @throws ROUTE_INVALID
+   */
   async add(network: Cidr): Promise<boolean> {
     if (isDefault(network)) {
       const text = "cannot accept default: only containers with the label weave.route=default use it. Name a network";
@@ -71,7 +82,7 @@ export class AcceptedRoutes {
   }
 
   /**
-   * Takes back every acceptance within the network. False: there was none.
+   * Withdraws every acceptance within the network. Returns false if there was none.
    * @throws ROUTE_UNKNOWN if a wider network would stay accepted, and the errors of `assertRemovable`
    */
   async remove(network: Cidr): Promise<boolean> {

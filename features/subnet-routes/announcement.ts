@@ -1,8 +1,9 @@
-/** The networks to which a host forwards. */
+/** The shared value in which a host announces the networks for which it is a gateway. */
 import * as v from "valibot";
 import { clusterDomain } from "../../api/announced-routes.ts";
-import { ipv4, type Parsed, subnet, wholeNumber } from "../../api/schema.ts";
+import { ipv4, type Parsed, subnet } from "../../api/schema.ts";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
+import { wholeNumber } from "../../base/json/schema.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { flag, SharedValue, validItems } from "../shared-value.ts";
 import { whyNotRoutable } from "./destinations.ts";
@@ -16,11 +17,17 @@ const AnnouncedRoute = v.object({
     subnet,
     v.check((network) => whyNotRoutable(network) === undefined),
   ),
-  /** The gateway does not masquerade, and machines of the network may connect to containers. */
+  /** If true, the gateway does not masquerade, and machines of the network may connect to containers. */
   twoWay: flag,
-  /** The gateway with the highest term is preferred. A gateway raises its term when it takes over (election.ts). */
+  /**
+   * A counter that ranks the gateways of a network: the highest term is preferred. A gateway raises its term when it
+   * takes over (election.ts).
+   */
   term: wholeNumber(0, termMax),
-  /** The route is an offer (offers.ts): the network is a Service range of the host's cluster, which has this DNS server. */
+  /**
+   * Present if the network is a Service range that the host's Kubernetes cluster offers (offers.ts). It holds the
+   * cluster's DNS domain and DNS server.
+   */
   services: v.optional(v.object({ domain: clusterDomain, resolver: ipv4 })),
 });
 

@@ -1,10 +1,14 @@
-/** The routes that all hosts announce, and the changes that this host makes to them. A change returns false if it was already so. */
+/**
+ * Reads the routes that all hosts announce, and changes this host's routes and approvals. Each method that makes a
+ * change returns false if there was nothing to change.
+ */
 
 import type { RouteName } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { compare } from "../../base/lists.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
@@ -30,7 +34,7 @@ type AnnouncementsDeps = Pick<FeatureContext, "self" | "values" | "share" | "clu
 export interface HostRoute extends AnnouncedRoute {
   readonly host: PeerKey;
   readonly address: Ipv4 | undefined;
-  /** For an offer: hosts accept it. */
+  /** Whether an admin has approved the route. For an offered Service range, whether hosts accept the offer. */
   readonly isApproved: boolean;
   readonly offer?: JudgedOffer;
 }
@@ -41,7 +45,7 @@ export class Announcements {
   readonly #approvals: ReturnType<typeof routeApprovals.on>;
   readonly #uses: ReturnType<typeof useApprovals.on>;
   readonly #grants: ReturnType<typeof grants.on>;
-  /** Each change reads this host's value and writes it again. */
+  /** Serializes changes, because each is a read-modify-write of this host's announcement. */
   readonly #serialize = oneAtATime();
 
   constructor(deps: AnnouncementsDeps) {
@@ -52,7 +56,7 @@ export class Announcements {
     this.#grants = grants.on(deps);
   }
 
-  /** Reads changed values. False: none of them is about routes. */
+  /** Reloads the shared values with these names. Returns false if none of them concerns routes. */
   update(names: ReadonlySet<string>): boolean {
     const kinds = [this.#announced, this.#approvals, this.#uses, this.#grants];
     return kinds.filter((kind) => kind.update(names).length > 0).length > 0;
@@ -62,28 +66,37 @@ export class Announcements {
     return this.#announced.get({ host: this.#deps.self }) ?? { address: undefined, routes: [] };
   }
 
-  /** With its offers: they open nothing but the Services. */
+  /**
+   * Returns this host's approved routes, and all Service ranges that it offers. A Service range needs no approval here,
+   * because it gives access only to the cluster's Services.
+   */
   ownApproved(): Announcement["routes"] {
     return this.own().routes.filter(({ network, services }) => services || this.#isApproved(this.#deps.self, network));
   }
 
-  /** Without routes that overlap the mesh's range. None while the range is unknown. */
+  /**
+   * Returns the routes of all hosts, except those that overlap the mesh's range. Returns none while the range is
+   * unknown.
+   */
   all(range: Cidr | undefined): readonly HostRoute[] {
     if (range === undefined) return [];
     const offers = this.offers(range);
     return this.#outside(range).flatMap((route): readonly HostRoute[] => {
       const { host, network, services } = route;
       if (services === undefined) return [{ ...route, isApproved: this.#isApproved(host, network) }];
-      const offer = offers.find((one) => one.cluster === this.#deps.clusterOf(host) && isTo(network)(one));
+      const offer = offers.find((judged) => judged.cluster === this.#deps.clusterOf(host) && isTo(network)(judged));
       return offer === undefined ? [] : [{ ...route, twoWay: false, isApproved: isAccepted(offer), offer }];
     });
   }
 
-  /** The Service ranges that clusters offer, also refused ones. The offer of a host that is not a node does not count. */
+  /**
+   * Returns the Service ranges that clusters offer, including refused ones. Offers of hosts that are not Kubernetes
+   * nodes are ignored.
+   */
   offers(range: Cidr | undefined): readonly JudgedOffer[] {
     const all = range === undefined ? [] : this.#outside(range).filter(({ network }) => !isDefault(network));
     const offered = all
-      .toSorted((a, b) => Number(a.host > b.host) - Number(a.host < b.host))
+      .toSorted((a, b) => compare(a.host, b.host))
       .flatMap(({ host, network, services }) => {
         const cluster = this.#deps.clusterOf(host);
         return services && cluster !== undefined ? { cluster, network, domain: services.domain } : [];
@@ -97,17 +110,21 @@ export class Announcements {
     );
   }
 
-  /** Replaces this host's offers. */
+  /** Replaces the Service ranges that this host offers for its Kubernetes cluster. */
   offer(ranges: readonly Cidr[], services: AnnouncedRoute["services"]): Promise<boolean> {
     return this.#change(({ address, routes }) => {
-      const others = routes.filter((route) => !route.services && !ranges.some((one) => isTo(one)(route)));
+      const others = routes.filter((route) => !route.services && !ranges.some((range) => isTo(range)(route)));
       const termOf = (network: Cidr) => routes.find(isTo(network))?.term ?? 0;
       const offers = ranges.map((network) => ({ network, twoWay: false, term: termOf(network), services }));
       return { address, routes: [...offers, ...others] };
     });
   }
 
-  /** On an admin: grants the offers in use, so that no later one displaces them. @throws NOT_AN_ADMIN */
+  /**
+   * Records a grant for each Service range that hosts use now. A grant is an admin's record that reserves the range for
+   * its cluster, so that another cluster's later offer cannot displace it.
+   * @throws NOT_AN_ADMIN
+   */
   async grantOffersInUse(range: Cidr): Promise<void> {
     const offers = this.offers(range);
     for (const offer of offers)
@@ -115,7 +132,11 @@ export class Announcements {
         await this.#grant(offer.cluster, partsInUse(offers, offer.cluster));
   }
 
-  /** Approves an offered range for all nodes of its cluster, also against another cluster's, or revokes that. @throws NOT_AN_ADMIN, ROUTE_REFUSED */
+  /**
+   * Approves an offered Service range for all nodes of its cluster, or revokes that approval. The approved range wins
+   * over an overlapping range of another cluster.
+   * @throws NOT_AN_ADMIN, ROUTE_REFUSED
+   */
   async approveOffer(offer: JudgedOffer, range: Cidr | undefined, isApproved: boolean): Promise<boolean> {
     const { cluster, network } = offer;
     const facts = { network: formatCidr(network) };
@@ -126,10 +147,10 @@ export class Announcements {
         facts,
       );
     const wasApproved = hasRange(this.#grants.get({ id: cluster }), offer);
-    // A granted range loses to a later grant, so only a new approval makes it count again.
+    // Another cluster's later approval may have displaced an approved range. Approving it again then makes it win.
     if (isApproved ? wasApproved && isAccepted(offer) : !wasApproved) return false;
     const { ranges, domain } = partsInUse(this.offers(range), cluster);
-    const others = ranges.filter((one) => !isSameCidr(one, network));
+    const others = ranges.filter((granted) => !isSameCidr(granted, network));
     await this.#grant(cluster, { ranges: isApproved ? [network, ...others] : others, domain });
     return true;
   }
@@ -149,27 +170,32 @@ export class Announcements {
       );
   }
 
-  /** The subnets of the range for which an admin lets a host's containers route. No host announces these. */
+  /**
+   * Returns the approvals for subnets inside the mesh's range, which let a host's containers route for such a subnet.
+   * No host announces these subnets.
+   */
   approvedWithin(range: Cidr): readonly Approval[] {
     return this.approvals().filter(({ network }) => covers(rangeOf(range), rangeOf(network)));
   }
 
-  /** The hosts that an admin lets be gateways. */
+  /** Returns all approvals by which an admin lets a host be the gateway of a network. */
   approvals(): readonly Approval[] {
     return approvalsIn(this.#deps.values, routeApprovals);
   }
 
-  /** The DNS names in an approval; none without an approval. */
+  /** Returns the DNS names that an approval gives to machines of its network, or none if the route is not approved. */
   namesOf({ host, network }: Approval): readonly RouteName[] {
     return this.#approvals.get({ host, id: formatCidr(network) })?.names ?? [];
   }
 
-  /** The addresses that an admin lets confined hosts use. */
+  /** Returns all approvals by which an admin lets a confined host use the routes to a network. */
   uses(): readonly Approval[] {
     return approvalsIn(this.#deps.values, useApprovals);
   }
 
-  /** The approved routes whose next hop is an address of their own host. */
+  /**
+   * Returns the routes that can be elected: those that are approved, and whose next hop belongs to the announcing host.
+   */
   candidates({ range, addressOwners }: Pick<IpamStatus, "range" | "addressOwners">): readonly Candidate[] {
     return this.all(range).flatMap(({ isApproved, address, ...route }) =>
       isApproved && address !== undefined && addressOwners?.isOwner(route.host, formatIpv4(address)) === true
@@ -178,7 +204,7 @@ export class Announcements {
     );
   }
 
-  /** Announces a route of this host, and approves it if this host may. @throws ROUTE_REFUSED */
+  /** Announces a route of this host, and also approves it if this host is an admin. @throws ROUTE_REFUSED */
   async add(network: Cidr, twoWay: boolean): Promise<boolean> {
     const isFirst = !this.#isAnnounced(network);
     const isNew = await this.#change(({ address, routes }) => {
@@ -191,7 +217,10 @@ export class Announcements {
     return (await this.approve(this.#deps.self, network).catch(ignoring("NOT_AN_ADMIN"))) || isNew;
   }
 
-  /** @throws ROUTE_UNKNOWN if this host never had the route, and the user probably means another route or host */
+  /**
+   * Withdraws a route of this host, and also its approval if this host is an admin.
+   * @throws ROUTE_UNKNOWN if this host never had the route, and the user probably means another route or host
+   */
   async remove(network: Cidr): Promise<boolean> {
     const { self } = this.#deps;
     const isKnown =
@@ -207,7 +236,11 @@ export class Announcements {
     return true;
   }
 
-  /** Lets a host be the gateway. The route may be announced later. Without `names`, the approval keeps its names. @throws NOT_AN_ADMIN */
+  /**
+   * Lets a host be the gateway of a network, even before it announces the route. If `names` is omitted, the approval
+   * keeps its DNS names.
+   * @throws NOT_AN_ADMIN
+   */
   approve(host: PeerKey, network: Cidr, names = this.namesOf({ host, network })): Promise<boolean> {
     return this.#approvals.change({ host, id: formatCidr(network) }, names.length > 0 ? { names } : {});
   }
@@ -217,15 +250,22 @@ export class Announcements {
     return this.#uses.change({ host, id: formatCidr(network) }, {});
   }
 
-  /** @throws NOT_AN_ADMIN, ROUTE_UNKNOWN */
+  /**
+   * Revokes a host's approval as a gateway, or with `isForUse` its approval to use the route.
+   * @throws NOT_AN_ADMIN, ROUTE_UNKNOWN
+   */
   async revoke(host: PeerKey, network: Cidr, isForUse = false): Promise<boolean> {
-    const [approvals, key] = [isForUse ? this.#uses : this.#approvals, { host, id: formatCidr(network) }];
+    const approvals = isForUse ? this.#uses : this.#approvals;
+    const key = { host, id: formatCidr(network) };
     if (approvals.wasEverSet(key)) return approvals.change(key, undefined);
     const text = `${destinationText(network)} was never approved for this host. See weave route ls`;
     throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
   }
 
-  /** Other hosts use this host's routes only with an address. */
+  /**
+   * Announces this host's address on the mesh. Other hosts need it as the next hop before they can use this host's
+   * routes.
+   */
   setAddress(address: Ipv4): Promise<boolean> {
     return this.#change(({ routes }) => ({ address, routes }));
   }
@@ -248,7 +288,8 @@ export class Announcements {
   /** @throws ROUTE_REFUSED */
   #change(changed: (own: Announcement) => Announcement): Promise<boolean> {
     return this.#serialize(async () => {
-      const [key, value] = [{ host: this.#deps.self }, changed(this.own())];
+      const key = { host: this.#deps.self };
+      const value = changed(this.own());
       const surplus = value.routes[routesPerHostMax];
       if (surplus !== undefined) {
         const text = `this host can announce at most ${routesPerHostMax} routes. Replace some with a larger network`;

@@ -1,16 +1,18 @@
 /**
- * The way from other hosts to the Services that this node offers (decision 0128). kube-proxy chooses the pod. The node then routes the
- * packet out of a veth pair, masquerades it, and gets it back at a port of the bridge. So every pod, also on this node, sees one
- * address that is not the node's, and policies judge that.
+ * Forwards connections from other hosts to the Kubernetes Services that this node offers
+ * (features/subnet-routes/README.md#routes-to-services). kube-proxy chooses the pod. The node then routes the packet
+ * out of a veth pair, masquerades it, and receives it again at a port of the bridge. So every pod, also on this node,
+ * sees the same source address, the *anonymous client*. That address is not the node's own, and network policies are
+ * applied to it.
  */
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
-import { addBridgePort, overlayBridge, priorityFor } from "../../host/bridge.ts";
-import { gateDevice } from "../../host/gate.ts";
+import { addBridgePort, overlayBridge, priorityFor } from "../../host/devices/bridge.ts";
+import { clientDevice } from "../../host/devices/network-devices.ts";
+import { switchOffIpv6 } from "../../host/devices/sysctl.ts";
+import { gateDevice } from "../../host/filter/gate.ts";
 import { type KernelState, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { addLink, deleteLink, getLink, setLink } from "../../host/netlink/link.ts";
-import { clientDevice } from "../../host/network-devices.ts";
 import { addToMark, assign, drop, match } from "../../host/nftables/rules.ts";
-import { switchOffIpv6 } from "../../host/sysctl.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { macFor } from "../containers/container-mac.ts";
 import { hostsPrefix } from "../containers/owners.ts";
@@ -20,19 +22,30 @@ type ClientDeps = Pick<FeatureContext, "kernel" | "request" | "ipam" | "settings
 
 const name = "anonymous client";
 const owner: AddressOwner = { container: `${hostsPrefix}services`, interface: clientDevice };
-/** The other end of `clientDevice`. */
+/** The bridge port of the veth pair whose other end is `clientDevice`. */
 const port = "weave-client-br";
-/** The packet came from another host for a Service. `sleeveMark` lists other programs' bits. */
+/**
+ * Marks a packet that came from another host and is addressed to a Service. The comment on `sleeveMark` lists the mark
+ * bits that other programs use.
+ */
 const visitorMark = 0x80;
-/** Also the preference of its rule, which comes before those of gateway-routes.ts. */
+/**
+ * The number of the routing table, and also the priority of its rule, which comes before those of gateway-routes.ts.
+ */
 const table = 6789;
 const claims = { routingNumbers: [table] };
 
+/**
+ * Returns the source address that pods see for other hosts' connections to Services, or undefined if none is allocated.
+ */
 export function clientAddress({ ipam }: Pick<ClientDeps, "ipam">): Cidr | undefined {
-  return ipam().allocations.find((one) => one.owner.container === owner.container)?.addresses[0];
+  return ipam().allocations.find((allocation) => allocation.owner.container === owner.container)?.addresses[0];
 }
 
-/** `services`: the offered ranges; none removes the client. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED, the errors of an allocation */
+/**
+ * Sets up the veth pair, routes and rules for the offered Service ranges, or removes them if `services` is empty.
+ * @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED, the errors of an allocation
+ */
 export async function setAnonymousClient(deps: ClientDeps, services: readonly Cidr[]): Promise<void> {
   if (services.length === 0) return removeClient(deps);
   const { range, defaultSubnet: subnet } = deps.settings();
@@ -43,13 +56,14 @@ export async function setAnonymousClient(deps: ClientDeps, services: readonly Ci
 
 async function removeClient(deps: ClientDeps): Promise<void> {
   if (clientAddress(deps) === undefined) return;
-  await deps.kernel.set(name, { claims, tables: clientTables("", []).map((one) => ({ ...one, chains: [] })) });
+  await deps.kernel.set(name, { claims, tables: clientTables("", []).map((spec) => ({ ...spec, chains: [] })) });
   await deleteLink(clientDevice);
   await deps.request({ kind: "release", owner, address: undefined });
 }
 
 async function ensurePair(mac: string, mtu: number): Promise<void> {
-  const [inner, outer] = [await getLink(clientDevice), await getLink(port)];
+  const inner = await getLink(clientDevice);
+  const outer = await getLink(port);
   if (inner?.isUp && inner.mac === mac && inner.mtu === mtu && outer?.isUp && outer.master === overlayBridge) return;
   await deleteLink(clientDevice);
   await addLink(clientDevice, { kind: "veth", mac, mtu, peer: port });
@@ -65,33 +79,38 @@ function stateOf(address: string, range: string, services: readonly Cidr[]): Ker
   return {
     claims,
     tables: clientTables(address, services.map(formatCidr)),
-    // The device answers ARP only for its own address. The routes back to pods lead through the bridge.
+    // The device answers ARP only for its own address. Its reverse-path filter is loose, because the routes back to
+    // pods lead through the bridge.
     sysctls: { [`${settings}/arp_ignore`]: "1", [`${settings}/rp_filter`]: "2", [`${settings}/forwarding`]: "1" },
     addresses: [{ device: clientDevice, address: `${address}/32` }],
     routes: [
       { table, destination: range, device: clientDevice },
-      // Addresses that kube-proxy has not translated.
-      ...services.map((one) => ({ table, destination: formatCidr(one), type: "unreachable" as const })),
+      // A packet that still has a Service address was not translated by kube-proxy, and is refused.
+      ...services.map((service) => ({ table, destination: formatCidr(service), type: "unreachable" as const })),
     ],
     routingRules: [{ priority: table, table, inputDevice: overlayBridge, markBits: visitorMark }],
   };
 }
 
-/** route-guard.ts masquerades, before kube-proxy could. */
+/**
+ * Returns the nftables tables that mark packets for Services and protect the client's address. The masquerading rule is
+ * in route-guard.ts, where it runs before kube-proxy's.
+ */
 export function clientTables(address: string, services: readonly string[]): readonly TableSpec[] {
   const visitor = priorityFor(visitorMark);
   const fromClient = match("iifname", "==", clientDevice);
   const frames = {
     frame_access: [
-      // A veth pair within one namespace keeps the marks, also kube-proxy's for its masquerade.
+      // Clear the marks, including kube-proxy's masquerade mark: a veth pair within one namespace would keep them.
       [match("iifname", "==", port), assign("meta mark", 0)],
-      ...services.map((one) => [
+      ...services.map((service) => [
         match("iifname", "==", "weave-*"),
-        match("ip daddr", "==", one),
+        match("ip daddr", "==", service),
         assign("meta priority", visitor),
       ]),
     ],
-    // The bridge would answer for every address of the host.
+    // Do not let the bridge device see ARP requests for the client's address. It would answer them, as it does for
+    // every address of the host.
     frame_to_host: [[match("arp daddr ip", "==", address), drop("local_only")]],
   };
   const packets = {

@@ -1,7 +1,7 @@
 /**
- * The shared value `route/KEY/NETWORK` lets a host route for a network: one that it announces, or a subnet of the mesh's range for
- * which its containers forward. `route-use/KEY/NETWORK` lets a confined host use the routes to these addresses. Only admins can
- * write these names.
+ * An admin's approvals of routes. The shared value `route/KEY/NETWORK` lets the host KEY route for NETWORK, which is
+ * either a network that the host announces, or a subnet of the mesh's range for which its containers forward.
+ * `route-use/KEY/NETWORK` lets a confined host use the routes to NETWORK. Only admins can write these values.
  */
 import * as v from "valibot";
 import { type RouteName, routeNamesMax } from "../../api/announced-routes.ts";
@@ -23,16 +23,19 @@ const routeName: v.GenericSchema<unknown, RouteName> = v.object({
   ),
 });
 
-/** `names`: the DNS names of machines in the network, without the mesh's domain. */
+/** Lets a host be the gateway of a network. `names` holds DNS names of machines there, without the mesh's domain. */
 export const routeApprovals = new SharedValue({
   name: "route/KEY/NAME",
   schema: v.object({ names: v.optional(validItems(routeName, routeNamesMax)) }),
 });
 
-/** Only its existence counts. */
+/** Lets a confined host use the routes to a network. The value has no content: its existence is the approval. */
 export const useApprovals = new SharedValue({ name: "route-use/KEY/NAME", schema: v.object({}) });
 
-/** Sorted by name, without revoked ones. O(values). */
+/**
+ * Returns the approvals of one kind that are not revoked, sorted by the names of their shared values. Takes
+ * O(shared values).
+ */
 export function approvalsIn(
   values: SharedValuesView,
   kind: typeof routeApprovals | typeof useApprovals,

@@ -1,7 +1,8 @@
 /**
- * Chooses one gateway for each network (decision 0046). All hosts rank the gateways in the same order, and each takes the
- * first one that answers. A gateway that takes over raises its term, so the former one returns as a standby: another
- * change of the gateway would break masqueraded connections again. Pure.
+ * Chooses one gateway for each network (features/subnet-routes/README.md#gateways-and-failover). All hosts rank the
+ * gateways in the same order, and each takes the first one that answers. The rank depends on a counter that each
+ * gateway announces, its *term*. A gateway that takes over raises its term, so the former gateway returns as a standby.
+ * That avoids a second change of gateway, which would break masqueraded connections again. Pure.
  */
 import { type Cidr, formatCidr, type Ipv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -18,18 +19,21 @@ export interface Candidate extends AnnouncedRoute {
 
 export interface Election {
   readonly network: Cidr;
-  /** Best first. */
+  /** All gateways of the network, best first. */
   readonly candidates: readonly Candidate[];
-  /** The best candidate that answers. If none answers, the best one. */
+  /** The best candidate that answers probes, or simply the best candidate if none answers. */
   readonly gateway: Candidate;
 }
 
-/** With a password each host can approve its own routes. */
+/**
+ * The most networks to which a host uses routes. Approvals alone set no limit, because in a mesh with a password each
+ * host can approve its own routes.
+ */
 const networksMax = 1_024;
-/** Each probed gateway costs every host two packets a second. */
+/** The most gateways that a host probes. Each probed gateway costs every host two packets a second. */
 export const probedMax = 64;
 
-/** Sorted by network. */
+/** Elects a gateway for each network. The results are sorted by network. */
 export function elect(all: readonly Candidate[], answers: (candidate: Candidate) => boolean): readonly Election[] {
   const byNetwork = Map.groupBy(all.toSorted(compareCandidates), ({ network }) => formatCidr(network));
   return [...byNetwork.values()].slice(0, networksMax).map((candidates) => {
@@ -38,7 +42,7 @@ export function elect(all: readonly Candidate[], answers: (candidate: Candidate)
   });
 }
 
-/** Reports the routes that `elect` leaves out, and the gateways that `self` does not probe. */
+/** Returns warnings if the mesh has more routes than `elect` handles, or more gateways than the host `self` probes. */
 export function limitWarnings(all: readonly Candidate[], self: PeerKey): readonly string[] {
   const byNetwork = Map.groupBy(all.toSorted(compareCandidates), ({ network }) => formatCidr(network));
   const unused = [...byNetwork.keys()].slice(networksMax);
@@ -58,15 +62,16 @@ export function limitWarnings(all: readonly Candidate[], self: PeerKey): readonl
 
 type Ranked = Pick<Candidate, "network" | "term" | "host">;
 
-/** By network, and then the best first. */
+/** Sorts by network, and within a network puts the best gateway first: the highest term, then the lowest host key. */
 export function compareCandidates(a: Ranked, b: Ranked): number {
   const byNetwork = a.network.address - b.network.address || a.network.prefixLength - b.network.prefixLength;
   return byNetwork || b.term - a.term || (a.host < b.host ? -1 : 1);
 }
 
 /**
- * The term with which `self` stays the gateway. Undefined: it is not the gateway, its term is the highest already, or a
- * better candidate `isConnected` to the mesh. Two gateways that only miss each other's probes would take turns for ever.
+ * Returns the term that the host `self` should announce in order to remain the gateway. Returns undefined if `self` is
+ * not the gateway, if its term is the highest already, or if a better candidate is still connected to the mesh. Without
+ * the last condition, two gateways that only miss each other's probes would keep raising their terms.
  */
 export function termToClaim(
   { candidates, gateway }: Election,
@@ -76,7 +81,7 @@ export function termToClaim(
   const better = candidates.slice(0, candidates.indexOf(gateway));
   if (gateway.host !== self || better.some(({ host }) => isConnected(host))) return undefined;
   const rivals = candidates.filter(({ host }) => host !== self).map(({ term }) => term);
-  // Above 0, which a host has that announces the network later.
+  // The term is at least 1, so that it outranks a host that announces the network later, which starts with term 0.
   const term = Math.min(termMax, Math.max(0, ...rivals) + 1);
   return term > gateway.term ? term : undefined;
 }

@@ -1,52 +1,68 @@
 /**
- * Announced routes in the kernel of a bridged mesh (decision 0046). The host gets two routing
- * tables whose next hops are the addresses of gateways: 6790 for containers that were attached with `--route`, and 6791 for
- * the host itself, its other containers and the machines of `weave expose --from`. The main table keeps all its routes. route-guard.ts has the firewall.
+ * Writes announced routes into the kernel of a host in a bridged mesh
+ * (features/subnet-routes/README.md#gateways-and-failover). The host gets two routing tables whose next hops are the
+ * addresses of gateways. Table 6790 is for containers that were attached with `--route`. Table 6791 is for the host
+ * itself, its other containers, and the machines of `weave expose --from`. The main table keeps all its routes. The
+ * firewall rules are in route-guard.ts.
  */
-import { linkLocalRoute, overlayBridge } from "../../host/bridge.ts";
+import { linkLocalRoute, overlayBridge } from "../../host/devices/bridge.ts";
 import type { Kernel, KernelState } from "../../host/kernel/state.ts";
 import type { Route } from "../../host/netlink/route.ts";
 import { podMark, type RoutedPod, serviceMark } from "./pod-routes.ts";
 import { bridgedGuard, type RouteGuardSets, removeRouteGuard, setRouteGuard } from "./route-guard.ts";
 
-/** A gateway's address; or `unreachable`; or `throw`, which continues with the host's own routes. */
+/**
+ * A gateway's IPv4 address, or the route type `unreachable`, or `throw`, which continues with the host's own routes.
+ */
 export type NextHop = string;
 
 export interface GatewayRoutes {
   /** This host's address on the mesh. */
   readonly address: string;
-  /** The mesh's. */
+  /** The mesh's address range, in CIDR notation. */
   readonly range: string;
-  /** By network. */
+  /** The routes for the host itself: the next hop of each destination network. */
   readonly hostRoutes: Readonly<Record<string, NextHop>>;
-  /** The addresses that use `containerRoutes`. */
+  /** The addresses of the containers that were attached with `--route`, and so use `containerRoutes`. */
   readonly containers: readonly string[];
   readonly containerRoutes: Readonly<Record<string, NextHop>>;
   /** Only on a Kubernetes node: the pods that use `containerRoutes`. */
   readonly pods?: readonly RoutedPod[] | undefined;
-  /** The interfaces of `weave expose --from`. Their machines use `hostRoutes`, with the host's address. */
+  /**
+   * True if the host is a Kubernetes node with its own router and containers. Its containers then keep using
+   * `hostRoutes`. A dedicated node applies `hostRoutes` only to its pods' connections to Services.
+   */
+  readonly hasNodeRole?: boolean;
+  /** The interfaces named in `weave expose --from`. Machines behind them use `hostRoutes`, masqueraded as this host. */
   readonly origins: readonly string[];
   readonly guard: RouteGuardSets;
 }
 
-/** Also the preferences of their rules: after those of dns-address.ts and routed.ts, before the main table's. */
+/**
+ * The numbers of the routing tables, and also the priorities of their rules: after the rules of dns-address.ts and
+ * routed.ts, and before that of the main table.
+ */
 const tables = { containers: 6790, host: 6791 } as const;
 const claims = { routingNumbers: Object.values(tables) };
 const owner = "gateway routes";
 
-/** Makes the kernel's state this. Packets keep flowing meanwhile. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED */
+/**
+ * Updates the kernel's routes and firewall rules to `wanted`, without interrupting traffic.
+ * @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
+ */
 export async function setGatewayRoutes(kernel: Kernel, wanted: GatewayRoutes): Promise<void> {
   await setRouteGuard(bridgedGuard(wanted.address, wanted.range, wanted.guard, wanted.pods, wanted.origins));
   await kernel.set(owner, stateOf(wanted));
 }
 
-/** The guard goes last. */
+/** Removes the routes first and the firewall rules last, so that no route exists without its rules. */
 export async function removeGatewayRoutes(kernel: Kernel): Promise<void> {
   await kernel.set(owner, { claims });
   await removeRouteGuard();
 }
 
-function stateOf({ address, containers, pods, containerRoutes, hostRoutes, origins }: GatewayRoutes): KernelState {
+function stateOf(wanted: GatewayRoutes): KernelState {
+  const { address, containers, pods, containerRoutes, hostRoutes, origins, hasNodeRole } = wanted;
   const rule = (table: number, from: string | undefined, inputDevice: string) => ({
     priority: table,
     table,
@@ -64,11 +80,12 @@ function stateOf({ address, containers, pods, containerRoutes, hostRoutes, origi
     claims,
     sysctls: {
       [`net/ipv4/conf/${overlayBridge}/forwarding`]: "1",
-      // The bridge's reverse-path filter must find the route that the marks choose.
+      // Make the bridge's reverse-path filter use packet marks, because marks select the routing table for pods.
       ...(pods && { [`net/ipv4/conf/${overlayBridge}/src_valid_mark`]: "1" }),
     },
     routes: [
-      // The containers' next hop. dns-address.ts adds it only on a host with a DNS server.
+      // The route for the link-local address that containers use as their next hop. dns-address.ts adds it too, but
+      // only if the host runs weave's DNS server.
       linkLocalRoute,
       ...routesIn(tables.containers, containerRoutes),
       ...routesIn(tables.host, hostRoutes),
@@ -76,9 +93,10 @@ function stateOf({ address, containers, pods, containerRoutes, hostRoutes, origi
     routingRules: [
       ...containers.map((from) => rule(tables.containers, from, overlayBridge)),
       ...(pods ?? []).map((pod) => ({ ...rule(tables.containers, pod.address, overlayBridge), markBits: podMark })),
-      { ...rule(tables.host, undefined, overlayBridge), markBits: pods && serviceMark },
+      { ...rule(tables.host, undefined, overlayBridge), markBits: pods && !hasNodeRole ? serviceMark : undefined },
       ...origins.map((device) => rule(tables.host, undefined, device)),
-      // Sockets that have no address yet. Replies from the host's other addresses keep their way.
+      // Local sockets use the table if they have no source address yet, or the host's address on the mesh. Replies from
+      // the host's other addresses keep their usual routes.
       rule(tables.host, "0.0.0.0", "lo"),
       rule(tables.host, address, "lo"),
     ],

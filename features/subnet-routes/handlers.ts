@@ -34,7 +34,10 @@ type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/rout
 /** The mesh's DNS, which serves the names in approvals. */
 export interface RoutesDns {
   readonly domain: string;
-  /** A warning for each running container that loses the whole name `name` to an approval of this gateway. */
+  /**
+   * Returns a warning for each running container that loses the fully qualified `name`, because an approval of this
+   * gateway gives the name to a machine behind it.
+   */
   takeoversOf(gateway: PeerKey, name: string): readonly string[];
 }
 
@@ -52,7 +55,8 @@ const routesNamedMax = 3;
 export function routesHandlers(parts: RoutesParts): RoutesHandlers {
   const { routes, dns } = parts;
   const applied = async (changed: boolean) => {
-    // The change has succeeded although the host may have no address for other routes. `reconcile` makes that a warning.
+    // The command has succeeded even if root has not yet allowed the host an address on the mesh, which other routes
+    // need. `reconcile` turns that error into a warning.
     await routes
       .apply()
       .catch((error: unknown) => (isAddressRefused(error) ? routes.reconcile() : Promise.reject(error)));
@@ -98,7 +102,9 @@ export function routesHandlers(parts: RoutesParts): RoutesHandlers {
   };
 }
 
-/** For `weave status`; undefined: no route waits for this host's root. */
+/**
+ * Returns the line of `weave status` that names the routes that need `weave route accept`, or undefined if none does.
+ */
 export function unacceptedRoutesLine(parts: RoutesParts): string | undefined {
   if (parts.routes.elections().length === 0) return undefined;
   const waiting = routesView(parts).routes.flatMap(({ network, unaccepted }) => (unaccepted === null ? [] : network));
@@ -112,8 +118,12 @@ function setApproval(
   request: ApprovalRequest,
   isApproved: boolean,
 ): Promise<boolean> {
-  const [host, network, { range }] = [peerKeyOf(request.host), parseDestination(request.network), ipam()];
-  const offer = announcements.all(range).find((one) => one.host === host && isSameCidr(one.network, network))?.offer;
+  const host = peerKeyOf(request.host);
+  const network = parseDestination(request.network);
+  const { range } = ipam();
+  const offer = announcements
+    .all(range)
+    .find((route) => route.host === host && isSameCidr(route.network, network))?.offer;
   const [named] = request.names ?? [];
   if (named !== undefined && request.use)
     throw invalid("", `cannot add the name ${named.name} with --use. Add it to the approval of the route's gateway`);
@@ -125,7 +135,10 @@ function setApproval(
   return announcements.approve(host, network, request.names && checkedNames(request.names, network, dns.domain));
 }
 
-/** Returns the names without the domain, sorted and each once, so that equal requests give equal approvals. @throws NAME_INVALID */
+/**
+ * Returns the names without the domain, sorted and each once, so that equal requests give equal approvals.
+ * @throws NAME_INVALID
+ */
 function checkedNames(names: readonly RouteName[], network: Cidr, domain: string): readonly RouteName[] {
   const byText = new Map<string, RouteName>();
   for (const given of names) {
@@ -205,7 +218,10 @@ function hostView(parts: RoutesParts, host: PeerKey): RouteView["host"] {
   return { id: hostIdOf(parts.crypto, keyBytes(host)), name: parts.host(host)?.name ?? "" };
 }
 
-/** `isShown`: this host may learn the names of the default network. */
+/**
+ * Lists the approved subnets inside the mesh's range as routes. `isShown` is true if this host may learn the DNS names
+ * of the default network.
+ */
 function approvedSubnets(parts: RoutesParts, isShown: boolean): readonly RouteView[] {
   const { range } = parts.ipam();
   return (range === undefined ? [] : parts.routes.announcements.approvedWithin(range)).map(({ host, network }) => ({
@@ -223,7 +239,7 @@ function approvedSubnets(parts: RoutesParts, isShown: boolean): readonly RouteVi
 function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Election[]): RouteView {
   const { network, host, twoWay, offer } = route;
   const state = stateOf(parts, route, elections);
-  const isOwn = parts.routes.announcements.own().routes.some((one) => isSameCidr(one.network, network));
+  const isOwn = parts.routes.announcements.own().routes.some((own) => isSameCidr(own.network, network));
   const isForHost = state === "active" && !isOwn && parts.ipam().mode === "bridged";
   const conflict = isForHost ? parts.routes.conflictOf(network, offer !== undefined) : undefined;
   return {
@@ -249,12 +265,15 @@ function stateOf(parts: RoutesParts, route: HostRoute, elections: readonly Elect
   const election = elections.find(({ network }) => isSameCidr(network, route.network));
   const candidate = election?.candidates.find(({ host }) => host === route.host);
   if (election === undefined || candidate === undefined) return "down";
-  // The only gateway of a network is not probed.
+  // A network's only gateway is not probed, so its presence in the topology decides.
   if (!(election.candidates.length > 1 ? parts.routes.answers(candidate) : isPresent)) return "down";
   return candidate === election.gateway ? "active" : "standby";
 }
 
-/** None without a two-way route, because the host would drop the packets that BGP sends to it. */
+/**
+ * Returns the address blocks that this host may export to BGP. Returns none without a two-way route, because the host
+ * would then drop the packets that BGP attracts.
+ */
 function exportedBlocks(parts: RoutesParts): readonly Cidr[] {
   const { range } = parts.ipam();
   if (range === undefined || !parts.routes.announcements.own().routes.some(({ twoWay }) => twoWay)) return [];

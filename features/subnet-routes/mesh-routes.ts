@@ -1,21 +1,22 @@
 /**
- * The router's module for routes: derives the kernel's state from the announcements and the gateways that answer. A
- * host whose mesh has no routes starts no program, and has no rule for them.
+ * The router's module for routes. It derives the kernel's state from the hosts' announcements and from which gateways
+ * answer probes. While the mesh has no routes, the module starts no program and writes no rules.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import { overlayBridge } from "../../host/bridge.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
+import { overlayBridge } from "../../host/devices/bridge.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import type { Task } from "../../host/periodic.ts";
-import { ipv4NameServers } from "../../host/resolved.ts";
-import { ownIpv4Addresses, ownNetworks } from "../../host/route.ts";
 import { coalesced } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
+import { ipv4NameServers } from "../../host/system/resolved.ts";
+import { ownIpv4Addresses, ownNetworks } from "../../host/underlay/route.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
 import type { HostAddress } from "../containers/host-address.ts";
@@ -35,7 +36,10 @@ import type { RoutedPod } from "./pod-routes.ts";
 import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
 import { hasRouteGuard, removeRouteGuard, routedGuard, setRouteGuard } from "./route-guard.ts";
 
-/** The access to the kernel in a bridged mesh, beside `FeatureContext.kernel`. A simulator has its own. */
+/**
+ * The kernel operations that routes in a bridged mesh need in addition to `FeatureContext.kernel`. The simulator
+ * replaces them.
+ */
 export const routesKernel = {
   hasRouteGuard,
   setGatewayRoutes,
@@ -49,25 +53,31 @@ export const routesKernel = {
 export type RoutesKernel = typeof routesKernel;
 
 export interface MeshRoutesDeps extends FeatureContext {
-  /** Its guard reads `destinations`. */
+  /** The host's ingress firewall, which reads `MeshRoutes.destinations` to decide what the host forwards. */
   readonly ingress: Pick<Ingress, "apply" | "originsOf">;
   readonly hostAddress: Pick<HostAddress, "take" | "isNeededByRoutes">;
   readonly containerRoutes: Pick<HostRoutes, "offer">;
   readonly machine: RoutesKernel;
-  /** Weave is the pod network of this Kubernetes node. */
+  /** True if this host is a Kubernetes node whose pod network is weave. */
   readonly isNode: boolean;
-  /** The host is a Kubernetes node, also beside another pod network. */
+  /** True if this host is a Kubernetes node, whether its pod network is weave or another one. */
   readonly hasServices: boolean;
 }
 
-/** The plan avoids the underlay addresses of peers. */
+/** How often the peers' underlay addresses are read again. The host's routes must not capture traffic to them. */
 const peersEveryMs = 5_000;
-/** A gateway that was cut off hears some hosts before others. It claims a route only after this many rounds of probes. */
+/**
+ * A gateway claims a route only after this many rounds of probes. After being cut off it hears some hosts before
+ * others, and could wrongly conclude that the present gateway has failed.
+ */
 const claimAfterRounds = 6;
-/** Other hosts probe each gateway twice a second, and this host gets a report of it once a second. */
+/**
+ * A peer counts as heard if it was heard within this time. Other hosts probe each gateway twice a second, and the
+ * datapath reports received packets to the router once a second.
+ */
 const heardWithinMs = 2_500;
 
-/** Whether the host's root has yet to agree to an address on the mesh (host-address.ts). */
+/** Whether the error says that the host's root user has not yet agreed to an address on the mesh (host-address.ts). */
 export const isAddressRefused = (error: unknown): boolean =>
   error instanceof WeaveError && error.code === "EXPOSE_REFUSED";
 
@@ -89,24 +99,26 @@ export class MeshRoutes {
   readonly #probes: Probes;
   #cancelProbe: (() => void) | undefined;
   #isRunning = false;
-  /** Whether the kernel may have state for routes. Undefined: not checked yet. */
+  /** Whether the kernel may have state for routes. Undefined until the first `apply` has checked. */
   #isUsed: boolean | undefined;
-  /** The state in the kernel, as JSON. Undefined: unknown. */
+  /** The JSON text of the state that was last written to the kernel. Undefined if the kernel's state is unknown. */
   #applied: string | undefined;
-  /** This host's address when other programs' firewalls were last opened for routes. */
+  /** This host's address on the mesh at the time when other programs' firewalls were last opened for routes. */
   #address: Ipv4 | undefined;
+  /** The cached destinations of the host's own routes. Undefined if they must be read again. */
   #networks: readonly Cidr[] | undefined;
-  /** They are read together with `#networks`. */
+  /** The host's cached IPv4 addresses, which are read again together with `#networks`. */
   #addresses: readonly Ipv4[] = [];
+  /** The cached underlay addresses of other hosts. Undefined if they must be read again. */
   #peers: readonly Ipv4[] | undefined;
-  /** By network, as of the last change of the kernel. */
+  /** The gateway of each network, as it was last written to the kernel. */
   #gateways: ReadonlyMap<string, PeerKey> = new Map();
-  /** By network, the consecutive rounds in which this host could have claimed it. */
+  /** For each network, the number of consecutive probe rounds in which this host could have claimed the route. */
   #claimRounds: ReadonlyMap<string, number> = new Map();
   #failure: string | undefined;
-  /** The offers that this host and its containers use. */
+  /** The Service ranges of Kubernetes clusters to which this host and its containers have routes. */
   #offersUsed: readonly Candidate[] = [];
-  /** As last logged. */
+  /** The present warnings about clusters' Service offers. They are kept so that each is logged only once. */
   #offerWarnings: readonly string[] = [];
 
   constructor(deps: MeshRoutesDeps) {
@@ -125,7 +137,7 @@ export class MeshRoutes {
     this.#failure = undefined;
   });
 
-  /** The same, but reports a failure. The task tries again. */
+  /** Calls `apply`, and turns an error into a warning. The periodic task then tries again. */
   reconcile(): Promise<void> {
     return this.apply().catch(({ message }: Error) => {
       if (message !== this.#failure) this.#deps.event(event("warn", "routes-not-applied", { reason: message }));
@@ -134,21 +146,21 @@ export class MeshRoutes {
     });
   }
 
-  /** Does not wait: the address may have to come from another host. */
+  /** Starts to apply routes in the background, because the host's address may have to be allocated by another host. */
   begin(): void {
-    const usersNow = () => JSON.stringify([this.#users(), this.#pods()]);
+    const usersNow = () => ({ containers: this.#users(), pods: this.#pods() });
     let users = usersNow();
     this.#deps.endpoints.watch(() => {
       const before = users;
       users = usersNow();
-      if (users !== before) void this.reconcile();
+      if (!isDeepStrictEqual(users, before)) void this.reconcile();
     });
     this.#isRunning = true;
     void this.reconcile();
     this.#deps.kernel.watch((changed) => this.#hostChanged(changed));
   }
 
-  /** The plan depends on the host's own networks. */
+  /** Applies the routes again after a change in the kernel, because they depend on the host's own networks. */
   async #hostChanged({ host, rules }: KernelChanges): Promise<void> {
     if (this.#isUsed === false || !(host || rules)) return;
     this.#applied = undefined;
@@ -164,12 +176,15 @@ export class MeshRoutes {
     void this.reconcile();
   }
 
-  /** An admin may have confined this host, or ejected a node. */
+  /** Applies the routes again, because an admin may have confined this host, or ejected a Kubernetes node. */
   membersChanged(): void {
     if (this.#isUsed || this.announcements.all(this.#deps.ipam().range).length > 0) void this.reconcile();
   }
 
-  /** No packet of the container may take another way. @throws as `apply` */
+  /**
+   * Applies the routes before a container that uses them is connected, so that none of its packets takes another route.
+   * @throws the errors of `apply`
+   */
   async prepare({ routes, podRoutes }: Attachment): Promise<void> {
     if (routes || podRoutes) await this.apply();
   }
@@ -179,7 +194,10 @@ export class MeshRoutes {
     return [...failures, ...this.#offerWarnings, ...limitWarnings(this.#candidates(), this.#deps.self)];
   }
 
-  /** The addresses of the clusters' DNS servers, by zone. Only the zone of Services is forwarded: a node could name `printer.local`. */
+  /**
+   * Returns the address of each cluster's DNS server, by zone. Only the zone `svc.DOMAIN` is forwarded, because a
+   * hostile node could otherwise choose a domain such as `printer.local`.
+   */
   resolvers(): ReadonlyMap<string, string> {
     return new Map(
       this.#offersUsed.flatMap(({ network, services, offer }) =>
@@ -190,7 +208,7 @@ export class MeshRoutes {
     );
   }
 
-  /** The offers that count, and this node's anonymous client. */
+  /** Returns the accepted Service offers of all clusters, and this node's client address (anonymous-client.ts). */
   services() {
     const offers = this.announcements.offers(this.#deps.ipam().range).filter(isAccepted);
     return { offers, client: clientAddress(this.#deps) };
@@ -209,7 +227,10 @@ export class MeshRoutes {
     return this.announcements.candidates(this.#deps.ipam()).filter(({ network }) => this.mayUse(network));
   }
 
-  /** Whether other hosts accept this host's packets for a part of the route (route-access.ts). */
+  /**
+   * Whether this host may use at least a part of the route. Other hosts drop a confined host's packets unless it is the
+   * gateway or has an approval (route-access.ts).
+   */
   mayUse(route: Cidr): boolean {
     if (this.#deps.confinement() === undefined) return true;
     const approved = [
@@ -223,7 +244,10 @@ export class MeshRoutes {
     return host === this.#deps.self || this.#probes.answers(address);
   }
 
-  /** The addresses to which this host forwards. A container can choose its next hop itself, so the gateway checks the approval too. */
+  /**
+   * Returns the addresses to which this host forwards as a gateway. Unapproved routes are left out, because a container
+   * could otherwise use them by setting its own next hop.
+   */
   async destinations(): Promise<Destinations> {
     const routes = this.announcements.ownApproved();
     const { range } = this.#deps.ipam();
@@ -242,23 +266,30 @@ export class MeshRoutes {
     };
   }
 
-  /** The host's own network, as last read, that keeps it from using a route. An offer must not draw its DNS queries either. */
+  /**
+   * Returns a network of this host that overlaps `network`, or undefined. The host does not use a route with such a
+   * conflict. The host's networks come from a cache. If the route is a cluster's Service range (`isOffer`), the host's
+   * name servers count too, so that a cluster cannot capture the host's DNS queries.
+   */
   conflictOf(network: Cidr, isOffer: boolean): Cidr | undefined {
     const servers = isOffer ? this.#deps.machine.nameServers() : [];
     const own = servers.map((address) => ({ address, prefixLength: 32 }));
     return conflictOf(network, { networks: [...(this.#networks ?? []), ...own] });
   }
 
-  /** Returns a function that says why a route waits for this host's root. It keeps the host's facts as they are now. */
+  /**
+   * Returns a function that says why a route needs `weave route accept`. The function uses a snapshot of the host's
+   * present settings.
+   */
   acceptanceCheck(): (route: Cidr) => AcceptanceReason | undefined {
     const { machine, confinement, members } = this.#deps;
-    // Only a confined host can have a limit, and `members` costs O(hosts).
+    // Skip `members`, which costs O(hosts), unless the host is confined. Only then can it have limited its networks.
     const hasLimit = confinement() !== undefined && members().limit !== undefined;
     const facts = { accepted: this.accepted.all(), nameServers: machine.nameServers(), hasLimit };
     return (route) => whyUnaccepted(route, facts);
   }
 
-  /** The addresses of the containers that use routes, floating ones too. */
+  /** Returns the addresses of the containers that use routes, including their floating addresses. */
   #users(): readonly Ipv4[] {
     const rows = this.#deps.endpoints.all().filter(({ routes }) => routes);
     return rows.flatMap(({ addresses, allowed = [] }) => [
@@ -286,21 +317,28 @@ export class MeshRoutes {
     const { address } = await this.#takeAddress();
     const surroundings = await this.#surroundings();
     const whyWaiting = this.acceptanceCheck();
-    // All containers get the route of an offer without asking for it, so they follow their host.
+    // All containers get the route to an offered Service range without asking for it. So an offer that the host itself
+    // does not use is left out for its containers too.
     const elections = this.#electionsHere().filter(
       ({ network, gateway }) => !(gateway.offer && (this.conflictOf(network, true) || whyWaiting(network))),
     );
+    const hasNodeRole = this.#deps.hasNodeRole(this.#deps.self);
+    const pods = this.#pods();
     const plan = planOf({
       ...surroundings,
       self: this.#deps.self,
       range,
       address,
       own: own.routes,
-      elections,
+      // The host gets no route to its own cluster's Services. Such a route would give connections a source address on
+      // the mesh, even those to an API server outside the mesh.
+      elections: elections.filter(({ gateway }) => !gateway.offer || !this.#isOwnCluster(gateway.offer.cluster)),
       unaccepted: elections.flatMap(({ network }) => (whyWaiting(network) ? network : [])),
       containers: this.#users(),
-      pods: this.#deps.isNode ? this.#pods() : undefined,
-      // A routing rule for a network of `--from` would also take the host's own replies from its address in that network.
+      pods: this.#deps.isNode || (hasNodeRole && pods.length > 0) ? pods : undefined,
+      hasNodeRole,
+      // Only the interfaces of `weave expose --from` get a routing rule. A rule for a source network would also capture
+      // the host's own replies from its address in that network.
       origins: this.#deps.ingress.originsOf(overlayBridge).filter((origin) => !isNetwork(origin)),
     });
     await this.#change([plan, this.announcements.ownApproved()], async () => {
@@ -317,21 +355,37 @@ export class MeshRoutes {
     this.#probeLater();
   }
 
-  /** The routes need the address as their source. So they go when root no longer accepts the mesh's range. */
+  /**
+   * Takes this host's address on the mesh. The routes need it as their source, so they are removed if the host's root
+   * user no longer accepts the mesh's range.
+   */
   async #takeAddress(): Promise<Cidr> {
     try {
       return await this.#deps.hostAddress.take();
     } catch (error) {
       if (isAddressRefused(error) && this.#address !== undefined) await this.#removeBridged();
-      // The task must go on trying.
+      // The periodic task retries only while this flag is set.
       this.#isUsed = true;
       throw error;
     }
   }
 
-  /** A node leaves all Service addresses to its kube-proxy: its own cluster's range may be the same as an offered one. */
+  #isOwnCluster(cluster: string): boolean {
+    return cluster === this.#deps.clusterOf(this.#deps.self);
+  }
+
+  /**
+   * Returns the gateway elections of the routes that this host uses. A dedicated Kubernetes node uses no Service range
+   * that a cluster offers, because its own cluster may have the same range. It leaves all Service addresses to its
+   * kube-proxy. A host with the node role does the same, unless its own cluster's offer is accepted. That proves that
+   * no other accepted offer overlaps its cluster's range.
+   */
   #electionsHere(): readonly Election[] {
-    return this.elections().filter(({ gateway }) => !(gateway.offer && this.#deps.hasServices));
+    const { self, hasServices, hasNodeRole } = this.#deps;
+    const all = this.elections();
+    const hasOwnOffer = () => all.some(({ gateway }) => gateway.offer && this.#isOwnCluster(gateway.offer.cluster));
+    const usesOffers = !hasServices && (!hasNodeRole(self) || hasOwnOffer());
+    return all.filter(({ gateway }) => usesOffers || !gateway.offer);
   }
 
   #useOffers(elections: readonly Election[]): void {
@@ -339,7 +393,10 @@ export class MeshRoutes {
     this.#deps.containerRoutes.offer(this.#offersUsed.map(({ network }) => formatCidr(network)));
   }
 
-  /** A node reports the problems of its cluster's offer. An admin reports those of all clusters, and grants the offers in use. */
+  /**
+   * Warns of Service ranges that clusters offer but hosts do not use. A node reports only its own cluster's offer. An
+   * admin reports those of all clusters, and also reserves the ranges in use for their clusters.
+   */
   async #reviewOffers(range: Cidr): Promise<void> {
     const { self, isAdmin, host } = this.#deps;
     const routes = this.announcements.all(range).filter((route) => route.host === self || isAdmin(self));
@@ -376,7 +433,8 @@ export class MeshRoutes {
     if (routes.length === 0 && this.#isUsed !== true) return;
     this.#isUsed = true;
     const forwarded = forwardedBy(routes, { range, ...(await this.#surroundings()) });
-    // The control port, and those of the fast path and the tunnels. Containers must not reach them.
+    // Containers must not reach weave's ports on other hosts: the control port, and the next two for the fast path and
+    // the tunnels.
     const hostPorts = [0, 1, 2].map((offset) => this.#deps.port + offset).filter((port) => port <= 65_535);
     await this.#change(forwarded, async () => {
       if (routes.length > 0) await setRouteGuard(routedGuard(forwarded, formatCidr(range), hostPorts));
@@ -389,7 +447,7 @@ export class MeshRoutes {
 
   async #change(wanted: unknown, change: () => Promise<void>): Promise<void> {
     const text = JSON.stringify(wanted);
-    // After `close`, `weave reset` may be removing everything.
+    // Write nothing after `close`, because `weave reset` may be removing all of weave's state.
     if (text === this.#applied || !this.#isRunning) return;
     this.#applied = undefined;
     await change();
@@ -420,7 +478,10 @@ export class MeshRoutes {
     if (this.#isRunning) this.#cancelProbe ??= this.#deps.clock.after(probeEveryMs, () => this.#probe());
   }
 
-  /** One round. Only networks with several gateways need probes; without any, the rounds end until the next change. */
+  /**
+   * Runs one round of probes. Only networks with several gateways are probed. If there are none, the rounds stop until
+   * the routes change.
+   */
   #probe(): void {
     this.#cancelProbe = undefined;
     const contested = () => this.elections().filter(({ candidates }) => candidates.length > 1);
@@ -438,7 +499,10 @@ export class MeshRoutes {
     this.#probeLater();
   }
 
-  /** A host that hears no other host may be the one that failed. It claims nothing, so that the gateway stays. */
+  /**
+   * Raises this host's term, which is its rank among gateways, for the routes that it has taken over. A host that hears
+   * no other host claims nothing: it may itself be the one that failed, and the present gateway should then stay.
+   */
   #claim(elections: readonly Election[]): void {
     const claims = elections.flatMap((election) => {
       const term = termToClaim(election, this.#deps.self, (host) => isPresent(this.#deps.peers()?.get(host)));

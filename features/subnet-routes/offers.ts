@@ -1,18 +1,26 @@
 /**
- * Decides which offers of Services count (decision 0128). An *offer* is a route that the nodes of a cluster announce for its Service
- * range. Nodes may be hostile, so only an admin's *grant* and the cluster's signed name rank it. All hosts get the same result. Pure.
+ * Decides which offers of Kubernetes Services hosts use (features/subnet-routes/README.md#routes-to-services). An
+ * *offer* is a route that the nodes of a cluster announce for its Service range. A *grant* is an admin's record that
+ * reserves ranges and a DNS domain for a cluster. Nodes may be hostile, so offers are ranked only by their grants and
+ * by the cluster's signed name. All hosts get the same result. Pure.
  */
+
 import * as v from "valibot";
 import { serviceRangesMax, usualServiceRanges } from "../../api/announced-routes.ts";
-import { type Parsed, subnet, wholeNumber } from "../../api/schema.ts";
+import { type Parsed, subnet } from "../../api/schema.ts";
 import { type Cidr, formatCidr, isSameCidr, parseCidr } from "../../base/address.ts";
+import { wholeNumber } from "../../base/json/schema.ts";
+import { compare } from "../../base/lists.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { overlap } from "./destinations.ts";
 
 const usualRanges = usualServiceRanges.map((text) => parseCidr(text) as Cidr);
 
-/** The parts of a cluster's offer that an admin has approved, or has seen in use. Of two grants that conflict, the later one holds. */
+/**
+ * The Service ranges and DNS domain of a cluster that an admin has approved, or has seen in use. If two grants
+ * conflict, the one with the higher `order` wins.
+ */
 export type Grant = Parsed<typeof Grant>;
 const Grant = v.object({
   order: wholeNumber(0, Number.MAX_SAFE_INTEGER),
@@ -20,14 +28,14 @@ const Grant = v.object({
   domain: v.optional(v.string()),
 });
 
-/** By the cluster's name. */
+/** For each cluster, the Service ranges and DNS domain that admins have reserved for it. NAME is the cluster's name. */
 export const grants = new SharedValue({
   name: "services/NAME",
   schema: Grant,
   toJson: (grant) => ({ ...grant, ranges: grant.ranges.map(formatCidr) }),
 });
 
-/** A range as one node announces it. */
+/** A cluster's Service range and DNS domain, as one of its nodes announces them. */
 export interface Offer {
   readonly cluster: string;
   readonly network: Cidr;
@@ -36,15 +44,18 @@ export interface Offer {
 
 export interface JudgedOffer extends Offer {
   readonly needsApproval: boolean;
-  /** Why hosts do not use the range, with the remedy. */
+  /** Why hosts do not use the range, with the remedy. Undefined if the range has no conflict. */
   readonly refusal: string | undefined;
-  /** Why hosts use the range, but do not forward the domain. */
+  /**
+   * Why hosts do not forward DNS queries for the domain, even if they use the range. Undefined if it has no conflict.
+   */
   readonly domainRefusal: string | undefined;
 }
 
 /**
- * Returns one result for each cluster and range. `all`: in an order on which all hosts agree; a cluster's first domain counts.
- * `routes`: the approved routes, without `default`.
+ * Resolves conflicts between offers, and returns one result for each cluster and range. `all` must be in the same order
+ * on all hosts, because each cluster gets the domain of its first offer. `granted` holds the grants by cluster, and
+ * `routes` the approved routes except `default`.
  */
 export function judgeOffers(
   all: readonly Offer[],
@@ -52,9 +63,12 @@ export function judgeOffers(
   routes: readonly Cidr[],
 ): readonly JudgedOffer[] {
   const offers = [...Map.groupBy(all, ({ cluster }) => cluster).values()].flatMap(distinctRanges);
-  const ranked = <One extends Offer>(some: readonly One[], has: (grant: Grant, offer: Offer) => boolean) => {
-    const rank = (offer: Offer, grant = granted.get(offer.cluster)) => (grant && has(grant, offer) ? grant.order : -1);
-    return some.toSorted((a, b) => rank(b) - rank(a) || Number(a.cluster > b.cluster) - Number(a.cluster < b.cluster));
+  const ranked = <Item extends Offer>(items: readonly Item[], has: (grant: Grant, offer: Offer) => boolean) => {
+    const rank = (offer: Offer) => {
+      const grant = granted.get(offer.cluster);
+      return grant && has(grant, offer) ? grant.order : -1;
+    };
+    return items.toSorted((a, b) => rank(b) - rank(a) || compare(a.cluster, b.cluster));
   };
   const accepted: Offer[] = [];
   const judged = ranked(offers, hasRange).map((offer) => {
@@ -73,34 +87,41 @@ export function judgeOffers(
 
 export const isAccepted = ({ needsApproval, refusal }: JudgedOffer): boolean => !needsApproval && refusal === undefined;
 
-/** Why hosts do not use a part of the offer, with the remedy. `node`: the id of one that announces it. */
+/**
+ * Returns why hosts do not use the offer's range or domain, with the remedy, or undefined if they use both. `node` is
+ * the id of a host that announces the offer.
+ */
 export function problemOf(offer: JudgedOffer, node: string): string | undefined {
   const approval = `an admin must approve the range: weave route approve ${formatCidr(offer.network)} ${node}`;
   return offer.refusal ?? (offer.needsApproval ? approval : offer.domainRefusal);
 }
 
-/** The parts of a cluster's offer that hosts use now. */
+/** Returns the ranges and the domain of a cluster's offer that hosts use now. */
 export function partsInUse(judged: readonly JudgedOffer[], cluster: string): Omit<Grant, "order"> {
   const accepted = judged.filter((offer) => offer.cluster === cluster && isAccepted(offer));
   const domain = accepted.find(({ domainRefusal }) => domainRefusal === undefined)?.domain;
   return { ranges: accepted.map(({ network }) => network), domain };
 }
 
-/** Whether the cluster uses a range or a domain that its grant lacks, so that a later offer could displace it. */
+/**
+ * Whether the cluster uses a range or a domain that no admin has reserved for it, so that a later offer could displace
+ * it.
+ */
 export function lacksGrant(offer: JudgedOffer, grant: Grant | undefined): boolean {
   const lacksDomain = offer.domainRefusal === undefined && grant?.domain !== offer.domain;
   return isAccepted(offer) && (!hasRange(grant, offer) || lacksDomain);
 }
 
 export function hasRange(grant: Grant | undefined, { network }: Pick<Offer, "network">): boolean {
-  return grant?.ranges.some((one) => isSameCidr(one, network)) === true;
+  return grant?.ranges.some((range) => isSameCidr(range, network)) === true;
 }
 
+/** Whether the network is within a default Service range of kubeadm or k3s. Such an offer needs no approval. */
 export function isUsual(network: Cidr): boolean {
   return usualRanges.some((usual) => covers(rangeOf(usual), rangeOf(network)));
 }
 
-/** `offers`: of one cluster. */
+/** Removes duplicate ranges from the offers of one cluster, and gives all of them the first offer's domain. */
 function distinctRanges(offers: readonly Offer[]): readonly Offer[] {
   const { cluster, domain } = offers[0] as Offer;
   const networks = new Map(offers.map(({ network }) => [formatCidr(network), network]));
@@ -108,10 +129,10 @@ function distinctRanges(offers: readonly Offer[]): readonly Offer[] {
 }
 
 function refusalOf({ cluster, network }: Offer, accepted: readonly Offer[], routes: readonly Cidr[]) {
-  const route = routes.find((one) => overlap(one, network));
+  const route = routes.find((destination) => overlap(destination, network));
   if (route !== undefined)
     return `it overlaps the route to ${formatCidr(route)}. Remove that route, or make it smaller`;
-  const rival = accepted.find((one) => one.cluster !== cluster && overlap(one.network, network));
+  const rival = accepted.find((offer) => offer.cluster !== cluster && overlap(offer.network, network));
   if (rival === undefined) return undefined;
   return `it overlaps the Services of the cluster ${rival.cluster} at ${formatCidr(rival.network)}. Only one of the two can offer its Services`;
 }

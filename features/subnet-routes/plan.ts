@@ -8,11 +8,11 @@ import { addressesBehind, difference, everywhere, isDefault, notPublic, overlap 
 import type { Election } from "./election.ts";
 import type { GatewayRoutes, NextHop } from "./gateway-routes.ts";
 
-/** The host's place in its own networks. */
+/** What the plan needs to know about the host's networks outside the mesh. */
 export interface Surroundings {
-  /** The destinations of its own routes, without default routes. */
+  /** The destinations of the host's own routes, without default routes. */
   readonly networks: readonly Cidr[];
-  /** Its own addresses outside the mesh. */
+  /** The host's own addresses outside the mesh. */
   readonly addresses: readonly Ipv4[];
   /** The underlay addresses of other hosts. */
   readonly peers: readonly Ipv4[];
@@ -26,45 +26,56 @@ export interface PlanInput extends Surroundings {
   /** The routes that this host announces, approved or not. */
   readonly own: readonly AnnouncedRoute[];
   readonly elections: readonly Election[];
-  /** The networks of the routes that wait for this host's root (accepted-routes.ts). Only `containers` and `pods` use them. */
+  /**
+   * The networks of the routes that still need `weave route accept` (accepted-routes.ts). Only `containers` and `pods`
+   * use these routes.
+   */
   readonly unaccepted: readonly Cidr[];
   /** The addresses of containers that were attached with `--route`. */
   readonly containers: readonly Ipv4[];
   readonly pods?: GatewayRoutes["pods"];
+  readonly hasNodeRole?: boolean;
   readonly origins: GatewayRoutes["origins"];
 }
 
 export function planOf(input: PlanInput): GatewayRoutes {
   const { range, own } = input;
-  const remote = input.elections.filter((one) => !usesOwnWay(one, input)).map(({ gateway }) => gateway);
-  const isAccepted = (network: Cidr) => !input.unaccepted.some((other) => isSameCidr(other, network));
+  const remote = input.elections.filter((election) => !usesOwnRoutes(election, input)).map(({ gateway }) => gateway);
+  const isAccepted = (network: Cidr) => !input.unaccepted.some((unaccepted) => isSameCidr(unaccepted, network));
   const forHost = remote.filter(
     ({ network }) => !isDefault(network) && !conflictOf(network, input) && isAccepted(network),
   );
   const via = ({ network, address }: (typeof remote)[number]) => [network, formatIpv4(address)] as const;
-  const ownWays = own.map(({ network }) => [network, "throw"] as const);
+  const ownRoutes = own.map(({ network }) => [network, "throw"] as const);
   const underlay = input.peers.filter((peer) => forHost.some(({ network }) => cidrContains(network, peer)));
   const behind = (routes: readonly AnnouncedRoute[]) => addressesBehind(networksOf(routes), [range]);
   const twoWay = (routes: readonly AnnouncedRoute[]) => routes.filter((route) => route.twoWay);
   const exitAddresses = exitAddressesOf(own, input);
-  // A port at these addresses leads to a private address, and so does its reply. The guard still drops all other packets for them.
+  // On an exit gateway, private destinations fall through to the host's own routes. A container may connect to a port
+  // that Docker publishes at the gateway's public address, and NAT then gives both the request and the reply a private
+  // destination. The firewall (route-guard.ts) still drops all other packets to private addresses.
   const toPrivate = exitAddresses.length > 0 ? "throw" : "unreachable";
   return {
     address: formatIpv4(input.address),
     range: formatCidr(range),
     hostRoutes: routesOf([
       ...forHost.map(via),
-      ...ownWays.filter(([network]) => !isDefault(network)),
+      ...ownRoutes.filter(([network]) => !isDefault(network)),
       ...underlay.map((address) => [{ address, prefixLength: 32 }, "throw"] as const),
     ]),
     containers: input.containers.map(formatIpv4).toSorted(),
     pods: input.pods,
+    ...(input.hasNodeRole && { hasNodeRole: true }),
     origins: input.origins,
-    // Without a gateway packets must not leave with the address of this host.
+    // A destination without a gateway is unreachable. Otherwise containers' packets would fall through to this host's
+    // own routes, and leave with this host's address.
     containerRoutes: routesOf([
       [everywhere, "unreachable"],
       ...[...notPublic, range].map((network) => [network, toPrivate] as const),
-      ...ownWays,
+      // On a Kubernetes node, the mesh's range falls through to the host's own routes: kube-proxy translates a
+      // container's connection to a Service into a pod's address, which this host must then be able to route.
+      ...(input.hasNodeRole ? [[range, "throw"] as const] : []),
+      ...ownRoutes,
       ...remote.map(via),
     ]),
     guard: {
@@ -78,7 +89,9 @@ export function planOf(input: PlanInput): GatewayRoutes {
   };
 }
 
-/** The addresses to which this host forwards for these routes of its own. Never those of the mesh. */
+/**
+ * Returns the addresses to which this host forwards as the gateway of these routes. The mesh's range is never included.
+ */
 export function forwardedBy(
   routes: readonly AnnouncedRoute[],
   { range, networks }: Pick<PlanInput, "range" | "networks">,
@@ -86,7 +99,7 @@ export function forwardedBy(
   return intervalsOf(difference(addressesBehind(networksOf(routes), networks), [rangeOf(range)]));
 }
 
-/** The host's own public addresses, if `default` is among these routes of its own. */
+/** Returns the host's own public addresses if it announces `default` among these routes, and otherwise none. */
 export function exitAddressesOf(
   routes: readonly AnnouncedRoute[],
   { range, addresses }: Pick<PlanInput, "range" | "addresses">,
@@ -99,18 +112,25 @@ export function exitAddressesOf(
     .map(formatIpv4);
 }
 
-/** The host's own network that keeps it from using a route. */
+/**
+ * Returns one of the host's own networks that overlaps `network`, the destination of an announced route. If there is
+ * such a conflict, the host does not use the route for its own packets.
+ */
 export function conflictOf(network: Cidr, { networks }: Pick<Surroundings, "networks">): Cidr | undefined {
-  return isDefault(network) ? undefined : networks.find((one) => overlap(one, network));
+  return isDefault(network) ? undefined : networks.find((own) => overlap(own, network));
 }
 
-/** A standby reaches its own network directly. For `default` it uses the gateway, so that all traffic has one address. */
-function usesOwnWay({ network, gateway }: Election, { self, own }: PlanInput): boolean {
+/**
+ * Whether this host reaches the network by its own routes instead of through another host. The elected gateway does.
+ * So does a standby gateway, which announces the same network but was not elected. The exception is a masqueraded
+ * `default`: a standby sends that through the elected gateway, so that all traffic leaves from one address.
+ */
+function usesOwnRoutes({ network, gateway }: Election, { self, own }: PlanInput): boolean {
   const announced = own.find((route) => isSameCidr(route.network, network));
   return gateway.host === self || (announced !== undefined && (announced.twoWay || !isDefault(network)));
 }
 
-/** The last entry for a network counts. */
+/** Builds a table of next hops by network. If a network appears several times, its last entry wins. */
 function routesOf(entries: readonly (readonly [Cidr, NextHop])[]): Readonly<Record<string, NextHop>> {
   return Object.fromEntries(entries.map(([network, nextHop]) => [formatCidr(network), nextHop]));
 }

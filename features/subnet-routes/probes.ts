@@ -1,6 +1,7 @@
 /**
- * Checks that gateways answer. A probe is a TCP connection to the gateway's address on the mesh, which the gateway's kernel
- * refuses (features/subnet-routes/route-guard.ts). So it takes the path that packets take, direct or relayed, and needs no router there.
+ * Checks that gateways answer. A probe is a TCP connection to the gateway's address on the mesh, which the gateway's
+ * kernel refuses with a reset (route-guard.ts). So a probe takes the same path as other packets, direct or relayed, and
+ * is answered even while the gateway's router is not running.
  */
 import { connect } from "node:net";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
@@ -9,8 +10,9 @@ import { probePort } from "./route-guard.ts";
 
 export const probeEveryMs: Millis = 500;
 /**
- * A gateway is down 2.5 to 3 s after it failed. The datapath needs about 2 s to replace a dead path. It is a count, so that
- * a stalled router blames no gateway.
+ * A gateway counts as down after more than this many unanswered probes, which is 2.5 to 3 s after it failed. The
+ * datapath needs about 2 s to replace a dead path. Probes are counted instead of time, so that a stalled router
+ * declares no gateway down.
  */
 const unansweredMax = 5;
 const probeTimeoutMs: Millis = unansweredMax * probeEveryMs;
@@ -29,24 +31,26 @@ export const probeByTcp: Probe = (address, answered) => {
 
 export class Probes {
   readonly #send: Probe;
-  /** By address, the probes that were sent since the last answer. */
+  /** For each gateway's address, the number of probes since its last answer. */
   #unanswered = new Map<Ipv4, number>();
 
   constructor(send: Probe) {
     this.#send = send;
   }
 
-  /** True also for an address that was not probed yet. */
+  /** Whether the gateway at this address counts as up. An address that has not been probed yet counts as up. */
   answers(address: Ipv4): boolean {
     return (this.#unanswered.get(address) ?? 0) <= unansweredMax;
   }
 
   /**
-   * Sends one probe to each gateway, and forgets all others. Call it every `probeEveryMs`. A silent gateway that has left
-   * the topology gets none, because each would cause an ARP broadcast.
+   * Sends one probe to each of these gateways, and forgets all others. Call it every `probeEveryMs`. A gateway that is
+   * down and has left the topology is not probed, because each probe would cause an ARP broadcast.
    */
   send(gateways: ReadonlyMap<Ipv4, { readonly isPresent: boolean }>): void {
-    this.#unanswered = new Map([...gateways.keys()].map((one) => [one, (this.#unanswered.get(one) ?? 0) + 1]));
+    this.#unanswered = new Map(
+      [...gateways.keys()].map((address) => [address, (this.#unanswered.get(address) ?? 0) + 1]),
+    );
     for (const [address, { isPresent }] of gateways)
       if (isPresent || this.answers(address))
         this.#send(address, () => {

@@ -1,6 +1,7 @@
 /**
- * Which routes a confined host may use (decision 0120). Every host's datapath checks that, and not only the gateway's, because any
- * host that forwards could lend its own address. Pure.
+ * Computes which routes a confined host may use (mesh/members/README.md#demoting-a-server). The datapath of every host
+ * enforces the result, not only that of the gateway, because any host that masquerades could hide the confined host
+ * behind its own address. Pure.
  */
 import type { Cidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -12,15 +13,24 @@ import { addressesBehind, difference, everywhere, isDefault } from "./destinatio
 import { grants, isUsual } from "./offers.ts";
 
 export interface RouteAccess {
-  /** The addresses behind approved routes, and behind this host's own. Sorted and apart. */
+  /** The destinations of approved routes and of this host's own routes, as sorted and disjoint ranges. */
   readonly behindRoutes: readonly Range[];
-  /** The addresses that a host may use although it is confined: as their gateway, or by an approval of their use. */
+  /**
+   * The destinations that `host` may use even if it is confined. An admin has approved that host either as their
+   * gateway, or as a user of their route.
+   */
   readonly permitted: readonly (Range & { readonly host: PeerKey })[];
-  /** The public addresses whose packets a host may bring into the mesh, as the clients of its published ports (decision 0134). */
+  /**
+   * The public source addresses that `host` may use in packets to the mesh. A host that publishes a port forwards
+   * packets that keep their clients' addresses (features/publish/README.md#published-ports).
+   */
   readonly clients: RouteAccess["permitted"];
 }
 
-/** All ranges whose offers may count. */
+/**
+ * Returns all Kubernetes Service ranges that hosts might route to: those for which an admin has signed a grant, and
+ * those that nodes offer within the usual default ranges, which need no approval.
+ */
 function serviceRangesIn(values: SharedValuesView): readonly Cidr[] {
   return [...values.all()].flatMap(([name, value]) => {
     if (grants.keyOf(name)) return grants.read(value)?.ranges ?? [];
@@ -29,7 +39,10 @@ function serviceRangesIn(values: SharedValuesView): readonly Cidr[] {
   });
 }
 
-/** `publishers`: the hosts that an admin lets publish a port. O(values). */
+/**
+ * Computes from the shared values which addresses lie behind routes, and which hosts may use them. `publishers` lists
+ * the hosts that an admin has approved to publish a port. Takes O(shared values).
+ */
 export function routeAccessOf(
   values: SharedValuesView,
   self: PeerKey,
@@ -43,9 +56,12 @@ export function routeAccessOf(
     networks.filter((network) => !isDefault(network)),
     [range],
   );
-  // A site may have public addresses, which `default` must not open.
+  // An approval for `default` covers the public addresses, except those that belong to a more specific route (`sites`).
   const addressesOf = ({ host, network }: Approval) =>
-    difference(addressesBehind([network], [range]), isDefault(network) ? sites : []).map((one) => ({ ...one, host }));
+    difference(addressesBehind([network], [range]), isDefault(network) ? sites : []).map((addresses) => ({
+      ...addresses,
+      host,
+    }));
   return {
     behindRoutes: addressesBehind(networks, [range]),
     permitted: [...gateways, ...approvalsIn(values, useApprovals)].flatMap(addressesOf),

@@ -1,12 +1,13 @@
 /**
- * The nftables rules of announced routes (gateway-routes.ts). They answer probes, masquerade, and keep containers on their routes.
+ * The nftables rules of announced routes (gateway-routes.ts). They answer other hosts' liveness probes, masquerade, and
+ * keep containers that use announced routes from falling back to the host's own routes.
  * features/containers/ingress-rules.ts decides what the host accepts and forwards.
  */
 
-import { overlayBridge } from "../../host/bridge.ts";
+import { overlayBridge } from "../../host/devices/bridge.ts";
+import { anyBridge } from "../../host/devices/network-devices.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
-import { anyBridge } from "../../host/network-devices.ts";
 import { hasChain } from "../../host/nftables/listing.ts";
 import {
   accept,
@@ -21,16 +22,22 @@ import {
 } from "../../host/nftables/rules.ts";
 import { podFallbackRules, podMarkingRules, type RoutedPod } from "./pod-routes.ts";
 
-/** Discard (RFC 863). The host answers with a reset, before its own firewall can drop the probe. */
+/**
+ * The TCP port to which gateways are probed: Discard (RFC 863). A rule answers with a reset before the host's own
+ * firewall can drop the probe.
+ */
 export const probePort = 9;
 
-/** Each list is sorted, and its intervals are disjoint. */
+/** The address sets that the rules match. Each list is sorted, and its intervals are disjoint. */
 export interface RouteGuardSets {
-  /** Containers that use routes. They never leave by this host's own routes, whatever becomes of the routing rules. */
+  /**
+   * The addresses of containers that use announced routes. The nftables rules keep their packets from leaving by the
+   * host's main routing table, even if another program removes weave's `ip rule` entries.
+   */
   readonly routed: readonly Interval[];
   /** Destinations that this host announces. */
   readonly forwarded: readonly Interval[];
-  /** The part of `forwarded` that is not masqueraded, and may connect to containers. */
+  /** The part of `forwarded` that is not masqueraded. Machines at these addresses may connect to containers. */
   readonly twoWay: readonly Interval[];
   /** This host's own public addresses, if it announces `default`. */
   readonly exitAddresses: readonly Interval[];
@@ -47,15 +54,19 @@ const toOutside = match("oifname", "!=", overlayBridge);
 const isIn = (field: "ip saddr" | "ip daddr", name: keyof RouteGuardSets) => match(field, "==", set(name));
 
 /**
- * Keeps machines in the host's other networks from forging an address of a two-way network (RFC 3704). Before Linux 5.19
- * only the hook `prerouting` can check the reverse path.
+ * Returns a reverse-path check (RFC 3704) that keeps machines in the host's other networks from forging a source
+ * address of a two-way network. It must run in the hook `prerouting`, because before Linux 5.19 no other hook can check
+ * the reverse path.
  */
 function forgeryRule(twoWay: keyof RouteGuardSets, range: string): Rule {
   const entering = [match("ip daddr", "==", range), match("iifname", "!=", anyBridge), isIn("ip saddr", twoWay)];
   return [...entering, match("fib saddr . iif oif", "==", 0), drop("forged_source")];
 }
 
-/** `address`: this host's. `range`: the mesh's. `origins`: as in `GatewayRoutes`. */
+/**
+ * Returns the nftables table for routes in a bridged mesh. `address` is this host's address on the mesh, `range` is the
+ * mesh's range, and `origins` lists the interfaces of `weave expose --from`.
+ */
 export function bridgedGuard(
   address: string,
   range: string,
@@ -64,7 +75,7 @@ export function bridgedGuard(
   origins: readonly string[],
 ): TableSpec {
   const translate = masquerade({ isRandom: true });
-  // A port that Docker publishes at the gateway's own address.
+  // Matches connections to a port that Docker publishes at one of the gateway's own addresses.
   const isPublishedAt = (name: keyof RouteGuardSets) => [
     match("meta nfproto", "==", "ipv4"),
     match("ct status", "==", "dnat"),
@@ -79,18 +90,22 @@ export function bridgedGuard(
     [fromMesh, isIn("ip saddr", "routed"), drop("no_gateway")],
     ...podFallbackRules(pods ?? []),
   ];
-  // A container that learned the gateway's address would keep it after a failover.
+  // Drop ICMP redirects: a container that learned the gateway's address from one would keep using it after a failover.
   const leaving = [[toMesh, match("icmp type", "==", "redirect"), drop("local_only")]];
   const translating = [
-    // The server sees the address with which the client appears on the internet. It may trust that of Docker's bridge.
+    // Hairpinning: a client on the mesh connects to a port at this exit gateway's public address, so the server sees
+    // that address as the source. The server must not see the address of Docker's bridge, which it may trust.
     [fromMesh, toOutside, ...isPublishedAt("exitAddresses"), hairpin("IPv4")],
-    // The container may be on the mesh too, and would reply there.
+    // Masquerade connections to Docker's published ports. The server's container may be on the mesh too, and would
+    // otherwise reply directly.
     [fromMesh, toOutside, ...isPublishedAt("forwarded"), translate],
     [fromMesh, toOutside, isIn("ip daddr", "twoWay"), accept],
     [fromMesh, toOutside, isIn("ip daddr", "forwarded"), translate],
-    // Replies then return through this host too. A stateful firewall drops connections of which it sees one direction.
+    // Masquerade packets that this host passes on to another gateway, so that the replies return through this host too.
+    // A stateful firewall drops connections of which it sees only one direction.
     [fromMesh, toMesh, isIn("ip daddr", "masqueraded"), translate],
-    // Other hosts then judge the packet as this host's own, so its confinement holds for these machines too.
+    // Masquerade the machines behind the interfaces of `weave expose --from`. Other hosts then treat their packets as
+    // this host's own, so if this host is confined, the same restrictions apply to those machines.
     ...origins.map((device) => [match("iifname", "==", device), toMesh, isIn("ip daddr", "usedByHost"), translate]),
   ];
   const translated = [
@@ -99,7 +114,7 @@ export function bridgedGuard(
   ];
   const chains = stageChains({
     after_dnat: translated,
-    // Before the ingress guard, which drops connections to this address.
+    // Probes are answered before the ingress guard, which drops connections to the host's address on the mesh.
     input_reject: arriving,
     forward_access: forwarding,
     output_access: leaving,
@@ -108,7 +123,10 @@ export function bridgedGuard(
   return tableWith(sets, chains);
 }
 
-/** A routed mesh has its own guard (routed-rules.ts). This one adds the `ports` of hosts in announced networks, and forgeries. */
+/**
+ * Returns the nftables table for routes in a routed mesh, which adds to the rules of routed-rules.ts. It drops packets
+ * from the mesh to weave's `ports` in announced networks, and packets that forge a source in these networks.
+ */
 export function routedGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): TableSpec {
   const toPorts = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", ports)];
   const rules = [[fromMesh, isIn("ip daddr", "forwarded"), ...toPorts, drop("loop")]];
@@ -123,7 +141,7 @@ function tableWith(sets: Partial<RouteGuardSets>, chains: readonly ChainSpec[]):
   return { ...table, sets: intervals, chains };
 }
 
-/** `guard`: from `bridgedGuard` or `routedGuard`. @throws HOST_NFTABLES_REFUSED */
+/** Writes a table that `bridgedGuard` or `routedGuard` has returned. @throws HOST_NFTABLES_REFUSED */
 export function setRouteGuard(guard: TableSpec): Promise<void> {
   return kernelOf().set("route guard", { protection: "the guard of weave route", tables: [guard] });
 }

@@ -1,4 +1,7 @@
-/** The distinct connections in the records of all hosts, with their ends as policies see them. Pure. */
+/**
+ * Merges the flow records of all hosts into distinct connections, and describes each connection's two ends (client and
+ * server) as policies see them. The module is pure.
+ */
 import type { FlowEndView, FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { Protocol } from "../../api/policy-types.ts";
 import { type Prefix, parsePrefix, prefixContains } from "../../base/ip.ts";
@@ -7,33 +10,36 @@ import type { Service } from "../policy/verdict.ts";
 import { identityOf } from "./services.ts";
 
 export interface End extends FlowEndView {
-  /** The address is in the mesh's range. Only such an address identifies a container to a selector. */
+  /** Whether the address is in the mesh's range. Selectors can match a container only at an address in that range. */
   readonly isInRange: boolean;
-  /** The container has the address by `weave.allow-address`. Its policies apply there, but no selector matches it. */
+  /**
+   * Whether this is a floating address: an additional address that `weave.allow-address` lets the container use. The
+   * container's own policies apply there, but other containers' rules cannot match that address with a selector.
+   */
   readonly isFloating: boolean;
 }
 
 export interface Connection extends Pick<RecordedFlowView, "protocol" | "port" | "lastMs"> {
   readonly from: End;
   readonly to: End;
-  /** `answered` if any record says so. `unanswered` includes datagrams that flow in one direction. */
+  /** The outcome is `answered` if any host has recorded a reply. `unanswered` includes one-way flows of datagrams. */
   readonly outcome: "answered" | "unanswered" | "denied";
 }
 
 /** A container or pod that runs now, on any host. */
 export interface RunningContainer extends FlowEndView {
   readonly floating: readonly string[];
-  /** Its names in the mesh's DNS, without the domain. */
+  /** The container's names in the mesh's DNS, without the domain. */
   readonly dnsNames: readonly string[];
 }
 
 export interface Mesh {
-  /** The domain of its DNS. */
+  /** The mesh's DNS domain. */
   readonly domain: string;
   /** The CIDRs from which containers get their addresses. */
   readonly ranges: readonly string[];
   readonly running: readonly RunningContainer[];
-  /** By address, the names that `weave dns add` gave it, without the domain. */
+  /** For each address, the DNS names that `weave dns add` or a route's approval has given it, without the domain. */
   readonly givenNames: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -43,14 +49,19 @@ const protocolsWithPorts: ReadonlyMap<string, Protocol> = new Map([
   ["sctp", "SCTP"],
 ]);
 
-/** Both hosts of a connection record it. A query that `weave.egress` refused is no connection. O(flows). */
+/**
+ * Merges the hosts' records into distinct connections, because the hosts of both ends record the same connection. DNS
+ * queries that `weave.egress` has refused are skipped. O(flows).
+ */
 export function connectionsIn(
   records: readonly FlowRecordView[],
   mesh: Pick<Mesh, "ranges" | "running">,
 ): readonly Connection[] {
   const endOf = endReader(mesh);
-  // Most flows repeat a few ends, so each is read once. Ends that differ only in `ended` have the same number.
-  const [ends, numbers] = [new Map<string, readonly [End, number]>(), new Map<string, number>()];
+  // Most flows share a few ends, so each end is converted once and given a number. Ends that differ only in the field
+  // `ended` get the same number.
+  const ends = new Map<string, readonly [End, number]>();
+  const numbers = new Map<string, number>();
   const numbered = (view: FlowEndView) =>
     getOrCreate(ends, JSON.stringify(view), () => {
       const end = endOf(view);
@@ -60,9 +71,11 @@ export function connectionsIn(
   for (const flow of records.flatMap(({ flows }) => flows)) {
     if (flow.to.address === null) continue;
     const { protocol, port, lastMs } = flow;
-    const [[from, fromNumber], [to, toNumber]] = [numbered(flow.from), numbered(flow.to)];
-    const outcome = flow.verdict === "denied" ? "denied" : flow.answered ? "answered" : "unanswered";
-    // A denied flow stays apart, so that it cannot hide datagrams that passed at another time.
+    const [from, fromNumber] = numbered(flow.from);
+    const [to, toNumber] = numbered(flow.to);
+    const outcomeIfAllowed = flow.answered ? "answered" : "unanswered";
+    const outcome = flow.verdict === "denied" ? "denied" : outcomeIfAllowed;
+    // Denied flows get their own key, or a denial could hide unanswered datagrams that were allowed at another time.
     const key = `${fromNumber} ${toNumber} ${protocol} ${port} ${outcome === "denied"}`;
     const before = distinct.get(key);
     const latest = before !== undefined && before.lastMs <= lastMs ? before : { from, to, protocol, port, lastMs };
@@ -71,7 +84,9 @@ export function connectionsIn(
   return [...distinct.values()];
 }
 
-/** Undefined for a protocol without ports. */
+/**
+ * Returns a connection's protocol and port in the form that policies use, or undefined for a protocol without ports.
+ */
 export function serviceOf({ protocol, port }: Pick<Connection, "protocol" | "port">): Service | undefined {
   const known = protocolsWithPorts.get(protocol);
   return known === undefined || port === null ? undefined : { protocol: known, port };
@@ -87,7 +102,8 @@ export function isIdentified({ namespace, isInRange, isFloating }: End): boolean
 }
 
 /**
- * A container that was recorded without labels gets those that its name has on its host now. Otherwise a user who adds the missing
+ * Returns a function that completes a recorded end with current facts. A container that was recorded without labels
+ * gets the labels of the running container with the same name on the same host. Otherwise a user who adds the missing
  * label would have to wait a week for the old flows to expire.
  */
 function endReader({ ranges, running }: Pick<Mesh, "ranges" | "running">): (end: FlowEndView) => End {

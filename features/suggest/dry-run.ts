@@ -1,6 +1,7 @@
 /**
- * Judges recorded connections by policies that are not in force yet. Each end has its recorded labels, so a container that has ended
- * counts like its successor. The verdicts are those of `policy/verdict.ts`. Pure.
+ * Checks recorded connections against policies that are not in force yet. Each end is judged with its recorded labels,
+ * so a stopped container represents the container that will replace it. The verdicts come from `policy/verdict.ts`.
+ * The module is pure.
  */
 import type { RefusedConnectionView } from "../../api/policy-suggestion.ts";
 import { type IpFamily, ipFromValue, parseIp } from "../../base/ip.ts";
@@ -15,22 +16,27 @@ import { type Connection, type End, isIdentified, prefixesOf, serviceOf } from "
 import { clusterOf } from "./services.ts";
 import { isInBlock, visitorsBlock } from "./visitors.ts";
 
-/** The mesh's policies and namespaces, before and after a file is applied. Their pods are not read. */
+/**
+ * The mesh's policies and namespaces before and after a file is applied. The dry run ignores the field `pods` of both
+ * states, and builds the pods from the recorded connections instead.
+ */
 export interface PolicyChange {
   readonly before: Cluster;
   readonly after: Cluster;
 }
 
 /**
- * Whether the mesh's policies could break the connection. An unanswered datagram counts, because syslog and StatsD never reply. An
- * attempt that the server or a policy refused has nothing to lose.
+ * Whether the mesh's policies could break the connection. An unanswered datagram counts, because syslog and StatsD
+ * never reply. An attempt that the server or a policy has already refused does not count.
  */
 export function isAtStake({ from, to, protocol, outcome }: Connection): boolean {
   const hasPassed = outcome === "answered" || (outcome === "unanswered" && protocol !== "tcp");
   return hasPassed && [from, to].some((end) => end.namespace !== undefined && clusterOf(end) === undefined);
 }
 
-/** Returns a function that describes a connection if it is refused after the change. */
+/**
+ * Returns a function that describes a connection if the changed policies refuse it, and otherwise returns undefined.
+ */
 export function dryRunOf(change: PolicyChange): (connection: Connection) => RefusedConnectionView | undefined {
   const visitors = new Map<string, readonly NumberedIp[]>();
   return (connection) => {
@@ -59,7 +65,7 @@ function decide(objects: Cluster, connection: Connection, ends: Ends): Decision 
     { end: connection.to, address: ends.to },
   ];
   const pods = sides.flatMap(({ end, address }) => podOf(end, address) ?? []);
-  // Without a Namespace object, a namespace exists only while it has a container.
+  // A namespace without a Namespace object is unknown once its containers have stopped, so give it the default labels.
   const namespaces = pods
     .filter(({ namespace }) => namespace !== noNamespace)
     .map(({ namespace }) => [namespace, objects.namespaces.get(namespace) ?? namespaceOf(namespace).labels] as const);
@@ -75,7 +81,7 @@ function decide(objects: Cluster, connection: Connection, ends: Ends): Decision 
     namespaces: new Map(namespaces),
     pods: new Map(pods.map((pod) => [pod.id, pod])),
   };
-  // The mesh's policies do not protect pods.
+  // The mesh's policies do not protect pods, so mark an end that is a pod as belonging to its cluster's policy domain.
   const at = (text: string) =>
     sides.flatMap(({ end, address }) => (address.text === text ? (clusterOf(end) ?? []) : []))[0];
   const host = { addresses: [], domains: { at, serving: () => undefined } };
@@ -89,7 +95,10 @@ function namesOf({ to: { type, name, address } }: Connection, meshRanges: readon
   return isNamed && isPublicAddress(ip, prefixesOf(meshRanges)) ? [{ name, address: ip }] : [];
 }
 
-/** As `mesh-objects.ts` and `other-domains.ts` make it from the directory. Undefined: policies know only the address. */
+/**
+ * Builds the `Pod` object by which the policy code represents a recorded end, as `mesh-objects.ts` and
+ * `other-domains.ts` do for running containers. Returns undefined if policies know the end only by its address.
+ */
 function podOf(end: End, address: NumberedIp): Pod | undefined {
   const { namespace, labels = {}, ports = [], resolvers, cluster, namespaceLabels = {} } = end;
   const pod = { id: address.text, labels, ports, resolvers, addresses: [address], isHere: true };
@@ -101,7 +110,10 @@ function podOf(end: End, address: NumberedIp): Pod | undefined {
   return { ...pod, namespace, peerAddresses: isIdentified(end) ? [address] : [], otherDomain };
 }
 
-/** One visitor's address of each interval that the policies' blocks tell apart. */
+/**
+ * Returns sample addresses for the outside clients of a published port: one from each interval that the policies' IP
+ * blocks distinguish.
+ */
 function visitorsToTry({ before, after }: PolicyChange, server: End, family: IpFamily): readonly NumberedIp[] {
   const block = visitorsBlock(server, family, after.podRanges);
   const ranges = [...before.policies.values(), ...after.policies.values()]

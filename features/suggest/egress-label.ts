@@ -1,21 +1,27 @@
-/** The value of the label `weave.egress` for a service. The label refuses all that it does not list, so it lists every peer. Pure. */
+/**
+ * Suggests the value of the label `weave.egress` for a service. The label refuses every destination that it does not
+ * list, so the value must list every peer. The module is pure.
+ */
 
 import { isWildcard, parseDomainPattern } from "../../base/domain-pattern.ts";
 import { familyOf } from "../../base/ip.ts";
-import { composeService } from "../../host/container-labels.ts";
+import { composeService } from "../../host/runtimes/container-labels.ts";
 import { entriesMax } from "../containers/allowlist.ts";
 import type { RunningContainer } from "./connections.ts";
 import type { Permission } from "./manifests.ts";
 import type { NamedPeer } from "./peers.ts";
 import { identityOf, type Workload } from "./services.ts";
 
-/** Undefined: the label cannot list all peers, and would cut the service off from the others. `domain`: the mesh's. */
+/**
+ * Returns the label's value. Returns undefined if the label cannot list all peers, because it would then cut the
+ * service off from the remaining ones. `domain` is the mesh's DNS domain.
+ */
 export function egressLabelOf(egress: readonly Permission[], domain: string): string | undefined {
   const entries = new Set<string>();
   for (const { peer, services } of egress) {
     const targets = targetsOf(peer, domain);
     if (targets.length === 0) return undefined;
-    // An entry's port covers only TCP and UDP.
+    // A port in an entry covers only TCP and UDP, so a peer with SCTP traffic is listed without ports.
     const needsAll = services.some(({ protocol }) => protocol === "SCTP");
     const ports = services.map(({ port }) => port).toSorted((a, b) => a - b);
     for (const target of targets) {
@@ -26,30 +32,42 @@ export function egressLabelOf(egress: readonly Permission[], domain: string): st
   return entries.size > entriesMax ? undefined : [...entries].join(",");
 }
 
-/** The record does not say by which name a client found a peer in the mesh, and the label refuses queries for unlisted names. So all are listed. */
+/**
+ * Returns the names and addresses under which the label lists a peer. All of a peer's mesh names are listed, because
+ * the record does not say which name the client used, and the label refuses queries for unlisted names.
+ */
 function targetsOf({ workload, domainName, address, meshNames = [] }: NamedPeer, domain: string): readonly string[] {
-  // Without the domain, a name that has a dot would mean a site on the internet, which the peer could choose.
+  // Append the mesh's domain to a name that contains a dot. Otherwise the label would read the name as a site on the
+  // internet, and a peer could open any site for the client by naming itself after that site.
   const entriesOf = (names: readonly string[]) =>
     names.map((name) => (name.includes(".") ? `${name}.${domain}` : name)).filter(isEntry);
   if (workload !== undefined) return entriesOf(dnsNamesOf(workload));
   return [domainName ?? [], entriesOf(meshNames), address ?? []].flat();
 }
 
-/** Empty: a container of the service has no name in the mesh's DNS, like a pod. */
+/**
+ * Returns a service's names in the mesh's DNS that stay valid when its containers are replaced. The list is empty if
+ * any of its containers has no such name, and always for pods.
+ */
 function dnsNamesOf({ cluster, members }: Workload): readonly string[] {
   if (cluster !== undefined) return [];
   const running = members.filter((member): member is RunningContainer => "dnsNames" in member);
   const service = identityOf(members[0] ?? {})[composeService]?.toLowerCase();
-  // The next container of a service that has ended is expected to get the usual name.
-  const each =
+  // If no container of the service is running, assume that the next one gets the service's name or the previous name.
+  const perContainer =
     running.length > 0
       ? running.map(({ dnsNames }) => dnsNames)
       : members.map(({ name }) => [service ?? name?.toLowerCase() ?? ""]);
-  const lasting = each.map((names) => names.filter((name) => isEntry(name) && !isGenerated(name, service, names)));
+  const lasting = perContainer.map((names) =>
+    names.filter((name) => isEntry(name) && !isGenerated(name, service, names)),
+  );
   return lasting.some((names) => names.length === 0) ? [] : [...new Set(lasting.flat())].toSorted();
 }
 
-/** Whether the name is a container's id, or Compose's name for one replica of a service that has its own name too. */
+/**
+ * Whether a DNS name was generated for one container: it is the container's id, or Compose's name for one replica. A
+ * replica's name counts only if the container's names (`all`) also include the name of its service.
+ */
 function isGenerated(name: string, service: string | undefined, all: readonly string[]): boolean {
   const stem = /^(.*)[-_](\d+|run[-_][0-9a-f]+)$/.exec(name)?.[1]?.replaceAll("_", "-");
   const isReplica =
@@ -57,7 +75,7 @@ function isGenerated(name: string, service: string | undefined, all: readonly st
   return isReplica || /^[0-9a-f]{12}$/.test(name);
 }
 
-/** A wildcard in the label opens no address of the mesh. */
+/** Whether a mesh name can be an entry of the label. A wildcard cannot, because it permits no address in the mesh. */
 function isEntry(name: string): boolean {
   return parseDomainPattern(name) === name && !isWildcard(name);
 }

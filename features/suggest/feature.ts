@@ -4,7 +4,7 @@ import { apiError } from "../../api/error.ts";
 import type { FlowRecordsView } from "../../api/mesh-map.ts";
 import type { PolicyDryRunView, PolicySuggestionView, RefusedConnectionView } from "../../api/policy-suggestion.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
-import { shown } from "../../base/fields.ts";
+import { shown } from "../../base/json/values.ts";
 import { abridged } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
@@ -18,15 +18,15 @@ import { suggestionOf } from "./suggestion.ts";
 interface Deps {
   readonly directory: Pick<DirectoryView, "all">;
   readonly policy: Pick<HostPolicy, "preview">;
-  /** The whole names in the approvals of routes. */
+  /** Returns the fully qualified DNS names that admins have given to machines behind subnet routes. */
   readonly routeNames: () => readonly { readonly name: string; readonly addresses: readonly string[] }[];
   /** The domain of the mesh's DNS. */
   readonly domain: string;
-  /** Asks all hosts. */
+  /** Fetches the flows of the last week from all hosts. */
   records(): Promise<FlowRecordsView>;
 }
 
-/** The router judges this many connections without a pause. */
+/** The number of connections that a dry run checks before it yields to the router's other work. */
 const judgedAtOnce = 200;
 const namespacesShown = 10;
 
@@ -57,8 +57,10 @@ async function suggest(deps: Deps, namespace: string | undefined): Promise<Polic
 
 /** @throws POLICY_INVALID */
 async function dryRun(deps: Deps, manifests: readonly unknown[]): Promise<PolicyDryRunView> {
-  // Both are copied before the first wait, because the command applies the manifests while other hosts still answer.
-  const [{ objects: before }, { objects: after, applied }] = [deps.policy.preview([]), deps.policy.preview(manifests)];
+  // Copy the policies before and after the change now, ahead of the first `await`. `weave policy apply` goes on to
+  // apply the manifests while this function still waits for the other hosts' flow records.
+  const { objects: before } = deps.policy.preview([]);
+  const { objects: after, applied } = deps.policy.preview(manifests);
   const { hosts, connections } = await readRecords(deps, after.podRanges);
   const atStake = connections.filter(isAtStake);
   const refusalOf = dryRunOf({ before, after });
@@ -77,11 +79,12 @@ async function readRecords(deps: Deps, ranges: readonly string[]) {
   return { ...mesh, hosts: hosts.map(({ flows: _flows, ...host }) => host), connections: connectionsIn(hosts, mesh) };
 }
 
-/** With the labels that policies see. */
+/** Lists the running containers and pods of all hosts, with the labels that policies see. */
 function runningContainers({ directory, domain }: Deps): readonly RunningContainer[] {
   const entries = [...directory.all()].filter((entry) => isContainer(entry) || entry.asPod !== undefined);
   return [...Map.groupBy(entries, ({ host, id }) => uidOf(host, id)).values()].flatMap((interfaces) => {
-    const [{ name, id, hostId, asPod, cluster }, pod] = [interfaces[0] as DirectoryEntry, podOf(interfaces)];
+    const { name, id, hostId, asPod, cluster } = interfaces[0] as DirectoryEntry;
+    const pod = podOf(interfaces);
     if (pod === undefined) return [];
     return {
       type: "container",
@@ -109,7 +112,10 @@ function givenNamesOf({ directory, domain, routeNames }: Deps): ReadonlyMap<stri
   return names;
 }
 
-/** Other hosts ignore a name outside the domain. In a label it would permit the site of that name. */
+/**
+ * Returns an entry's names in the mesh's domain, without that domain. Names outside the domain are dropped: other hosts
+ * ignore them, and in the label `weave.egress` they would permit the internet site of that name.
+ */
 function shortNamesOf({ names }: Pick<DirectoryEntry, "names">, domain: string): readonly string[] {
   return names.flatMap(({ name }) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : []));
 }

@@ -6,7 +6,7 @@ import type { Service } from "../policy/verdict.ts";
 import type { NamedPeer } from "./peers.ts";
 import type { Workload } from "./services.ts";
 
-/** One peer, with all ports on which it was seen. */
+/** One peer that a service may communicate with, and all ports on which that traffic was recorded. */
 export interface Permission {
   readonly peer: NamedPeer;
   readonly services: readonly Service[];
@@ -19,12 +19,12 @@ export interface Manifest {
   readonly spec: object;
 }
 
-/** A ClusterNetworkPolicy's limit for its rules, and for the names and the ports of a rule. */
+/** The maximum number of rules in a ClusterNetworkPolicy, and of the domain names or ports in one rule. */
 const itemsMax = 25;
-/** The last in its tier, so that every other rule of an admin decides first. */
+/** The priority that comes last in a tier, so that all of an admin's own rules decide before the suggested rules. */
 const lastPriority = 1_000;
 
-/** The prefix keeps a suggestion from replacing a policy that a user wrote. */
+/** Returns a suggested policy's name. The name has a fixed prefix, so that it does not replace a user's own policy. */
 function policyNameOf({ name }: Workload): string {
   return `suggested-${name}`;
 }
@@ -35,7 +35,8 @@ export function networkPolicyOf(subject: Workload, all: Readonly<Record<Directio
       [direction === "ingress" ? "from" : "to"]: peers,
       ports: ranges.map(portOf),
     }));
-  const [ingress, egress] = [rulesOn("ingress"), rulesOn("egress")];
+  const ingress = rulesOn("ingress");
+  const egress = rulesOn("egress");
   return {
     apiVersion: "networking.k8s.io/v1",
     kind: "NetworkPolicy",
@@ -49,7 +50,10 @@ export function networkPolicyOf(subject: Workload, all: Readonly<Record<Directio
   };
 }
 
-/** The tier is Admin, because the service's NetworkPolicy would refuse a connection before the tier Baseline sees it. */
+/**
+ * Builds the ClusterNetworkPolicies that permit a service's DNS names. Their tier is Admin, because the service's
+ * NetworkPolicy would refuse a connection before the Baseline tier is reached.
+ */
 export function namePoliciesOf(subject: Workload, egress: readonly Permission[]): readonly Manifest[] {
   const rules = byPorts(egress, ({ object, domainName }) => (object === undefined ? domainName : undefined)).flatMap(
     ({ peers, ranges }) =>
@@ -71,7 +75,10 @@ export function namePoliciesOf(subject: Workload, egress: readonly Permission[])
   }));
 }
 
-/** Peers share a rule only if they have the same ports, because a rule permits each of its ports to each of its peers. */
+/**
+ * Groups peers into rules. Peers share a rule only if they have the same ports, because a rule permits all its ports to
+ * all its peers.
+ */
 function byPorts<Peer>(permissions: readonly Permission[], written: (peer: NamedPeer) => Peer | undefined) {
   const entries = permissions.flatMap(({ peer, services }) => {
     const value = written(peer);

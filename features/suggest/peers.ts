@@ -1,4 +1,7 @@
-/** How a rule names the other end of a connection. Pure. */
+/**
+ * Chooses how a suggested rule refers to a connection's other end: by selector, IP block or DNS name. The module is
+ * pure.
+ */
 import type { OmittedConnectionView } from "../../api/policy-suggestion.ts";
 import type { LabelSelector, PeerObject } from "../../api/policy-types.ts";
 import { isWildcard, parseDomainPattern } from "../../base/domain-pattern.ts";
@@ -10,17 +13,22 @@ import type { Workload } from "./services.ts";
 import { visitorsBlock } from "./visitors.ts";
 
 export interface NamedPeer {
-  /** For people. */
+  /** A description of the peer for users to read. */
   readonly text: string;
-  /** The peer in the NetworkPolicy. Absent: a rule with `domainNames` permits the name. */
+  /**
+   * The peer as it is written in the NetworkPolicy. It is absent if a rule with `domainNames` permits the peer instead.
+   */
   readonly object?: PeerObject;
   /** The service that `object` selects. */
   readonly workload?: Workload;
-  /** The outside DNS name by which the subject found the peer. */
+  /** The DNS name outside the mesh by which the service found the peer. */
   readonly domainName?: string;
-  /** Present if the name or the selector does not stand for it. */
+  /**
+   * The peer's address. It is present only if the rule must name the address, because no DNS name or selector covers
+   * it.
+   */
   readonly address?: string;
-  /** The names of that address in the mesh's DNS. */
+  /** The names that the peer's `address` has in the mesh's DNS. */
   readonly meshNames?: readonly string[];
 }
 
@@ -31,49 +39,56 @@ export interface UnnamedPeer {
 
 export interface PeerContext {
   readonly subject: Workload;
-  /** The subject's end. Visitors have its address family. */
+  /**
+   * The end of the connection that belongs to `subject`, the service that gets the policy. Clients outside the mesh are
+   * recorded without an address, so they are assumed to have this end's address family.
+   */
   readonly own: End;
-  readonly other: End;
-  /** The service of `other`. */
+  readonly remote: End;
+  /** The service that the connection's other end belongs to, if any. */
   readonly workload: Workload | undefined;
   readonly mesh: Pick<Mesh, "ranges" | "givenNames">;
 }
 
-export function peerOf({ subject, own, other, workload, mesh }: PeerContext): NamedPeer | UnnamedPeer {
+export function peerOf({ subject, own, remote, workload, mesh }: PeerContext): NamedPeer | UnnamedPeer {
   const { ranges, givenNames } = mesh;
-  if (other.address === null) {
+  if (remote.address === null) {
     const ipBlock = visitorsBlock(own, familyOf(own.address ?? ""), ranges);
     return {
       text: own.isInRange ? "visitors from the internet" : "visitors from outside the mesh",
       object: { ipBlock },
     };
   }
-  const address = parseIp(other.address);
-  const text = other.name ?? other.address;
+  const address = parseIp(remote.address);
+  const text = remote.name ?? remote.address;
   if (address === undefined) return { text, reason: "no-identity" };
-  const meshNames = [...(other.type === "host" && other.isInRange ? [text] : []), ...(givenNames.get(address) ?? [])];
+  const meshNames = [...(remote.type === "host" && remote.isInRange ? [text] : []), ...(givenNames.get(address) ?? [])];
   const byAddress = (whose: string) => ({
     text: whose,
     object: { ipBlock: { cidr: prefixOf(address) } },
     address,
     meshNames,
   });
-  if (other.isFloating) return byAddress(`a floating address of ${text}`);
-  if (other.type === "host") return byAddress(`the host ${text}`);
-  // The next container may get the same address, so a rule must not name it.
-  if (other.type === "container" || other.isInRange) {
-    if (!isIdentified(other)) return { text, reason: "no-identity" };
+  if (remote.isFloating) return byAddress(`a floating address of ${text}`);
+  if (remote.type === "host") return byAddress(`the host ${text}`);
+  // A rule must not name a container by its address, because the next container may get the same address.
+  if (remote.type === "container" || remote.isInRange) {
+    if (!isIdentified(remote)) return { text, reason: "no-identity" };
     return workload === undefined ? { text, reason: "no-label" } : selecting(workload, subject);
   }
-  const domainName = other.type === "name" && isDomainName(text) ? text : undefined;
+  const domainName = remote.type === "name" && isDomainName(text) ? text : undefined;
   if (domainName === undefined)
-    return byAddress(other.type === "internet" ? `${address} (no DNS name was recorded)` : address);
-  // `domainNames` open only public addresses, and a cluster refuses them.
+    return byAddress(remote.type === "internet" ? `${address} (no DNS name was recorded)` : address);
+  // Use a rule with `domainNames` only where it works. Such a rule permits only public addresses, and is not supported
+  // for the pods of a Kubernetes cluster.
   const isOpenedByName = subject.cluster === undefined && isPublicAddress(address, prefixesOf(ranges));
   return isOpenedByName ? { text, domainName } : { ...byAddress(domainName), domainName };
 }
 
-/** A container chooses its queries. With `*` or a comma in a name it could widen its own rules. */
+/**
+ * Whether a recorded name is a plain DNS name with a dot. A container chooses the names that it queries, so with `*` or
+ * a comma in a name it could widen its own suggested rules.
+ */
 function isDomainName(text: string): boolean {
   return parseDomainPattern(text) === text && !isWildcard(text) && text.includes(".");
 }
@@ -87,7 +102,11 @@ function selecting(workload: Workload, subject: Workload): NamedPeer {
   return { text: isNear ? name : `${namespace}/${name}`, object, workload };
 }
 
-/** A selector matches another policy domain only if it requires that domain's owner label (decision 0129). */
+/**
+ * Returns the selector with which `subject` can match a service. A selector matches endpoints of another policy domain
+ * only if it requires their label `weave.cluster` or `weave.host`
+ * (features/policy/README.md#selecting-another-policy-domain).
+ */
 function withOwnerRequired({ cluster, selector }: Workload, subject: Workload): LabelSelector {
   if (cluster === subject.cluster) return selector;
   if (cluster) return { ...selector, matchLabels: { ...selector.matchLabels, [clusterLabel]: cluster } };

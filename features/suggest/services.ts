@@ -1,23 +1,26 @@
 /**
- * Groups containers into services by the labels that outlast a container, and finds a selector for each service that matches no
- * other. Pure.
+ * Groups containers into services by the labels that stay the same when a container is replaced. Finds a selector for
+ * each service that matches no other service. The module is pure.
  */
 import type { FlowEndView } from "../../api/mesh-map.ts";
 import type { LabelSelector, Labels } from "../../api/policy-types.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import { composeProject, composeService, weavePrefix } from "../../host/container-labels.ts";
+import { composeProject, composeService, weavePrefix } from "../../host/runtimes/container-labels.ts";
 
 /** The containers of one policy domain and namespace that have the same identifying labels. */
 export interface Workload {
-  /** The cluster of pods; empty if it has no name. Undefined: containers that follow the mesh's policies. */
+  /**
+   * The cluster of the service's pods, or "" if it has no name. Undefined for containers that follow the mesh's
+   * policies.
+   */
   readonly cluster: string | undefined;
   readonly namespace: string;
-  /** Valid as a part of a policy's name, and unique in the namespace. */
+  /** The service's name, which is unique in its namespace and valid as part of a policy's name. */
   readonly name: string;
   readonly selector: LabelSelector;
-  /** Running and ended ones. A container may be listed several times. */
+  /** The service's running and stopped containers. A container may be listed several times. */
   readonly members: readonly FlowEndView[];
 }
 
@@ -29,47 +32,58 @@ interface Group extends Pick<Workload, "cluster" | "namespace"> {
 /** The labels that conventionally name a service, the most specific first. */
 const namingKeys = [composeService, "app.kubernetes.io/name", "app", "k8s-app", "name", "service"];
 
-/** Labels that change with each release, replica or run, such as `pod-template-hash`, `helm.sh/chart` and `job-name`. */
+/**
+ * Labels that change with each release, replica or run, such as `pod-template-hash`, `helm.sh/chart` and `job-name`.
+ */
 const volatileKey =
   /(^|[./_-])(version|revision|hash|uid|chart|commit|sha|build|created|generation|index|pod-name|job-name)$|^com\.docker\.swarm\.(task|node|service\.id)/i;
 
-/** Compose's other labels, and those of podman-compose, are bookkeeping. */
+/**
+ * Returns the labels that identify a container's service. For a Compose container these are only its service and
+ * project, because the other labels of Compose and podman-compose are bookkeeping.
+ */
 export function identityOf({ labels = {} }: Pick<FlowEndView, "labels">): Labels {
   const isOfCompose = Object.hasOwn(labels, composeService);
   const identifies = (key: string) =>
     isOfCompose
       ? key === composeService || key === composeProject
       : !key.startsWith(weavePrefix) && !volatileKey.test(key);
-  // Another host wrote these labels, and one invalid label would make the whole file invalid.
+  // Skip invalid labels. They come from another host, and a single one would make the whole suggested file invalid.
   const entries = Object.entries(labels).filter(
     ([key, value]) => identifies(key) && isLabelKey(key) && isLabelValue(value),
   );
   return Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** As `Workload.cluster`. Only a pod has the labels of its namespace. */
+/**
+ * Returns the cluster of a recorded pod, "" if that cluster has no name, or undefined if the end is not a pod. A pod is
+ * recognized by `namespaceLabels`, which only pods have.
+ */
 export function clusterOf({ cluster, namespaceLabels }: FlowEndView): string | undefined {
   return cluster ?? (namespaceLabels === undefined ? undefined : "");
 }
 
-/** Returns the service of each of these ends. An end is absent if it is no container, or has no identifying label. */
+/** Maps each end to its service. An end is left out if it is not a container, or has no identifying label. */
 export function workloadsOf(ends: Iterable<FlowEndView>): ReadonlyMap<FlowEndView, Workload> {
   const groups = new Map<string, Group>();
   for (const end of ends) {
     const { namespace } = end;
-    const [cluster, identity] = [clusterOf(end), identityOf(end)];
+    const cluster = clusterOf(end);
+    const identity = identityOf(end);
     if (namespace === undefined || !isNamespace(namespace) || Object.keys(identity).length === 0) continue;
     if (cluster !== undefined && !isLabelValue(cluster)) continue;
     const key = JSON.stringify([cluster, namespace, identity]);
     getOrCreate(groups, key, () => ({ cluster, namespace, identity, members: [] })).members.push(end);
   }
-  // The mesh's selectors also match the pods of a cluster without a name.
+  // The mesh's containers and the pods of an unnamed cluster share a scope, because the mesh's selectors match both.
   const scopes = Map.groupBy(groups.values(), ({ cluster = "", namespace }) => `${cluster}/${namespace}`);
   const workloads = [...scopes.values()].flatMap(workloadsIn);
   return new Map(workloads.flatMap((workload) => workload.members.map((member) => [member, workload])));
 }
 
-/** `groups`: all that one selector could match. */
+/**
+ * Gives each group a name and a selector. `groups` must be all groups that one selector could match: a whole namespace.
+ */
 function workloadsIn(groups: readonly Group[]): readonly Workload[] {
   const byLabel = new Map<string, Set<Group>>();
   for (const group of groups)
@@ -88,15 +102,19 @@ function workloadsIn(groups: readonly Group[]): readonly Workload[] {
   });
 }
 
-/** Prefers the naming label alone, because a selector with fewer labels survives more changes of the service. */
+/**
+ * Returns a selector that matches only this group. It prefers the naming label alone, such as `app`, because a selector
+ * with fewer labels survives more changes of the service.
+ */
 function selectorFor(group: Group, matchedBy: (labels: Labels) => ReadonlySet<Group>): LabelSelector {
   const { identity } = group;
   const naming = namingLabelOf(identity);
   const short = naming && Object.fromEntries([naming]);
   if (short !== undefined && matchedBy(short).size === 1) return { matchLabels: short };
-  // Each other service that has all these labels has a further one, which this service lacks.
-  const absentKeys = [...matchedBy(identity)].flatMap((other) => {
-    const further = Object.keys(other.identity).filter((key) => !Object.hasOwn(identity, key));
+  // Any other service that has all these labels also has a label that this service lacks. Require that label to be
+  // absent.
+  const absentKeys = [...matchedBy(identity)].flatMap((matched) => {
+    const further = Object.keys(matched.identity).filter((key) => !Object.hasOwn(identity, key));
     return further.find((key) => key === composeService) ?? further[0] ?? [];
   });
   const matchExpressions = [...new Set(absentKeys)]
@@ -112,6 +130,7 @@ function namingLabelOf(identity: Labels): readonly [key: string, value: string] 
 
 function nameOf(identity: Labels): string {
   const [key = "", value = ""] = namingLabelOf(identity) ?? Object.entries(identity)[0] ?? [];
-  // A label's value and the last part of its key have at most 63 characters, and begin and end with a letter or digit.
+  // The result is a valid name without truncation or trimming: a label's value and the last part of its key have at
+  // most 63 characters, and begin and end with a letter or digit.
   return (value || key.slice(key.indexOf("/") + 1)).toLowerCase().replaceAll(/[^a-z0-9]/g, "-");
 }

@@ -1,7 +1,12 @@
-/** Suggests for each service the policies that permit its answered connections and nothing else (decision 0178). Pure. */
+/**
+ * Suggests for each service the policies that permit its answered connections and nothing else
+ * (features/suggest/README.md#exact-suggestions). Pure.
+ */
+
 import type { FlowEndView } from "../../api/mesh-map.ts";
 import type { OmittedConnectionView, PolicySuggestionView, SuggestedServiceView } from "../../api/policy-suggestion.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
+import { compare } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { resolverPort } from "../policy/compiler/frame.ts";
 import type { Cluster } from "../policy/objects/cluster.ts";
@@ -16,7 +21,7 @@ import { clusterOf, type Workload, workloadsOf } from "./services.ts";
 
 export interface SuggestionInput extends Mesh {
   readonly connections: readonly Connection[];
-  /** Undefined: all namespaces. */
+  /** The namespace for which to suggest policies. Undefined means all namespaces. */
   readonly namespace: string | undefined;
   /** The mesh's policies that are in force. */
   readonly inForce: Pick<Cluster, "policies" | "namespaces">;
@@ -29,18 +34,22 @@ interface Use {
   readonly peer: NamedPeer | UnnamedPeer;
 }
 
-/** For each direction. They keep a policy within the compiler's 400 rules, and within the 128 KiB of a shared value. */
+/**
+ * The limits on the peers and the bytes of a suggested policy, for each direction. They keep the policy within the
+ * compiler's limit of 400 rules, and within the 128 KiB of a shared value.
+ */
 const peersMax = 400;
 const bytesMax = 60_000;
 
-/** O(connections), unless many services share labels. */
+/** Suggests policies for all services in the input. It takes O(connections), unless many services share labels. */
 export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView, "hosts"> {
   const { connections, running, namespace } = input;
   const workloads = workloadsOf(new Set([...running, ...connections.flatMap(({ from, to }) => [from, to])]));
   const isAskedFor = (end: { readonly namespace?: string | undefined }) =>
     end.namespace !== undefined && (namespace === undefined || end.namespace === namespace);
   const candidates = [...new Set(workloads.values())].filter(isAskedFor);
-  // `weave policy apply` would apply a pod's policy to containers, and kubectl a container's to pods.
+  // A suggestion covers only one policy domain, because `weave policy apply` would apply a pod's policy to containers,
+  // and kubectl would apply a container's policy to pods.
   const clusters = [...new Set(candidates.flatMap((workload) => workload.cluster ?? []))].toSorted();
   const cluster = candidates.some((workload) => workload.cluster === undefined) ? undefined : clusters[0];
   const subjects = candidates
@@ -50,10 +59,10 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
   const uses = new Map(subjects.map((subject): [Workload, Use[]] => [subject, []]));
   for (const connection of connections) {
     const { from, to } = connection;
-    for (const [direction, own, other] of [["egress", from, to] as const, ["ingress", to, from] as const]) {
+    for (const [direction, own, remote] of [["egress", from, to] as const, ["ingress", to, from] as const]) {
       const subject = workloads.get(own);
       if (subject === undefined || (direction === "egress" && isResolverQuery(connection))) continue;
-      const peer = peerOf({ subject, own, other, workload: workloads.get(other), mesh: input });
+      const peer = peerOf({ subject, own, remote, workload: workloads.get(remote), mesh: input });
       uses.get(subject)?.push({ direction, connection, peer });
     }
   }
@@ -68,13 +77,17 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
   };
 }
 
-/** Docker's resolver needs no egress rule. In the label, its server would let the container send queries for any name. */
+/**
+ * Whether a connection is a query of Docker's resolver, which is left out of suggestions. It needs no egress rule, and
+ * listing its server in `weave.egress` would let the container send queries for any name.
+ */
 function isResolverQuery({ from, to, protocol, port }: Connection): boolean {
   return port === resolverPort && protocol !== "sctp" && (from.resolvers ?? []).some((server) => server === to.address);
 }
 
 function serviceViewOf(subject: Workload, uses: readonly Use[], domain: string): SuggestedServiceView {
-  const [ingress, egress] = [permissionsOf(subject, uses, "ingress"), permissionsOf(subject, uses, "egress")];
+  const ingress = permissionsOf(subject, uses, "ingress");
+  const egress = permissionsOf(subject, uses, "egress");
   const permitted = { ingress: ingress.permitted, egress: egress.permitted };
   const names = [...new Set(egress.permitted.flatMap(({ peer }) => peer.domainName ?? []))].toSorted();
   const blocks = [...ingress.permitted, ...egress.permitted].flatMap(({ peer: { object, text, address } }) =>
@@ -96,10 +109,11 @@ function serviceViewOf(subject: Workload, uses: readonly Use[], domain: string):
 }
 
 function permissionsOf(subject: Workload, uses: readonly Use[], direction: Direction) {
-  // Services first, so that a flood of outside addresses cannot take their room.
+  // Peers that are services come first, so that a flood of outside addresses cannot use up the policy's size limit.
+  const serviceRank = ({ peer }: Use) => ("workload" in peer ? 0 : 1);
   const sorted = uses
     .filter((use) => use.direction === direction)
-    .toSorted((a, b) => Number("workload" in b.peer) - Number("workload" in a.peer) || compareUses(a, b));
+    .toSorted((a, b) => serviceRank(a) - serviceRank(b) || compareUses(a, b));
   const permitted = new Map<string, { readonly peer: NamedPeer; readonly services: Service[] }>();
   const granted = new Set<string>();
   const omitted = new Map<string, OmittedConnectionView>();
@@ -127,24 +141,32 @@ function permissionsOf(subject: Workload, uses: readonly Use[], direction: Direc
   return { permitted: [...permitted.values()] as readonly Permission[], omitted: [...omitted.values()] };
 }
 
-/** A pod repeats a DNS query over TCP when a response is too long (RFC 7766), which may not have happened yet. */
+/**
+ * Adds TCP port 53 to a pod's permission for UDP port 53. A resolver retries over TCP when a response is too long (RFC
+ * 7766), which may not have happened during the recording.
+ */
 function withRetries(service: Service, { cluster }: Workload): readonly Service[] {
   const isDns = cluster !== undefined && service.protocol === "UDP" && service.port === resolverPort;
   return isDns ? [service, { ...service, protocol: "TCP" }] : [service];
 }
 
-/** Answered connections come first, so that an attempt is listed only if the same connection never succeeded. */
+/**
+ * Sorts answered connections first, so that a failed attempt is reported only if the same connection never succeeded.
+ */
 function compareUses(a: Use, b: Use): number {
-  const isAnswered = ({ connection }: Use) => Number(connection.outcome === "answered");
+  const outcomeRank = ({ connection }: Use) => (connection.outcome === "answered" ? 0 : 1);
   return (
-    isAnswered(b) - isAnswered(a) ||
+    outcomeRank(a) - outcomeRank(b) ||
     compare(a.peer.text, b.peer.text) ||
     compare(a.connection.protocol, b.connection.protocol) ||
     (a.connection.port ?? 0) - (b.connection.port ?? 0)
   );
 }
 
-/** NetworkPolicies add up, so these may permit more than was seen. */
+/**
+ * Lists the existing policies that also select these services. NetworkPolicies are additive, so these policies may
+ * permit more than the recorded connections.
+ */
 function otherPoliciesOn(
   subjects: readonly Workload[],
   services: readonly SuggestedServiceView[],
@@ -171,9 +193,4 @@ function otherPoliciesOn(
     .filter((policy) => !replaced.has(policy.id) && pods.some((pod) => selectsPod(policy.subjects, pod, known)))
     .map(({ id }) => id)
     .toSorted();
-}
-
-/** The same order in every locale, so that the same flows give the same file. */
-function compare(a: string, b: string): number {
-  return Number(a > b) - Number(a < b);
 }

@@ -1,18 +1,27 @@
-/** The addresses from which the visitors of a published port can come. The record does not keep the single ones. Pure. */
+/**
+ * The address ranges from which the outside clients (visitors) of a published port can come. The flow record does not
+ * keep their individual addresses. The module is pure.
+ */
 import { familyOf, type IpFamily, isPrivate, linkLocalIpv6, privatePrefixes, publicIpv6 } from "../../base/ip.ts";
 import { contains, type NumberedIp, parseBlock } from "../policy/objects/ip.ts";
 import type { End } from "./connections.ts";
 
-/** As a NetworkPolicy's `ipBlock`. */
+/** An address range in the form of a NetworkPolicy's `ipBlock`. */
 export interface Block {
   readonly cidr: string;
   readonly except?: readonly string[];
 }
 
-/** Loopback and link-local addresses (RFC 1122, RFC 3927). They are the host's own, or those of a cloud's metadata service. */
+/**
+ * The loopback and link-local ranges (RFC 1122, RFC 3927). They belong to the host itself or to a cloud's metadata
+ * service.
+ */
 const localIpv4 = ["127.0.0.0/8", "169.254.0.0/16"];
 
-/** `ranges`: those of the mesh. A user may have chosen public addresses for its IPv4 range. */
+/**
+ * Returns the block of all public addresses, except the mesh's own `ranges`, for which a user may have chosen public
+ * IPv4 addresses.
+ */
 function publicBlock(family: IpFamily, ranges: readonly string[]): Block {
   if (family === "IPv6") return { cidr: publicIpv6 };
   const ownRanges = ranges.filter((range) => !isPrivate(range.split("/")[0] as string));
@@ -21,8 +30,9 @@ function publicBlock(family: IpFamily, ranges: readonly string[]): Block {
 }
 
 /**
- * The addresses for which the visitors in a record stand (`flows/holders.ts`). A port that Docker publishes leads to an address outside
- * the mesh's range, and its visitors include the LAN. A port of `weave publish` has only public visitors.
+ * Returns the block that covers a server's clients outside the mesh. Flow records merge all these clients into one end
+ * (`flows/holders.ts`). If the server's address is in the mesh's range, the port belongs to `weave publish`, whose
+ * clients all have public addresses. Otherwise Docker publishes the port, and its clients may also be on the LAN.
  */
 export function visitorsBlock(server: Pick<End, "isInRange">, family: IpFamily, ranges: readonly string[]): Block {
   if (server.isInRange) return publicBlock(family, ranges);

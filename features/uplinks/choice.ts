@@ -1,48 +1,77 @@
 /**
- * Chooses among the uplinks of one IP family, as a state machine without I/O (decision 0170).
+ * Chooses among the uplinks of one IP family, as a state machine without I/O
+ * (features/uplinks/README.md#uplink-failover).
  *
- * While members answer, nothing is sent. After a silence, a *test* begins:
+ * No probes are sent while members answer. When all have been silent for a while, a *test* begins. Its probes dial
+ * *witnesses*, which are addresses of members.
  *
  * 1. The uplink in use is probed. An answer, or any sign of life from a member, ends the test at any step.
- * 2. The other uplinks are probed too. If none answers, the members are probably off, and the test is repeated with a back-off.
- * 3. The uplink in use gets a last probe to the member that answered, which may have returned just now. Then the traffic moves.
+ * 2. The other uplinks are probed too. If none gets an answer, the members are probably down, and the test is repeated
+ *    with a back-off.
+ * 3. The uplink in use gets a last probe to the member that answered, because that member may have come back just now.
+ *    If this probe fails too, the traffic moves to an uplink that worked.
  *
  * While a backup is in use, the better uplinks are probed, and the traffic returns when one has answered steadily.
- * Probes on an uplink that is not needed are paid from a budget of bytes, because a backup is often metered.
+ * Probes on a standby uplink are charged to a budget of bytes, because a backup is often metered.
  */
+import { areSameItems } from "../../base/lists.ts";
 import { type EventOutput, event, type Machine, type Wake } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
 
-/** A control connection has a keepalive every 35 s at the latest. */
+/** A test begins when no member was heard for this time. Control connections send a keepalive at least every 35 s. */
 const silenceMs: Millis = 45_000;
-/** The first connections after a launch need no test. */
+/**
+ * The delay before the first probes after a launch or a change of uplinks, so that the first connections can succeed
+ * without a test.
+ */
 const launchMs: Millis = 1_000;
-/** A path takes longer than this to die. So if a member answered more recently, the uplink is not the cause. */
+/**
+ * When a path to a member is declared dead, no test starts if any member has answered within this time. Declaring a
+ * path dead takes longer than this, so that answer came after the path failed, and the uplink is not the cause.
+ */
 const freshMs: Millis = 1_000;
-/** The time for step 1 alone. TCP repeats a lost SYN after a second. */
+/**
+ * How long a test probes only the uplink in use (step 1). It allows for one lost SYN, which TCP repeats after a second.
+ */
 const headStartMs: Millis = 1_500;
-/** The least time for step 3. */
+/** The least time that a test waits for its last probe on the uplink in use (step 3). */
 const lastChanceMs: Millis = 2_000;
 const retryMs = { min: 2_000, max: 180_000 };
-/** After a probe that was answered although no member is heard, as on a host that the mesh refuses. */
+/**
+ * The delay before the next test if a probe was answered but no member is heard, as happens on a host that the mesh
+ * refuses.
+ */
 const restMs: Millis = 300_000;
-/** A backup is left when no uplink has answered for this time, so that dials to absent members are not metered. */
+/**
+ * The host returns from a backup to the first uplink if no uplink has had an answer for this time. The members are then
+ * probably down, and the attempts to reconnect to them should not use a metered link.
+ */
 const abandonAfterMs: Millis = 30_000;
 const recheckEveryMs: Millis = 5_000;
-/** How long a better uplink must answer. The time doubles whenever that uplink fails within `relapseMs` after a return. */
+/**
+ * How long a better uplink must answer all probes before the traffic returns to it. The time doubles whenever that
+ * uplink fails again within `relapseMs` after a return.
+ */
 const steadyMs = { min: 10_000, max: 320_000 };
 const relapseMs: Millis = 600_000;
 const witnessesPerProbe = 4;
 
-/** For each IP family. With the probes that are under way when it is used up, both families stay below 1 MB a day. */
+/**
+ * The token bucket for probes on standby uplinks, for each IP family. Both families together stay below 1 MB a day,
+ * including the probes that are in flight when the bucket runs empty.
+ */
 const budgetBytes = { perDay: 320_000, burst: 64_000 };
-/** Repeated tests leave this much of the burst for the first tests after a new silence. */
+/**
+ * The part of the probe budget that tests may not use once they have kept failing for `firstTestsMs`. It is saved for
+ * the first tests of the next outage.
+ */
 const reserveBytes = 32_000;
+/** Tests count as repeated once they have been failing for this time. */
 const firstTestsMs: Millis = 30_000;
 const dayMs: Millis = 86_400_000;
 
 export interface ChoiceDeps<Witness> {
-  /** When a member last answered through a default route; minus infinity: never. */
+  /** Returns when a member last answered through a default route, or minus infinity if none ever did. */
   heardAt(): Millis;
   /** The members that a probe can dial, the most promising first. */
   witnesses(): readonly Witness[];
@@ -52,9 +81,12 @@ export type ChoiceInput<Witness> =
   | Wake
   /** The names of the uplinks' interfaces, best first. */
   | { readonly kind: "uplinks"; readonly devices: readonly string[] }
-  /** A path or a control connection has died. */
+  /** A path of the datapath process or a control connection has died, so the uplink in use may have failed. */
   | { readonly kind: "suspect" }
-  /** Each probe has exactly one result. `witness`: the one that answered. `bytes`: sent and received, with headers. */
+  /**
+   * The result of a probe; each probe has exactly one. `witness` is the member that answered, if any. `bytes` counts
+   * the traffic in both directions, including headers.
+   */
   | { readonly kind: "probed"; readonly id: number; readonly witness: Witness | undefined; readonly bytes: number };
 
 export type ChoiceOutput<Witness> =
@@ -63,9 +95,12 @@ export type ChoiceOutput<Witness> =
   | EventOutput;
 
 export interface ChoiceStatus {
-  /** The uplink in use, unless it is the first one, which the kernel uses by itself. */
+  /**
+   * The interface of the backup uplink in use. Undefined while the first uplink is in use, which the kernel chooses
+   * anyway.
+   */
   readonly backup: string | undefined;
-  /** No member answered through any uplink in the last test, and none was heard since. */
+  /** True if no member answered through any uplink in the last test, and none was heard since. */
   readonly isUnanswered: boolean;
 }
 
@@ -74,7 +109,7 @@ interface Test {
   step: "in-use" | "others" | "last-chance";
   until: Millis;
   readonly witnessCursor: number;
-  /** The other uplinks that answered. */
+  /** The interfaces, other than the uplink in use, through which a member answered in this test. */
   readonly working: Set<string>;
 }
 
@@ -82,9 +117,12 @@ interface Probe {
   readonly device: string;
   readonly since: Millis;
   readonly isMetered: boolean;
-  /** Undefined: it checks whether a better uplink works again. */
+  /** The test to which the probe belongs. Undefined if the probe checks whether a better uplink works again. */
   readonly test: Test | undefined;
-  /** The uplinks or the choice have changed, so only its cost counts. */
+  /**
+   * True if the uplinks or the choice have changed since the probe began. Its result is ignored, but its bytes are
+   * charged.
+   */
   isObsolete: boolean;
 }
 
@@ -94,10 +132,10 @@ export class UplinkChoice<Witness> implements Machine<ChoiceInput<Witness>, Choi
   #backup: string | undefined;
   #test: Test | undefined;
   #testAt: Millis = never;
-  /** The start of the first failed test in a row, and the end of the last one. */
+  /** The present series of failed tests: when the first began, and when the last ended. Undefined if there is none. */
   #failed: { readonly since: Millis; readonly at: Millis } | undefined;
   #recheckAt: Millis = never;
-  /** For each better uplink, since when all its probes were answered. */
+  /** For each uplink that is better than the backup in use, the time since which all its probes were answered. */
   readonly #workingSince = new Map<string, Millis>();
   #steadyMs: Millis = 0;
   #returnedAt: Millis = -never;
@@ -108,7 +146,10 @@ export class UplinkChoice<Witness> implements Machine<ChoiceInput<Witness>, Choi
   #balance = { bytes: budgetBytes.burst, at: -never };
   #outputs: ChoiceOutput<Witness>[] = [];
 
-  /** `backup`: the choice of the last router. The first answer of a better uplink ends it. */
+  /**
+   * `backup` is the uplink that was in use before the router restarted. The host leaves it as soon as a probe on a
+   * better uplink is answered.
+   */
   constructor(deps: ChoiceDeps<Witness>, backup?: string) {
     this.#deps = deps;
     this.#backup = backup;
@@ -133,13 +174,13 @@ export class UplinkChoice<Witness> implements Machine<ChoiceInput<Witness>, Choi
     return { backup: this.#backup, isUnanswered: this.#failed !== undefined && !this.#wasHeardSinceFailure() };
   }
 
-  /** The uplink that carries the traffic. Cheaper than `status`. */
+  /** The interface of the uplink that carries the traffic. Reading it is cheaper than calling `status`. */
   get inUse(): string | undefined {
     return this.#backup ?? this.#devices[0];
   }
 
   #setUplinks(now: Millis, devices: readonly string[]): void {
-    if (devices.length > 0 && devices.join() === this.#devices.join()) return;
+    if (devices.length > 0 && areSameItems(devices, this.#devices)) return;
     this.#devices = devices;
     if (this.#backup !== undefined && devices.indexOf(this.#backup) < 1) this.#backup = undefined;
     this.#failed = undefined;
@@ -173,14 +214,14 @@ export class UplinkChoice<Witness> implements Machine<ChoiceInput<Witness>, Choi
   #begin(now: Millis): void {
     const witnessCursor = this.#witnessCursor++;
     const witnesses = this.#someWitnesses(witnessCursor);
-    // A target may be added at any time.
+    // If there is no witness now, look again soon, because the user may add a peer address at any time.
     this.#testAt = now + retryMs.min;
     if (witnesses.length === 0) return;
     this.#test = { since: now, step: "in-use", until: now + headStartMs, witnessCursor, working: new Set() };
     this.#probe(now, this.inUse as string, witnesses, this.#test);
   }
 
-  /** The first two, and in turn some of the others. */
+  /** Returns the witnesses for one probe: the two most promising ones, and two others that rotate with `cursor`. */
   #someWitnesses(cursor: number): readonly Witness[] {
     const all = this.#deps.witnesses();
     if (all.length <= witnessesPerProbe) return all;
@@ -247,7 +288,8 @@ export class UplinkChoice<Witness> implements Machine<ChoiceInput<Witness>, Choi
   }
 
   #pass(testAt: Millis): void {
-    this.#test = this.#failed = undefined;
+    this.#test = undefined;
+    this.#failed = undefined;
     this.#testAt = testAt;
   }
 
@@ -268,7 +310,7 @@ export class UplinkChoice<Witness> implements Machine<ChoiceInput<Witness>, Choi
     if (isWorse) {
       const isRelapse = now - this.#returnedAt < relapseMs;
       this.#steadyMs = Math.min(steadyMs.max, Math.max(steadyMs.min, isRelapse ? 2 * this.#steadyMs : 0));
-      // The backup was needed after all.
+      // Refill the budget, because the probes on the backup have turned out to be necessary.
       this.#balance = { bytes: budgetBytes.burst, at: now };
     } else this.#returnedAt = now;
     this.#outputs.push(event(isWorse ? "warn" : "info", "uplink-changed", { before, uplink: device }));
@@ -281,7 +323,7 @@ export class UplinkChoice<Witness> implements Machine<ChoiceInput<Witness>, Choi
     this.#recheckAt = now + recheckEveryMs;
     const last = this.#lastWitness === undefined ? [] : [this.#lastWitness];
     const all = this.#deps.witnesses();
-    // The member that answered last, and another one in case that member has gone.
+    // Probe the member that answered last, and a second member in case the first has gone down.
     const witnesses = [...new Set([...last, ...all.slice(this.#witnessCursor++ % all.length)])].slice(0, 2);
     if (witnesses.length === 0) return;
     for (const device of this.#devices.slice(0, this.#devices.indexOf(this.inUse as string)))

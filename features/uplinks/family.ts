@@ -1,4 +1,7 @@
-/** The uplinks of one IP family: gives the choice (choice.ts) its facts, its timer and its probes, and says which destinations it moves. */
+/**
+ * Runs the uplink state machine (choice.ts) for one IP family. It supplies the machine's inputs, timer and probes, and
+ * determines which destinations move to a backup uplink.
+ */
 import type { UplinkView } from "../../api/status.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import {
@@ -10,19 +13,25 @@ import {
   prefixContains,
   privatePrefixes,
 } from "../../base/ip.ts";
+import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
-import { noUplinks, type Uplink, type Uplinks } from "../../host/uplinks.ts";
+import { noUplinks, type Uplink, type Uplinks } from "../../host/underlay/uplinks.ts";
 import type { TcpTransport } from "../../mesh/tcp.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type ChoiceInput, type ChoiceOutput, UplinkChoice } from "./choice.ts";
 import { probeWitnesses } from "./probe.ts";
 import type { Witness } from "./witnesses.ts";
 
-/** Peers leave the old address within seconds. After this time the NAT in front of it has forgotten them too. */
+/**
+ * How long the host sends nothing from a backup's address after leaving that backup. Peers stop using the address
+ * within seconds, and after this time the NAT in front of it has dropped their mappings too.
+ */
 const retiredForMs: Millis = 180_000;
 
-/** A sign of life from a member, and the address at which this host's packets for it end. */
+/**
+ * A sign of life from a member. `address` is where this host sends its packets for that member, which may be a proxy.
+ */
 export interface Answer {
   readonly address: string;
   readonly at: Millis;
@@ -31,16 +40,19 @@ export interface Answer {
 
 export interface FamilyParts extends Pick<FeatureContext, "clock" | "event" | "store"> {
   readonly transport: Pick<TcpTransport, "probe">;
-  /** Both are of all families and routes. */
+  /** `answers` and `witnesses` are not filtered: they cover both IP families, and addresses behind any route. */
   answers(): readonly Answer[];
   witnesses(): readonly Witness[];
-  /** Resolves when `setUplinks` was called with the kernel's present routes. */
+  /** Reads the kernel's routes again if needed, and resolves when `setUplinks` has been called with the result. */
   refresh(): Promise<void>;
-  /** `steering` or `retiredSources` may have changed. */
+  /** Called whenever the result of `steering` or `retiredSources` may have changed. */
   changed(): void;
 }
 
-/** The backup that takes all destinations of a family but the exempt ones. */
+/**
+ * Traffic to all destinations of one IP family, except `exempt`, uses `backup`. Without a backup the kernel's routes
+ * apply.
+ */
 export interface Steering {
   readonly backup: Uplink | undefined;
   readonly exempt: readonly Prefix[];
@@ -55,7 +67,7 @@ export class FamilyUplinks {
   #inUse: string | undefined;
   #storedBackup: string;
   #retired: { readonly device: string; readonly until: Millis } | undefined;
-  /** Aborts the probes when the routes change, and at the end. */
+  /** Aborts the running probes when the list of uplinks changes, and on `close`. */
   #probing = new AbortController();
   #probeCount = 0;
   #cancelTimer = () => {};
@@ -74,14 +86,17 @@ export class FamilyUplinks {
     return this.#found;
   }
 
-  /** Whether sockets name an interface now, so that a new VPN must be noticed at once. */
+  /**
+   * Whether the router binds sockets to an interface now, for a probe or for a backup uplink. Bound sockets would
+   * bypass a VPN, so while this is true the router must notice a new VPN at once.
+   */
   get isActive(): boolean {
     return this.#probeCount > 0 || this.#backup() !== undefined;
   }
 
   setUplinks(found: Uplinks): void {
     const devicesOf = ({ uplinks }: Uplinks) => uplinks.map(({ device }) => device);
-    const hasChanged = devicesOf(found).join() !== devicesOf(this.#found).join();
+    const hasChanged = !areSameItems(devicesOf(found), devicesOf(this.#found));
     this.#found = found;
     if (hasChanged) {
       this.#probing.abort();
@@ -105,25 +120,33 @@ export class FamilyUplinks {
     return { backup, exempt: backup || this.retiredSources().length > 0 ? this.#exempt() : [] };
   }
 
-  /** The addresses of the backup that this host has just left. */
+  /**
+   * Returns the addresses of the backup that this host has just left. The datapath sends nothing from them, so that
+   * peers stop using them.
+   */
   retiredSources(): readonly string[] {
     const { device, until = 0 } = this.#retired ?? {};
     const uplink = this.standby().find((standby) => standby.device === device);
     return uplink && this.#parts.clock.now() < until ? uplink.addresses : [];
   }
 
-  /** The uplinks that are worse than the one in use. */
+  /** Returns the uplinks that rank below the uplink in use. */
   standby(): readonly Uplink[] {
     return this.#found.uplinks.slice(this.#rankInUse() + 1);
   }
 
   view(): readonly UplinkView[] {
     const rankInUse = this.#rankInUse();
-    const inUse = this.#choice.status().isUnanswered ? "unanswered" : "in-use";
+    const { isUnanswered } = this.#choice.status();
+    const stateOf = (rank: number): UplinkView["state"] => {
+      if (rank < rankInUse) return "dead";
+      if (rank > rankInUse) return "standby";
+      return isUnanswered ? "unanswered" : "in-use";
+    };
     return this.#found.uplinks.map(({ device }, rank) => ({
       family: this.family,
       interface: device,
-      state: rank === rankInUse ? inUse : rank < rankInUse ? "dead" : "standby",
+      state: stateOf(rank),
     }));
   }
 
@@ -136,8 +159,10 @@ export class FamilyUplinks {
   }
 
   /**
-   * A site's other subnets often stay reachable when its internet is lost. So private addresses neither move nor show that an
-   * uplink works, unless all members and uplinks have private addresses: then the backup may lead to the same private network.
+   * Returns the destinations whose traffic never moves to a backup. An answer from them does not prove that an uplink
+   * works. They include private addresses, because a site's other subnets often stay reachable when its internet
+   * connection is lost. Private addresses are not included if all members and uplinks have such addresses: then the
+   * backup may lead to the same private network.
    */
   #exempt(): readonly Prefix[] {
     const { exempt, uplinks } = this.#found;
@@ -153,7 +178,10 @@ export class FamilyUplinks {
     );
   }
 
-  /** A proxy on the LAN counts for the first uplink: a network that blocks all else is not dead. */
+  /**
+   * Returns when a member last answered through a default route. While the first uplink is in use, answers through a
+   * proxy on the LAN count too: a network that blocks everything except its proxy has not failed.
+   */
   #heardAt(): Millis {
     const exempt = this.#exempt();
     const counts = ({ address, isProxied }: Answer) =>
@@ -193,10 +221,15 @@ export class FamilyUplinks {
     this.#parts.changed();
   }
 
-  /** Also a backup that the kernel has left by itself is retired, as when the Wi-Fi returns. */
+  /**
+   * Stores on disk which backup is in use. If the uplink has changed, it marks the previous one as retired, so that
+   * nothing is sent from its addresses for `retiredForMs`. That includes a change that the kernel has made by itself,
+   * as when the Wi-Fi returns.
+   */
   #noteChoice(): void {
-    const [before, backup] = [this.#inUse, this.#backup()?.device ?? ""];
-    // The last uplink of a host is not listed.
+    const before = this.#inUse;
+    const backup = this.#backup()?.device ?? "";
+    // If the host has just one uplink, the state machine has no list of uplinks, and `only` names the interface.
     this.#inUse = this.#choice.inUse ?? this.#found.only;
     if (before !== undefined && before !== this.#inUse)
       this.#retired = { device: before, until: this.#parts.clock.now() + retiredForMs };
@@ -213,7 +246,8 @@ export class FamilyUplinks {
     const { signal } = this.#probing;
     this.#probeCount++;
     await this.#parts.refresh();
-    const [{ uplinks }, exempt] = [this.#found, this.#exempt()];
+    const { uplinks } = this.#found;
+    const exempt = this.#exempt();
     const rank = uplinks.findIndex((uplink) => uplink.device === device);
     const isOutside = (address: string) => this.#isOutside(exempt, address);
     const usable = witnesses.filter(({ address, target }) => isOutside(address) || (rank === 0 && target.proxied));

@@ -1,10 +1,15 @@
-/** Moves packets and control connections to a backup uplink while the first one is dead, and back (decision 0170). */
+/**
+ * Moves packets and control connections to a backup uplink while the first one is dead, and back
+ * (features/uplinks/README.md#uplink-failover).
+ */
+
 import { lookup } from "node:dns/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { UplinkView } from "../../api/status.ts";
 import { deadUplinkTexts } from "../../api/uplink-texts.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { familyOf, ipFamilies, ipOf, isIp, isPrivate, lengthOf, prefixContains } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import { gauge, type Metric } from "../../base/metric.ts";
@@ -12,7 +17,7 @@ import type { Millis } from "../../base/time.ts";
 import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
 import { watchKernel } from "../../host/kernel/watch.ts";
 import { coalesced } from "../../host/serialize.ts";
-import { noUplinks, readUplinks } from "../../host/uplinks.ts";
+import { noUplinks, readUplinks } from "../../host/underlay/uplinks.ts";
 import { dummyAddress } from "../../mesh/connections/connection.ts";
 import type { Egress } from "../../mesh/egress.ts";
 import type { TcpNeighbour } from "../../mesh/mesh-types.ts";
@@ -22,28 +27,31 @@ import { type Answer, FamilyUplinks, type Steering } from "./family.ts";
 import { socketOn } from "./probe.ts";
 import { distinct, StoredWitnesses, type Witness } from "./witnesses.ts";
 
-/** The datapath process forgets the choice after 60 s. */
+/** How often the router repeats its choice of uplinks to the datapath process, which forgets the choice after 60 s. */
 const repeatEveryMs: Millis = 5_000;
 /** How long a dial waits for a name server that may be behind the dead uplink, if the name's last address is known. */
 const lookupMs: Millis = 500;
-/** A full BGP table takes seconds to read. */
+/**
+ * After the router has found too many routes, it waits this long before it reads them again, because a full BGP table
+ * takes seconds to read.
+ */
 const tooManyRoutesPauseMs: Millis = 600_000;
 
 export interface UplinksParts {
   readonly transport: Pick<TcpTransport, "probe" | "closeWhere">;
   /** The name or the address of this host's proxy. */
   readonly proxyHost: string | undefined;
-  /** False: only the user's targets may be dialled. */
+  /** If false, probes dial only the peer addresses that the user gave, and no discovered ones. */
   readonly discovery: boolean;
   isMember(host: PeerKey): boolean;
   neighbours(): readonly TcpNeighbour[];
-  /** The user's targets. */
+  /** Returns the peer addresses that the user told the router to connect to. */
   targets(): Iterable<string>;
   /** The latest answer on each direct path of the datapath process. */
   echoes(): readonly Answer[];
-  /** Members that could not be dialled may answer now. */
+  /** Retries failed control connections, because members may be reachable after a change of uplink. */
   redial(): void;
-  /** Peers must not be told these addresses of this host. */
+  /** Sets the addresses of this host that the router must not advertise to peers. */
   withhold(addresses: readonly string[]): void;
 }
 
@@ -59,11 +67,13 @@ export class Uplinks implements Feature, Egress {
   readonly #parts: UplinksParts;
   readonly #families: readonly FamilyUplinks[];
   readonly #stored: StoredWitnesses;
-  readonly #watch = watchKernel(() => void (this.#families.some(({ isActive }) => isActive) && this.#refresh()));
+  readonly #watch = watchKernel(() => {
+    if (this.#families.some(({ isActive }) => isActive)) void this.#refresh();
+  });
   readonly #refresh = coalesced(() => this.#read());
   #isStale = true;
   #pausedUntil: Millis = 0;
-  /** By family, as last applied. */
+  /** For each IP family, in the order of `ipFamilies`: the backup and exempt destinations as last applied. */
   #steerings: readonly Steering[] = ipFamilies.map(() => ({ backup: undefined, exempt: [] }));
   #message = noChoice;
   #withheld: readonly string[] = [];
@@ -96,12 +106,14 @@ export class Uplinks implements Feature, Egress {
     if (message.kind === "path" && !message.alive) this.suspect();
   }
 
-  /** A path or a control connection has died. */
+  /** Call it when a path of the datapath process or a control connection has died. It may start an uplink test. */
   suspect(): void {
     for (const family of this.#families) family.suspect();
   }
 
-  /** Stores where members answer now. Without a second uplink nothing is stored. */
+  /**
+   * Stores the addresses at which members are connected now, for later probes. Does nothing without a second uplink.
+   */
   rememberWitnesses(): void {
     try {
       if (this.#families.some(({ found }) => found.uplinks.length > 0)) this.#stored.remember(this.#connected());
@@ -114,20 +126,23 @@ export class Uplinks implements Feature, Egress {
     return socketOn(backupIndexFor(this.#steerings, address), address);
   }
 
-  /** The last known addresses come first, because a captive portal answers each query with its own address. */
+  /**
+   * Resolves a name while a backup is in use, and otherwise returns undefined. The name's last known addresses come
+   * first, because a captive portal answers every DNS query with its own address.
+   */
   lookup(name: string): Promise<readonly string[]> | undefined {
     if (this.#steerings.every(({ backup }) => backup === undefined)) return undefined;
     const known = this.#stored.addressesOf(name);
     const asked = lookup(name, { all: true }).then(
       (found) => found.map(({ address }) => address),
-      () => [],
+      fallBackTo([], "stored-addresses-are-dialled"),
     );
     if (known.length === 0) return asked;
     const late = this.#context.clock.sleep(lookupMs).then(() => []);
     return Promise.race([asked, late]).then((found) => [...new Set([...known, ...found])]);
   }
 
-  /** Empty unless the host has a choice. */
+  /** Returns the state of each uplink. The list is empty unless the host has several uplinks to choose from. */
   view(): readonly UplinkView[] {
     return this.#families.flatMap((family) => family.view());
   }
@@ -163,7 +178,10 @@ export class Uplinks implements Feature, Egress {
     if (!isDeepStrictEqual(this.#message, noChoice)) this.#context.datapath.send(this.#message);
   }
 
-  /** Without the kernel's routes a VPN would go unnoticed, so a failure leaves the choice to the kernel. */
+  /**
+   * Reads the uplinks from the kernel's routes if these have changed. If reading fails, failover is turned off and the
+   * kernel chooses the uplink. Without the routes the router could miss a VPN, and bypass it through a backup.
+   */
   async #read(): Promise<void> {
     const { clock } = this.#context;
     this.#isStale = this.#watch.take().host || this.#isStale;
@@ -208,7 +226,10 @@ export class Uplinks implements Feature, Egress {
     });
   }
 
-  /** Those that have answered come first. The other peers may be behind NATs. */
+  /**
+   * Returns the addresses that probes can dial. Addresses that have answered before come first, because an untried
+   * address may be behind a NAT, where no probe can reach it.
+   */
   #witnesses(): readonly Witness[] {
     const { port, peers, self } = this.#context;
     const targets = [...this.#parts.targets()].flatMap((text) => parseTarget(text, port) ?? []);
@@ -222,7 +243,10 @@ export class Uplinks implements Feature, Egress {
     return distinct([...this.#connected(), ...stored, ...guesses]);
   }
 
-  /** Tells the datapath process first, so that its paths are alive when the control connections are replaced. */
+  /**
+   * Applies the choice of uplinks. The datapath process is told first, so that its paths already work when the control
+   * connections are replaced.
+   */
   #apply(): void {
     const before = this.#steerings;
     const steerings = this.#families.map((family) => family.steering());
@@ -232,7 +256,8 @@ export class Uplinks implements Feature, Egress {
       .flatMap((steering) => steering.exempt)
       .map((prefix) => ({ address: ipOf(prefix), length: lengthOf(prefix) }));
     const retiredSources = this.#families.flatMap((family) => family.retiredSources());
-    const [last, message] = [this.#message, { ...noChoice, ipv4Backup, ipv6Backup, exempt, retiredSources }];
+    const last = this.#message;
+    const message = { ...noChoice, ipv4Backup, ipv6Backup, exempt, retiredSources };
     this.#message = message;
     this.#withholdStandbyAddresses();
     if (isDeepStrictEqual(message, last)) return;
@@ -243,7 +268,10 @@ export class Uplinks implements Feature, Egress {
     if (isNewChoice) this.#parts.redial();
   }
 
-  /** Peers would probe a backup's public address, and might prefer it. A private one is reached only from its own network. */
+  /**
+   * Hides the public addresses of standby uplinks from peers, which would probe them and might prefer them. Private
+   * addresses need no hiding, because they are reachable only from their own network.
+   */
   #withholdStandbyAddresses(): void {
     const standby = this.#families.flatMap((family) => family.standby()).flatMap(({ addresses }) => addresses);
     const withheld = standby.filter((address) => !isPrivate(address));

@@ -1,4 +1,7 @@
-/** Sockets that are bound to an uplink, and the probe that dials witnesses through one. */
+/**
+ * Opens sockets that are bound to an uplink, and probes an uplink by dialling members' addresses (witnesses) through
+ * it.
+ */
 import { Socket } from "node:net";
 import { familyOf } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
@@ -7,14 +10,21 @@ import { describeErrno } from "../../host/netlink/socket.ts";
 import type { TcpTransport } from "../../mesh/tcp.ts";
 import type { Witness } from "./witnesses.ts";
 
-/** Time for three or four SYNs. */
+/** The timeout of a probe's TCP connect. It allows for three or four SYNs. */
 export const connectMs: Millis = 3_500;
-/** For the whole probe. A slow modem needs seconds for the 4 kB of a handshake. */
+/** The timeout of a whole probe. A slow modem needs seconds for the 4 kB of a TLS handshake. */
 const probeMs: Millis = 10_000;
-/** Upper bounds of what sockets do not count: SYNs, ICMP errors and address resolution, and for an open connection all headers. */
+/**
+ * Upper bounds for the bytes of one dial that a socket's counters miss: SYNs, ICMP errors and address resolution, and
+ * for an established connection also all packet headers.
+ */
 export const overheadBytes = { unanswered: 1_000, connected: 2_000 };
 
-/** Returns a TCP socket for this address that is not connected yet. `index`: its interface; undefined: the kernel chooses. */
+/**
+ * Returns an unconnected TCP socket of the address's IP family, bound to the interface with this index. If `index` is
+ * undefined, the kernel chooses the interface.
+ * @throws if the socket cannot be bound
+ */
 export function socketOn(index: number | undefined, address: string): Socket {
   if (index === undefined) return new Socket();
   const fd = loadAddon().openOnDevice(familyOf(address) === "IPv6", index);
@@ -23,8 +33,10 @@ export function socketOn(index: number | undefined, address: string): Socket {
 }
 
 /**
- * Dials all witnesses at once, and returns the first one at which a router answers, with the bytes that all dials cost. Never throws.
- * `indexFor`: the interface for an address, as in `socketOn`.
+ * Dials all witnesses at once, and returns the first one at which a router answers, with the bytes that all dials cost.
+ * Never throws.
+ * `indexFor` returns the index of the interface through which to dial an address, or undefined to let the kernel
+ * choose.
  */
 export async function probeWitnesses(
   transport: Pick<TcpTransport, "probe">,

@@ -1,26 +1,30 @@
 /**
- * Witnesses: the addresses at which this host can dial a member, so that a probe can show whether an uplink works. Those that answered
- * are stored, with the address that their name had, because the name server may be behind the dead uplink.
+ * A *witness* is an address at which this host can dial a member, so that a probe can show whether an uplink works.
+ * Witnesses that have answered are stored together with their resolved IP address, because the name server may be
+ * behind the dead uplink.
  */
 import * as v from "valibot";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { DialTarget } from "../../base/dial-target.ts";
-import { jsonIn } from "../../base/fields.ts";
 import { isIp } from "../../base/ip.ts";
+import { jsonIn } from "../../base/json/values.ts";
 import type { FeatureContext } from "../feature.ts";
 
 export interface Witness {
   readonly target: DialTarget;
-  /** Where the socket ends: at the member, its front or the proxy. */
+  /**
+   * The IP address to which the socket connects: that of the member, of a server in front of it, or of this host's
+   * proxy.
+   */
   readonly address: string;
-  /** The key of the host that answered there; undefined: none has yet. */
+  /** The key of the host that answered at this address. Undefined if no host has answered yet. */
   readonly peer?: string | undefined;
-  /** The name that had this address. */
+  /** The DNS name that resolved to `address`, if the member or the proxy was given by name. */
   readonly name?: string | undefined;
 }
 
 const storeKey = "uplinks/witnesses";
-/** A few members that answer are enough. */
+/** The most witnesses that are stored. A probe needs only a few members that answer. */
 const storedMax = 16;
 
 const storedSchema = v.array(
@@ -39,7 +43,7 @@ const storedSchema = v.array(
 
 const keyOf = ({ target, address }: Witness) => [target.host, target.port, target.tls, target.proxied, address].join();
 
-/** Keeps the first of equal witnesses. */
+/** Removes duplicates, and keeps the first witness with each target and address. */
 export function distinct(witnesses: readonly Witness[]): readonly Witness[] {
   return [...Map.groupBy(witnesses, keyOf).values()].map(([first]) => first as Witness);
 }
@@ -53,24 +57,33 @@ export class StoredWitnesses {
     this.#all = v.parse(v.fallback(storedSchema, []), jsonIn(store.get(storeKey)));
   }
 
-  /** The latest first. */
+  /** All stored witnesses, the most recently added first. */
   get all(): readonly Witness[] {
     return this.#all;
   }
 
-  /** The addresses that the name had, the latest first. */
+  /** Returns the stored addresses to which the DNS name resolved, the most recent first. */
   addressesOf(name: string): readonly string[] {
     return this.#all.flatMap((witness) => (witness.name === name ? [witness.address] : []));
   }
 
-  /** `connected`: the witnesses with a control connection now. Writes only if one of them is new. @throws STORE_FULL */
+  /**
+   * Stores the witnesses that have a control connection now, and prefers those with a DNS name. Writes to disk only if
+   * one of them is new.
+   * @throws STORE_FULL
+   */
   remember(connected: readonly Witness[]): void {
-    const named = connected.toSorted((a, b) => Number(a.name === undefined) - Number(b.name === undefined));
+    const named = [
+      ...connected.filter(({ name }) => name !== undefined),
+      ...connected.filter(({ name }) => name === undefined),
+    ];
     const latest = distinct(named).slice(0, storedMax);
     const isKnown = (witness: Witness) =>
       this.#all.some(
-        (other) =>
-          keyOf(other) === keyOf(witness) && other.peer === witness.peer && (witness.name ?? other.name) === other.name,
+        (stored) =>
+          keyOf(stored) === keyOf(witness) &&
+          stored.peer === witness.peer &&
+          (witness.name ?? stored.name) === stored.name,
       );
     if (latest.every(isKnown)) return;
     this.#all = distinct([...latest, ...this.#all]).slice(0, storedMax);

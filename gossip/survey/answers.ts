@@ -1,11 +1,12 @@
 /**
- * Answers other hosts' questions with a fresh description of this host.
+ * Answers other hosts' questions in the survey (survey.ts) with a fresh description of this host.
  *
- * Flows show which containers communicate, so only admins get them. A confined host gets nothing that can name a container. Answers are
- * sealed, because a host that relays one may have fewer rights. It cannot replace the key of the question, since unicasts are signed.
+ * Flows show which containers communicate, so only admins get them. A confined host gets nothing that can name a
+ * container. Answers are encrypted, because a host that relays an answer may have fewer rights than the requester. The
+ * relay cannot replace the public key in the question, since unicasts are signed.
  *
- * Limits: this host is described once in `freshMs`, and only while a question is open. Each host has one open
- * question and gets each description once, so its flood of questions delays no other host.
+ * Limits: the description is built at most once in `freshMs`, and only while a question is open. Each host has one open
+ * question and gets each description once, so a flood of questions from one host delays no other host.
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
@@ -15,7 +16,7 @@ import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import { type Answer, boxKeyBytes, encodeDescription, encodeMessage, type Question } from "./wire.ts";
 
 const freshMs: Millis = 250;
-/** How long to wait for a description. After that the requester has repeated its question. */
+/** How long to wait for the router to describe this host. By then the requester has repeated its question. */
 const patienceMs: Millis = 5_000;
 
 interface Own {
@@ -79,7 +80,8 @@ export class Answers {
       ...(!isAdmin(requester) && { flows: [] }),
       ...(isConfined(requester) && { traffic: [], published: [], cutOff: [], warnings: [], warningCounts: [] }),
     };
-    // A new key for each answer, because the requester chose the nonce and may repeat it.
+    // Use a new key for each answer. The requester chose the nonce and may repeat it, and encryption is unsafe if a key
+    // is used twice with the same nonce.
     const secret = random.bytes(boxKeyBytes);
     const description = crypto.box(encodeDescription(shown), nonce, key, secret);
     return { kind: "answer", nonce, description, key: crypto.x25519PublicKey(secret) };

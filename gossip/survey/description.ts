@@ -1,6 +1,7 @@
 /**
- * A host's description of itself for the survey. Lists are truncated, so that a large host does not burden the requester or the relays.
- * Its containers are in the directory (`features/containers/directory.ts`).
+ * The status that a host reports when another host surveys the mesh (survey.ts). Lists are truncated, so that a large
+ * host does not burden the requester or the relays.
+ * The host's containers are not listed here, but in the directory (`features/containers/directory.ts`).
  */
 import type { MapFlowView, MapHostView, MapPathView } from "../../api/mesh-map.ts";
 import type { WarningCount } from "../../api/warning-kinds.ts";
@@ -10,20 +11,20 @@ import { abridgedLines } from "../../base/lists.ts";
 export interface Description {
   readonly version: string;
   readonly cutOff: MapHostView["cutOff"];
-  /** Bytes of each container since it was attached. The busiest first. */
+  /** The bytes that each container has received and sent since it was attached, busiest container first. */
   readonly traffic: readonly { readonly id: string; readonly bytesIn: number; readonly bytesOut: number }[];
   readonly paths: readonly MapPathView[];
   readonly published: MapHostView["published"];
   readonly warnings: readonly string[];
-  /** Also counts the warnings for which `warnings` has no room. */
+  /** The number of warnings of each kind, including those that did not fit into `warnings`. */
   readonly warningCounts: readonly WarningCount[];
   readonly behindNat: boolean;
-  /** The host's own, on the default network. */
+  /** The host's own address on the default network, or null if it has none. */
   readonly address: Ipv4 | null;
-  /** The address accepts connections. */
+  /** Whether the host accepts connections from the mesh at `address`. */
   readonly exposed: boolean;
   readonly ready: boolean;
-  /** The busiest first. */
+  /** The host's flows, busiest first. */
   readonly flows: readonly MapFlowView[];
 }
 
@@ -32,16 +33,16 @@ export const warningsMax = 16;
 export const cutOffMax = 16;
 export const publishedMax = 64;
 export const flowsMax = 64;
-/** The limit for each flow. */
+/** The maximum number of policies that are listed for one flow. */
 export const policiesMax = 4;
 export const trafficMax = 256;
 /** Limit of every text field, in characters. */
 export const textLengthMax = 512;
 
-/** The first of each list, and its texts' beginnings. */
+/** Truncates the lists and texts of a description to the limits above. */
 export function bounded(description: Description): Description {
   const { version, cutOff, paths, warnings, flows } = description;
-  // Alerts need the dead ports, so those are the last to be left out.
+  // Alerts need the published ports that do not work (`dead`), so those are the last to be left out.
   const ranked = description.published.toSorted((a, b) => Number(b.dead) - Number(a.dead));
   const published = description.published.length > publishedMax ? ranked.slice(0, publishedMax) : description.published;
   return {

@@ -1,8 +1,9 @@
 /**
- * Carries the pages of hosts' flow records, and the announcements of probes. `features/flows` makes and reads their content.
+ * Carries the pages of hosts' flow records, and the announcements of test connections (probes). `features/flows`
+ * produces and reads their content.
  *
- * Only an admin gets pages, and they are sealed like descriptions (`answers.ts`). This host has one open question to each other host.
- * It ignores a host's messages beyond a limit for each second.
+ * Only an admin gets pages, which are encrypted like descriptions (`answers.ts`). This host has at most one open
+ * question to each other host, and rate-limits the messages of each host.
  */
 import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -18,7 +19,7 @@ import {
 } from "./wire.ts";
 
 const windowMs: Millis = 1_000;
-/** A full record has about 70 pages. */
+/** How many messages one host may send in `windowMs`. An admin needs about 70 to read all pages of a flow record. */
 const perWindowMax = { admin: 100, other: 20 };
 
 export class FlowMessages {
@@ -38,7 +39,8 @@ export class FlowMessages {
 
   ask(to: PeerKey, after: string): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
-    const [nonce, secret] = [random.bytes(nonceBytes), random.bytes(boxKeyBytes)];
+    const nonce = random.bytes(nonceBytes);
+    const secret = random.bytes(boxKeyBytes);
     this.#open.set(to, { nonce, secret });
     return unicast(to, { kind: "pageQuestion", nonce, key: crypto.x25519PublicKey(secret), after });
   }
@@ -50,7 +52,7 @@ export class FlowMessages {
     return unicast(to, { kind: "pageAnswer", nonce, key: crypto.x25519PublicKey(secret), page: sealed });
   }
 
-  /** Undefined: the message was not asked for, is not valid, or exceeds the host's limit. */
+  /** Handles a message of `host`. Returns undefined if it is unsolicited, invalid, or over the host's rate limit. */
   receive(now: Millis, host: PeerKey, message: FlowMessage): readonly SurveyOutput[] | undefined {
     if (message.kind === "pageAnswer") return this.#answered(host, message);
     if (!this.#admits(now, host)) return undefined;

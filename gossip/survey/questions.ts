@@ -1,10 +1,10 @@
 /**
- * Asks other hosts while a user looks at the mesh, and keeps their answers. Asks a host again when its description
- * is old: after the time that it takes to ask all, and at least a second.
+ * Asks other hosts for their descriptions while a user looks at the mesh, and keeps the answers. A host is asked again
+ * when its description is older than one round of questions to all hosts, and at least a second old.
  *
- * Bounds: `asksPerBeat` hosts are asked in `beatMs`, so that 300 are known after 8 s and 1,000 after 25 s, and half as
- * many from then on; each host once in `spacingMs`, and anew after `patienceMs` without an answer. The latest
- * `keptBytesMax` of answers are kept.
+ * Limits: `asksPerBeat` hosts are asked every `beatMs`, so that 300 hosts are known after 8 s and 1,000 after 25 s.
+ * Refreshing runs at half of that rate. A host is asked at most once in `spacingMs`, and again after `patienceMs`
+ * without an answer. The latest `keptBytesMax` bytes of answers are kept.
  */
 import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -13,7 +13,7 @@ import type { Description } from "./description.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import { type Answer, boxKeyBytes, decodeDescription, encodeMessage, nonceBytes } from "./wire.ts";
 
-/** Asks for this long after a user looked. */
+/** How long the survey continues after a user last looked at the mesh. */
 const lookMs: Millis = 30_000;
 const beatMs: Millis = 100;
 const asksPerBeat = 4;
@@ -22,15 +22,18 @@ export const askingMsPerHost: Millis = beatMs / asksPerBeat;
 const spacingMs: Millis = 250;
 const patienceMs: Millis = 5_000;
 const ageMsLeast: Millis = 1_000;
-/** Refreshing uses half of the allowed questions. The other half is left for commands. */
+/**
+ * A description is refreshed after this time multiplied by the number of hosts. So refreshing uses half of the allowed
+ * rate of questions, and the other half is left for users' commands.
+ */
 const ageMsPerHost: Millis = 2 * askingMsPerHost;
-/** Forgets all descriptions when no user has looked for this long. */
+/** All descriptions are forgotten when no user has looked at the mesh for this long. */
 const keptMs: Millis = 600_000;
 const keptBytesMax = 16 * 1024 * 1024;
 
 interface Question {
   readonly at: Millis;
-  /** Its nonce, and the secret key that opens the answer. Undefined: answered. */
+  /** The question's nonce, and the secret key that decrypts the answer. Undefined once the answer has arrived. */
   readonly open: { readonly nonce: Uint8Array; readonly secret: Uint8Array } | undefined;
   /** The earliest time to ask again. */
   readonly againAt: Millis;
@@ -44,7 +47,7 @@ interface Kept {
 
 export class Questions {
   asked = 0;
-  /** The latest last. */
+  /** The latest description of each host, in the order of arrival. */
   readonly kept = new Map<PeerKey, Kept>();
   readonly #deps: SurveyDeps;
   #present: ReadonlySet<PeerKey> = new Set();
@@ -53,7 +56,7 @@ export class Questions {
   /** The hosts that `askOnce` has not asked yet. */
   #owed = new Set<PeerKey>();
   #beatAt: Millis = Number.NEGATIVE_INFINITY;
-  /** The last one to each host that is present. */
+  /** The last question that was sent to each reachable host. */
   #questions = new Map<PeerKey, Question>();
 
   constructor(deps: SurveyDeps) {
@@ -89,7 +92,7 @@ export class Questions {
     return this.kept.size > 0 ? this.#keptUntil : never;
   }
 
-  /** False: the answer was not requested, or is not valid. */
+  /** Decrypts and keeps the description in an answer. Returns false if the answer is unsolicited or invalid. */
   answered(now: Millis, source: PeerKey, answer: Answer): boolean {
     const { crypto } = this.#deps;
     const { nonce, key } = answer;
@@ -120,7 +123,8 @@ export class Questions {
     const next = due.toSorted((a, b) => askedAt(a) - askedAt(b)).slice(0, asksPerBeat);
     return next.map((to) => {
       const { crypto, random } = this.#deps;
-      const [nonce, secret] = [random.bytes(nonceBytes), random.bytes(boxKeyBytes)];
+      const nonce = random.bytes(nonceBytes);
+      const secret = random.bytes(boxKeyBytes);
       this.#owed.delete(to);
       this.#questions.set(to, {
         at: now,
@@ -134,7 +138,7 @@ export class Questions {
   }
 
   #dropOldest(): void {
-    let bytes = [...this.kept.values()].reduce((sum, one) => sum + one.bytes, 0);
+    let bytes = [...this.kept.values()].reduce((sum, answer) => sum + answer.bytes, 0);
     for (const [key, oldest] of this.kept) {
       if (bytes <= keptBytesMax) return;
       this.kept.delete(key);

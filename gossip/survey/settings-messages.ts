@@ -1,7 +1,8 @@
 /**
- * Carries a host's own settings to an admin, for `weave export`. `features/mesh-file` makes and reads their content.
+ * Carries a host's own settings to an admin, for `weave export`. `features/mesh-file` produces and reads the content.
  *
- * Only an admin gets an answer, which is sealed like a description (`answers.ts`). This host has one open question to each other host.
+ * Only an admin gets an answer, which is encrypted like a description (`answers.ts`). This host has at most one open
+ * question to each other host.
  */
 import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -10,7 +11,7 @@ import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import { boxKeyBytes, encodeMessage, nonceBytes, type SettingsAnswer, type SettingsQuestion } from "./wire.ts";
 
 const windowMs: Millis = 1_000;
-/** Questions of one admin. A command asks once or twice. */
+/** How many questions of one admin are answered in `windowMs`. A command asks once or twice. */
 const perWindowMax = 50;
 
 export class SettingsMessages {
@@ -30,7 +31,8 @@ export class SettingsMessages {
 
   ask(to: PeerKey): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
-    const [nonce, secret] = [random.bytes(nonceBytes), random.bytes(boxKeyBytes)];
+    const nonce = random.bytes(nonceBytes);
+    const secret = random.bytes(boxKeyBytes);
     this.#open.set(to, { nonce, secret });
     const payload = encodeMessage({ kind: "settingsQuestion", nonce, key: crypto.x25519PublicKey(secret) });
     return [{ kind: "unicast", to, payload }];
@@ -44,7 +46,7 @@ export class SettingsMessages {
     return [{ kind: "unicast", to, payload }];
   }
 
-  /** Undefined: the host is not an admin, or exceeds its limit. */
+  /** Handles a request for this host's settings. Returns undefined if `host` is not an admin, or is over its limit. */
   asked(now: Millis, host: PeerKey, question: SettingsQuestion): readonly SurveyOutput[] | undefined {
     if (!this.#deps.isAdmin(host)) return undefined;
     if (now >= this.#windowAt + windowMs) {
@@ -56,7 +58,7 @@ export class SettingsMessages {
     return count <= perWindowMax ? [{ kind: "settings-wanted", host, question }] : undefined;
   }
 
-  /** Undefined: the answer was not asked for, or is not valid. */
+  /** Decrypts the settings that `host` sent. Returns undefined if the answer is unsolicited or invalid. */
   answered(host: PeerKey, { nonce, key, page }: SettingsAnswer): readonly SurveyOutput[] | undefined {
     const question = this.#open.get(host);
     if (question === undefined || !bytesEqual(question.nonce, nonce)) return undefined;

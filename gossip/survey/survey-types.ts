@@ -13,12 +13,12 @@ export interface SurveyDeps {
   readonly random: Random;
   readonly isAdmin: (host: PeerKey) => boolean;
   readonly isConfined: (host: PeerKey) => boolean;
-  /** The time for an answer from any host; absent: negligible. */
+  /** Returns how long an answer from any host may take. If absent, the round-trip time counts as 0. */
   readonly roundTripMs?: () => Millis;
 }
 
 export type FlowInput =
-  /** Asks a host for the page of its flow record that follows `after`, in place of an earlier question. */
+  /** Asks a host for the page of its flow record after the cursor `after`. Replaces any open question to that host. */
   | { readonly kind: "ask-flow-page"; readonly host: PeerKey; readonly after: string }
   /** The answer to `flow-page-wanted`. */
   | { readonly kind: "flow-page"; readonly host: PeerKey; readonly question: PageQuestion; readonly page: Uint8Array }
@@ -27,12 +27,12 @@ export type FlowInput =
 export type FlowOutput =
   /** An admin asks for a page of this host's flow record. */
   | { readonly kind: "flow-page-wanted"; readonly host: PeerKey; readonly question: PageQuestion }
-  /** The answer to `ask-flow-page`. `page` undefined: the host refuses, because this one is not an admin. */
+  /** The answer to `ask-flow-page`. `page` is undefined if `host` refused because this host is not an admin. */
   | { readonly kind: "flow-page-received"; readonly host: PeerKey; readonly page: Uint8Array | undefined }
   | { readonly kind: "probe-announced"; readonly host: PeerKey; readonly probe: AnnouncedProbe };
 
 export type SettingsInput =
-  /** Asks a host for its own settings, in place of an earlier question. */
+  /** Asks a host for its own settings. Replaces any open question to that host. */
   | { readonly kind: "ask-settings"; readonly host: PeerKey }
   /** The answer to `settings-wanted`. */
   | {
@@ -52,7 +52,7 @@ export type SurveyInput =
   | Wake
   | SettingsInput
   | FlowInput
-  /** A user looks at the mesh now, and probably for a while. `once`: a command needs one answer of each host. */
+  /** A user looks at the mesh, so hosts are surveyed for a while. With `once`, each host is asked only once. */
   | { readonly kind: "look"; readonly once?: boolean }
   /** The peers that can be asked. */
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
@@ -69,9 +69,9 @@ export type SurveyOutput =
   | { readonly kind: "describe" };
 
 export interface SurveyStatus {
-  /** By host; `at` is on the machine's clock. */
+  /** The latest description of each host. `at` is its time of arrival, on the state machine's clock. */
   readonly descriptions: ReadonlyMap<PeerKey, { readonly at: Millis; readonly description: Description }>;
   readonly asked: number;
-  /** Payloads that were malformed or not asked for. */
+  /** The number of payloads that were malformed, unsolicited or over a limit. */
   readonly refused: number;
 }

@@ -1,6 +1,6 @@
 /**
  * Asks the other hosts for their descriptions while a user looks at the mesh (`questions.ts`), and answers their questions
- * (`answers.ts`). Without a user nothing is sent.
+ * (`answers.ts`). While no user looks, this host sends no questions.
  *
  * An answer repeats the question's nonce, so an old answer is not accepted. Malformed answers, and answers without
  * a question, are counted.
@@ -79,7 +79,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
     return outputs ?? [];
   }
 
-  /** Undefined: the payload is refused. */
+  /** Decodes a survey message and hands it to its handler. Returns undefined if the payload is refused. */
   #outputsFor(now: Millis, source: PeerKey, payload: Uint8Array): readonly SurveyOutput[] | undefined {
     const message = decodeMessage(payload);
     switch (message?.kind) {

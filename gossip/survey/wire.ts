@@ -1,12 +1,12 @@
 /**
- * Questions, answers and descriptions as bytes, decoded and bounded. Nothing here throws on foreign ones. Version history: 1.
+ * Encodes and decodes the survey's messages, with size limits. Decoding never throws. Version history: 1.
  *
  *   Question     nonce (24), key (32)
- *   Answer       nonce (24), description (to `descriptionBytesMax`) in a box, key (32)
- *   PageQuestion nonce (24), key (32), after (to `cursorLengthMax`)
- *   PageAnswer   nonce (24), key (32), page (to `pageBytesMax`) in a box
+ *   Answer       nonce (24), description (up to `descriptionBytesMax`) in a NaCl box, key (32)
+ *   PageQuestion nonce (24), key (32), after (up to `cursorLengthMax`)
+ *   PageAnswer   nonce (24), key (32), page (up to `pageBytesMax`) in a NaCl box
  *   Probe        two addresses, protocol, port
- *   Description  as `description.ts` bounds it
+ *   Description  with the limits of `description.ts`
  */
 import * as v from "valibot";
 import { FlowEndView } from "../../api/mesh-map.ts";
@@ -28,15 +28,15 @@ import {
   warningsMax,
 } from "./description.ts";
 
-/** The size that NaCl's box needs. */
+/** The size of a nonce of NaCl's box. */
 export const nonceBytes = 24;
 export const boxKeyBytes = 32;
-/** More than a description with full lists. */
+/** The maximum size of an encoded description. A description in which all lists are full is smaller. */
 export const descriptionBytesMax = 131_072;
 export const pageBytesMax = 98_304;
 export const cursorLengthMax = 64;
 
-/** The map shows the id as part of a command, which users copy into a shell. */
+/** Policy ids must be free of shell syntax, because the map shows them in commands that users copy into a shell. */
 const policyId = /^\w[\w./-]*$/;
 
 const question = { nonce: bytesOf(nonceBytes), key: bytesOf(boxKeyBytes) };
@@ -69,7 +69,7 @@ export function encodeMessage(message: Message): Uint8Array {
   return encodeAs(wire.Message, { [message.kind]: message });
 }
 
-/** Undefined: malformed. */
+/** Decodes a survey message. Returns undefined if the bytes are malformed. */
 export function decodeMessage(bytes: Uint8Array): Message | undefined {
   const decoded = decodeSafely(bytes, (payload) => wire.Message.decode(payload));
   const message = decoded.ok ? readCase(messages, decoded.value) : undefined;
@@ -77,7 +77,7 @@ export function decodeMessage(bytes: Uint8Array): Message | undefined {
 }
 
 const text = v.pipe(v.string(), v.maxLength(textLengthMax));
-/** A double can be infinite or NaN, which JSON cannot represent. */
+/** A finite number that is not negative. A double on the wire can be infinite or NaN, which JSON cannot represent. */
 const quantity = numberIn(0, Number.MAX_VALUE);
 const byteCount = v.pipe(quantity, v.transform(Math.round));
 const flowEnd = v.object({
@@ -123,7 +123,7 @@ const port = v.object({
   target: v.nullable(word),
   dead: v.boolean(),
 });
-/** Leaves room for the kinds of later releases. */
+/** The maximum number of warning kinds in a description. It leaves room for the kinds that later releases add. */
 const warningKindsMax = 32;
 const descriptionSchema = v.object({
   version: text,
@@ -147,7 +147,7 @@ export function encodeDescription(description: Description): Uint8Array {
   return encodeAs(wire.Description, description);
 }
 
-/** Undefined: malformed, or beyond its bounds. */
+/** Decodes a description. Returns undefined if it is malformed, or exceeds the limits of `description.ts`. */
 export function decodeDescription(bytes: Uint8Array): Description | undefined {
   const decoded = decodeAs(wire.Description, descriptionSchema, bytes, "description");
   return decoded.ok ? decoded.value : undefined;

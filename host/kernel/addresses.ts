@@ -5,8 +5,8 @@ import type { Difference } from "./state.ts";
 const keyOf = ({ device, address }: Address) => `${device} ${address}`;
 
 /**
- * Pure. An address that is not wanted is stale if the owner declared it before, or if it has one of the owner's labels. All others
- * belong to the host's administrator.
+ * Returns the addresses to add and to delete for one owner (a feature). An unwanted address is deleted only if the
+ * owner declared it before, or if it has one of the owner's labels. All other addresses belong to the administrator.
  */
 export function addressChanges<Present extends Address>(
   present: readonly Present[],
@@ -16,9 +16,9 @@ export function addressChanges<Present extends Address>(
   const presentKeys = new Set(present.map(keyOf));
   const wantedKeys = new Set(wanted.map(keyOf));
   const formerKeys = new Set(own.former.map(keyOf));
-  const isOwn = (one: Address) => formerKeys.has(keyOf(one)) || own.labels.includes(one.label ?? "");
+  const isOwn = (address: Address) => formerKeys.has(keyOf(address)) || own.labels.includes(address.label ?? "");
   return {
-    missing: wanted.filter((one) => !presentKeys.has(keyOf(one))),
-    stale: present.filter((one) => !wantedKeys.has(keyOf(one)) && isOwn(one)),
+    missing: wanted.filter((address) => !presentKeys.has(keyOf(address))),
+    stale: present.filter((address) => !wantedKeys.has(keyOf(address)) && isOwn(address)),
   };
 }

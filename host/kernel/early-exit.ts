@@ -1,12 +1,15 @@
 /**
- * Derives the rules by which packets that concern no feature leave a shared base chain at once (decision 0152). Pure.
+ * Derives the "early exit" of a shared base chain: a first rule that accepts the packets to which no feature's rule
+ * applies (decision 0152). This file does no I/O.
  *
- * A rule does nothing for a packet that fails its first match. So a packet that fails the first match of every rule in every stage
- * can skip them all. Most rules begin with the same few matches, and each of those is tested once.
+ * A rule does nothing for a packet that fails its first match. So a packet that fails the first match of every rule in
+ * every stage can skip them all. Most rules begin with the same few matches, and each of those is tested once.
  *
- * The exit is derived and not declared, so it cannot let a packet skip a rule that applies to it. A rule with an unselective first
- * match makes the host slower, but not less safe. test/lab/base-chains.slow.test.ts has the budget for the tests.
+ * The exit is derived and not declared, so it cannot let a packet skip a rule that applies to it. A rule with an
+ * unselective first match makes the host slower, but not less safe. test/lab/base-chains.slow.test.ts limits the number
+ * of matches.
  */
+import { isSameJson } from "../../base/json/values.ts";
 import { accept, type Match, match, type Rule, type Statement } from "../nftables/rules.ts";
 import { type Selector, selectors } from "../nftables/selectors.ts";
 import type { SharedFamily } from "./stages.ts";
@@ -28,13 +31,15 @@ const endsChain = (statement: Statement | undefined) =>
   statement !== undefined && "verdict" in statement && ["accept", "return"].includes(statement.verdict);
 
 /**
+ * Returns the early-exit rules of one base chain. IPv4 or IPv6 gets no early exit if one of the chains has a rule that
+ * may apply to every packet of that IP version.
  * @param entries the rules of each chain that the base chain jumps to, with the full names of their sets
- * @returns no rule for a version of IP of which a chain may concern every packet
  */
 export function earlyExits(family: SharedFamily, entries: readonly (readonly Rule[])[]): readonly Rule[] {
   if (family === "bridge") return exitWith([], testsToSkip(entries, undefined));
-  const [ipv4, ipv6] = [testsToSkip(entries, "ipv4"), testsToSkip(entries, "ipv6")];
-  if (JSON.stringify(ipv4) === JSON.stringify(ipv6)) return exitWith([], ipv4);
+  const ipv4 = testsToSkip(entries, "ipv4");
+  const ipv6 = testsToSkip(entries, "ipv6");
+  if (isSameJson(ipv4, ipv6)) return exitWith([], ipv4);
   return [
     ...exitWith([match("meta nfproto", "==", "ipv4")], ipv4),
     ...exitWith([match("meta nfproto", "==", "ipv6")], ipv6),
@@ -43,19 +48,19 @@ export function earlyExits(family: SharedFamily, entries: readonly (readonly Rul
 
 function exitWith(version: Rule, tests: readonly Match[] | undefined): readonly Rule[] {
   if (tests === undefined) return [];
-  // Weave's own packets fail a test of their interface, and should do so before they pay for the others. Neighbouring tests of one
-  // name share its load, and a comparison is cheaper than a look-up.
+  // Order the matches by cost. Interface names come first, because weave's own packets fail there and so skip the other
+  // matches. Matches on the same field are adjacent, so that they share one load instruction. Comparisons come before
+  // set lookups, because they are cheaper.
+  const costOf = (test: Match) => (typeof test.operand === "string" ? 0 : 1);
   const ofName = (field: Selector) =>
-    tests
-      .filter((test) => test.match === field)
-      .toSorted((a, b) => Number(typeof a.operand !== "string") - Number(typeof b.operand !== "string"));
+    tests.filter((test) => test.match === field).toSorted((a, b) => costOf(a) - costOf(b));
   const byName = [...new Set(tests.map((test) => test.match))].flatMap((field) =>
     field === "iifname" || field === "oifname" ? ofName(field) : [],
   );
   return [[...byName, ...version, ...tests.filter((test) => !byName.includes(test)), accept]];
 }
 
-/** The matches that a packet of this version must pass, so that none of the chains concerns it. */
+/** Returns the matches that prove that no chain applies to a packet of this IP version. Undefined if there are none. */
 function testsToSkip(
   entries: readonly (readonly Rule[])[],
   version: Version | undefined,
@@ -74,7 +79,7 @@ function testsToSkip(
 /** One look-up in a set costs about as much as this many comparisons. */
 const comparisonsMax = 4;
 
-/** A host may publish hundreds of ports. */
+/** Merges the matches on single destination ports into one set lookup, because a host may publish hundreds of ports. */
 function withPortsInOneSet(tests: readonly Match[]): readonly Match[] {
   const portOf = ({ match: field, operator, operand }: Match) => {
     if (field !== "th dport" || operator !== "!=") return undefined;
@@ -87,7 +92,10 @@ function withPortsInOneSet(tests: readonly Match[]): readonly Match[] {
   return [...tests.filter((test) => portOf(test) === undefined), match("th dport", "!=", [...ports])];
 }
 
-/** The kernel refuses a rule with a test for each of 64 ranges of ports, and a set whose intervals overlap. */
+/**
+ * Merges the matches on port ranges into one set lookup, because the kernel refuses a rule with 64 such matches.
+ * Overlapping ranges are joined, because the kernel also refuses a set whose intervals overlap.
+ */
 function withRangesInOneSet(tests: readonly Match[]): readonly Match[] {
   const rangeOf = ({ match: field, operator, operand }: Match) =>
     field === "th dport" && operator === "!=" && typeof operand === "object" && "from" in operand
@@ -111,7 +119,9 @@ function testsToSkipChain(rules: readonly Rule[], version: Version | undefined):
     const rule = version === undefined ? whole : whole.filter((statement) => !isVersionMatch(statement));
     const conditions = rule.slice(0, -1);
     if (endsChain(rule.at(-1)) && conditions.every(isMatch)) {
-      // The chain's own exit for packets that are none of several kinds. Other rules that only accept change no packet's fate.
+      // An accept rule with only `!=` matches is the chain's own early exit: a packet that passes these matches never
+      // reaches the later rules, so those need no tests. Any other rule that only accepts has no effect on the packet,
+      // and is skipped.
       if (conditions.every(({ operator }) => operator === "!=")) return [...tests, ...conditions];
       continue;
     }
@@ -122,7 +132,7 @@ function testsToSkipChain(rules: readonly Rule[], version: Version | undefined):
   return tests;
 }
 
-/** False if the rule ends, before it does anything, at a match that only the other version of IP can pass. */
+/** Whether a rule can affect packets of this IP version. It cannot if a leading match needs the other version. */
 function canMatch(rule: Rule, version: Version): boolean {
   for (const statement of rule) {
     if (!isMatch(statement)) return true;
@@ -133,7 +143,7 @@ function canMatch(rule: Rule, version: Version): boolean {
   return true;
 }
 
-/** An interface whose name does not begin with `weave` is not `weave-tap` either. */
+/** Whether passing `wider` implies passing `test`. For example, `!= "weave*"` implies `!= "weave-tap"`. */
 function implies(wider: Match, test: Match): boolean {
   if (wider.match !== test.match || wider.operator !== "!=" || test.operator !== "!=") return false;
   if (typeof wider.operand !== "string" || typeof test.operand !== "string") return false;

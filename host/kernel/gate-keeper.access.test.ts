@@ -18,8 +18,8 @@ const program = `
   import { createSocket } from "node:dgram";
   import { GateKeeper } from "${new URL("gate-keeper.ts", import.meta.url).pathname}";
   import { listRules } from "${new URL("../nftables/listing.ts", import.meta.url).pathname}";
-  import { recordProtection } from "${new URL("../protections.ts", import.meta.url).pathname}";
-  import { forgetByDestination } from "${new URL("../tracked-connections.ts", import.meta.url).pathname}";
+  import { recordProtection } from "${new URL("../filter/protections.ts", import.meta.url).pathname}";
+  import { forgetByDestination } from "${new URL("../filter/tracked-connections.ts", import.meta.url).pathname}";
 
   const sh = (command) => execSync(command, { encoding: "utf8" });
   const hasRules = async (family, chain) => (await listRules({ family, name: "weave_gate", chain })).length > 0;

@@ -1,13 +1,17 @@
 /**
- * Keeps the rules that open the gate (gate.ts): they mark each frame that all other rules have accepted. After another program has
- * deleted rules, they come back last. Before that, the connections that the kernel began to track without rules are ended: it takes
- * two dropped packets in opposite directions for a connection, and the rules would accept the rest of it.
+ * Maintains the rules that open the gate, the BPF programs that drop unmarked frames (gate.ts). These rules mark each
+ * frame that all other rules have accepted. After another program has deleted weave's rules, the gate's rules are
+ * restored last. Before that, the conntrack entries from the time without rules are deleted. Conntrack treats two
+ * packets in opposite directions as an established connection even if the gate dropped both, and the rules would
+ * accept the rest of that connection.
  */
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { namePrefix } from "../attachment.ts";
-import { acceptedMark, overlayBridge } from "../bridge.ts";
+import { namePrefix } from "../containers/attachment.ts";
+import { acceptedMark, overlayBridge } from "../devices/bridge.ts";
+import { egressBridge, networkOfBridge, separateBridgePrefix } from "../devices/network-devices.ts";
+import { assertProtected, recordProtection } from "../filter/protections.ts";
+import { forgetUnlabelled } from "../filter/tracked-connections.ts";
 import { dropWaitingPackets } from "../netlink/neighbour.ts";
-import { egressBridge, networkOfBridge, separateBridgePrefix } from "../network-devices.ts";
 import { check, commit, generation } from "../nftables/kernel.ts";
 import { listRules } from "../nftables/listing.ts";
 import {
@@ -21,9 +25,7 @@ import {
   set,
 } from "../nftables/rules.ts";
 import { gateTableName as name } from "../nftables/transaction.ts";
-import { assertProtected, recordProtection } from "../protections.ts";
 import { oneAtATime } from "../serialize.ts";
-import { forgetUnlabelled } from "../tracked-connections.ts";
 import { separateStages } from "./stages.ts";
 import { type ChainSpec, setOf, type TableSpec } from "./state.ts";
 import { namesIn, tableChanges } from "./tables.ts";
@@ -32,14 +34,20 @@ import { type KernelWatch, linkSummaries, watchKernel } from "./watch.ts";
 export interface GateDeps {
   /** Resolves when all other rules are in force. */
   readonly restore: () => Promise<void>;
-  /** Returns a function that tells whether the rules judge the connections of an address. */
+  /** Returns a predicate that tells whether weave's rules filter the connections of an address. */
   readonly judged: () => (address: string) => boolean;
 }
 
 const protection = "the rules that open its ports";
-/** One of the kernel's 128 labels for connections. Administrators count theirs from 0. */
+/**
+ * The conntrack label (one of 128) of connections that passed the rules. The number is high to avoid conflicts, because
+ * administrators number their labels from 0.
+ */
 const judgedLabel = 103;
-/** Ports whose names we did not choose: LAN ports, and those of our containers on Docker's bridge. A set with a size is faster, and a bridge has at most 1,023 ports. */
+/**
+ * The set of ports whose names weave did not choose: LAN ports, and the ports of weave's containers on Docker's bridge.
+ * It declares a size, because that makes lookups faster. The size is ample, as a bridge has at most 1,023 ports.
+ */
 const borrowed: NamedSet = { name: "borrowed", key: "ifname", size: 4_096 };
 
 function gateChain(hook: keyof typeof separateStages.gate, rules: readonly Rule[]): ChainSpec {
@@ -47,8 +55,9 @@ function gateChain(hook: keyof typeof separateStages.gate, rules: readonly Rule[
 }
 
 /**
- * Labels the connections that the rules have judged. A connection that began while no rule asked for labels has no room for one, and
- * never gets it. It also marks frames again: br_netfilter runs this hook after those of the bridge, and other programs may set the mark in it.
+ * Returns the table that sets `judgedLabel` on connections that passed the rules. A connection that began while no rule
+ * used labels has no space for a label, and never gets one. The table also sets `acceptedMark` again: br_netfilter runs
+ * the IP hook `postrouting` after the bridge's hooks, and other programs' rules there may overwrite the mark.
  */
 function labelling(hasLabels: boolean): TableSpec {
   const label = hasLabels ? [labelConnection(judgedLabel)] : [];
@@ -57,14 +66,14 @@ function labelling(hasLabels: boolean): TableSpec {
   );
   const rules = [
     [isLoopback("meta oif"), accept],
-    // This rule labels all packets, because its matches come later.
+    // This rule labels every packet's connection, because the label statement precedes the matches.
     [...label, ...isElsewhere, accept],
     [addToMark(acceptedMark)],
   ];
   return { family: "inet", name, chains: [gateChain("postrouting", rules)] };
 }
 
-/** The frames of other bridges keep their marks. */
+/** Returns the table that sets `acceptedMark` on frames at weave's ports. Frames of other bridges keep their marks. */
 function marking(borrowedPorts: readonly string[]): TableSpec {
   const marks = (port: "iifname" | "oifname") => [
     [...[`${namePrefix}*`, "weave-*", set(borrowed.name)].map((ports) => match(port, "!=", ports)), accept],
@@ -75,7 +84,7 @@ function marking(borrowedPorts: readonly string[]): TableSpec {
 }
 
 export class GateKeeper {
-  /** Why connections that began without rules may have survived. */
+  /** The error message if conntrack entries from the time without rules could not be deleted. */
   problem: string | undefined;
   readonly #netns: string | undefined;
   #watch: KernelWatch | undefined;
@@ -89,7 +98,7 @@ export class GateKeeper {
     this.#netns = netns;
   }
 
-  /** Opens the gate without a check of other rules. For a namespace that no router keeps. */
+  /** Opens the gate without checking that the other rules are in force. For a namespace that has no router. */
   open(): Promise<void> {
     return this.#serialize(async () => {
       this.#written = await this.#marking();
@@ -98,8 +107,8 @@ export class GateKeeper {
   }
 
   /**
-   * Opens the gate when all other rules are in force, or leaves it open. Call it at the launch, and after each foreign change of its
-   * tables. Only in the process's own namespace.
+   * Opens the gate once all other rules are in force, or leaves it open. Call it at launch, and whenever another
+   * program has changed the gate's tables. It works only in the process's own network namespace.
    * @throws HOST_NOT_PROTECTED, and the errors of `restore`. The gate then stays as it is
    */
   async reconcile(deps: GateDeps): Promise<void> {
@@ -116,10 +125,10 @@ export class GateKeeper {
     }
   }
 
-  /** False: another program has changed our tables meanwhile. */
+  /** Makes one attempt to open the gate. Returns false if another program has changed weave's tables meanwhile. */
   async #attempt(deps: GateDeps, watch: KernelWatch): Promise<boolean> {
     watch.take();
-    // Only at the launch can it be open: it then stays so, even if a protection is missing.
+    // Only at launch can the gate be open already. It then stays open, even if some protective rules are missing.
     const isOpen = this.#isLaunch && (await listRules({ family: "bridge", name, chain: "input" })).length > 0;
     this.#isLaunch = false;
     if (!isOpen) {
@@ -127,7 +136,7 @@ export class GateKeeper {
       assertProtected(protection);
       await this.#forgetGap(deps);
     }
-    // On a kernel without labels, all connections count as unjudged.
+    // If the kernel lacks conntrack labels, write the table without them. All connections then count as unchecked.
     const isWritten = await writeUnlessChanged(labelling(true), watch).catch(() =>
       writeUnlessChanged(labelling(false), watch),
     );
@@ -140,22 +149,26 @@ export class GateKeeper {
     });
   }
 
-  /** Removes what the kernel has kept from the time without rules. */
+  /** Deletes the conntrack entries, and the packets queued for neighbour resolution, from the time without rules. */
   async #forgetGap({ judged }: GateDeps): Promise<void> {
     this.problem = await forgetUnlabelled(judgedLabel, judged()).then(() => undefined, messageOf);
     const links = [...(await linkSummaries()).values()];
-    const bridges = links.filter((one) => one.name === egressBridge || networkOfBridge(one.name) !== undefined);
-    await dropWaitingPackets((index) => bridges.some((one) => one.index === index));
+    const bridges = links.filter((link) => link.name === egressBridge || networkOfBridge(link.name) !== undefined);
+    await dropWaitingPackets((index) => bridges.some((link) => link.index === index));
   }
 
-  /** Call it after a LAN port has joined its bridge, and with new `egressPorts`. It does not open a gate that is shut. */
+  /**
+   * Updates the set of ports whose frames the gate's rules mark. Call it after a LAN port has joined its bridge, and
+   * when `egressPorts` change. It does not open a gate that is shut.
+   */
   update(egressPorts = this.#egressPorts): Promise<void> {
     this.#egressPorts = egressPorts;
     return this.#serialize(async () => {
-      const [known, table] = [this.#written, await this.#marking()];
+      const known = this.#written;
+      const table = await this.#marking();
       if (known === undefined) return;
       this.#written = table;
-      // The kernel refuses it if the table is gone. The watch then writes all of it.
+      // The commit fails if the table was deleted. The kernel watch notices that, and the whole table is rewritten.
       await commit(tableChanges(known, table), this.#netns).catch(() => ignoreError("kernel-state-is-retried"));
     });
   }
@@ -164,24 +177,28 @@ export class GateKeeper {
     const links = await linkSummaries(this.#netns);
     const isBorrowed = (port: string, bridge = "") =>
       networkOfBridge(bridge) !== undefined && !port.startsWith(namePrefix) && !port.startsWith("weave-");
-    const lanPorts = [...links.values()].filter((one) => isBorrowed(one.name, links.get(one.masterIndex)?.name));
-    return marking([...lanPorts.map((one) => one.name), ...this.#egressPorts]);
+    const lanPorts = [...links.values()].filter((link) => isBorrowed(link.name, links.get(link.masterIndex)?.name));
+    return marking([...lanPorts.map((link) => link.name), ...this.#egressPorts]);
   }
 }
 
 const messageOf = ({ message }: Error) => message;
 
 /**
- * Writes a table, unless another program has changed one of ours since the last `take`. A restart of nftables flushes twice, so this
- * must be one step: the kernel refuses a transaction for an older generation of the rules.
+ * Writes a table, unless another program has changed one of weave's tables since the last `watch.take()`. A restart of
+ * the nftables service flushes the ruleset twice, and the second flush could fall between the check and the write. To
+ * make both atomic, the transaction names the ruleset's generation, and the kernel refuses it if that has changed.
+ * @returns whether the table was written
  */
 async function writeUnlessChanged(table: TableSpec, watch: KernelWatch): Promise<boolean> {
   for (;;) {
     const seen = await generation();
     try {
-      // The table keeps its place as the oldest.
+      // Change the table in place instead of recreating it, so that it remains the oldest table. A flush of the ruleset
+      // removes the oldest tables first, so the gate then shuts before other rules disappear.
       const changes = tableChanges(await namesIn(table), table, seen);
-      // It waits for a transaction that has raised the generation, but has not sent its notices yet.
+      // Another program's transaction may have raised the generation, but not have sent its notifications yet. This dry
+      // run blocks until that transaction has finished, so that `watch` sees it.
       await check(changes);
       if (watch.take().ownTables) return false;
       await commit(changes);

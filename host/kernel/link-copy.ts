@@ -1,33 +1,39 @@
 /**
- * The router's copy of the kernel's list of links, which notifications keep current (decision 0111). It also shows whether a
- * notification concerns the host, or only a container that comes or goes.
+ * The router's copy of the kernel's list of links, which notifications keep current
+ * (docs/design/kernel.md#the-copy-of-the-links). It also shows whether a notification concerns the host, or only a
+ * container that comes or goes.
  */
 import { IFLA, ifinfomsgBytes, type LinkSummary, linkQuestion, RTM, summaryOf } from "../netlink/link-message.ts";
 import type { Message } from "../netlink/message.ts";
 import { AF_BRIDGE, attributesOf, dump } from "../netlink/rtnetlink.ts";
 
-const [RTM_NEWROUTE, RTM_DELROUTE, RTM_NEWNETCONF] = [24, 25, 80];
-const [RTA_OIF, NETCONFA_IFINDEX, IFLA_EVENT_FEATURES] = [4, 1, 2];
-const [rtmsgBytes, netconfmsgBytes] = [12, 4];
-/** As the names of our bridges and of their ports to other hosts begin (network-devices.ts). */
+const RTM_NEWROUTE = 24;
+const RTM_DELROUTE = 25;
+const RTM_NEWNETCONF = 80;
+const RTA_OIF = 4;
+const NETCONFA_IFINDEX = 1;
+const IFLA_EVENT_FEATURES = 2;
+const rtmsgBytes = 12;
+const netconfmsgBytes = 4;
+/** The name prefix of weave's bridges and of their ports to other hosts (network-devices.ts). */
 const ownPrefix = "weave";
 
-/** Fields of `KernelChanges`. */
+/** The kinds of change that a notification can cause. Each is the name of a field of `KernelChanges` (watch.ts). */
 export type InterfaceChange = "interfaces" | "devices" | "routes" | "host" | "settings";
 export const anyInterfaceChange: readonly InterfaceChange[] = ["interfaces", "devices", "routes", "host", "settings"];
 
-/** By index. @throws HOST_NETLINK_REFUSED */
+/** Reads all links from the kernel, by interface index. @throws HOST_NETLINK_REFUSED */
 export async function dumpLinks(netns?: string): Promise<Map<number, LinkSummary>> {
   return new Map((await dump(linkQuestion(), netns)).map(summaryOf).map((link) => [link.index, link]));
 }
 
 export class LinkCopy {
-  /** Undefined before the first dump, and after notifications were lost. */
+  /** The links by interface index. Undefined before the first dump, and after notifications were lost. */
   links: Map<number, LinkSummary> | undefined;
-  /** The notifications that were read during a dump. The dump may be older than each of them. */
+  /** The notifications that arrived during a dump. They are applied afterwards, because the dump may be older. */
   #backlog: Message[] | undefined;
 
-  /** Fills `links`, unless notifications are lost meanwhile. One call at a time. @throws HOST_NETLINK_REFUSED */
+  /** Fills `links`, unless notifications are lost meanwhile. Calls must not overlap. @throws HOST_NETLINK_REFUSED */
   async load(): Promise<void> {
     this.#backlog = [];
     try {
@@ -40,7 +46,7 @@ export class LinkCopy {
     }
   }
 
-  /** Call it when notifications were lost. */
+  /** Invalidates the copy. Call it when netlink notifications were lost. */
   discard(): void {
     this.links = undefined;
     this.#backlog = undefined;
@@ -59,7 +65,8 @@ export class LinkCopy {
       return link === undefined || isDevice(link) ? ["routes", "host"] : [];
     }
     if (message.type !== RTM_NEWNETCONF) return [];
-    // Negative indexes stand for `all` and `default`. The settings of a new link are announced before the link.
+    // Negative indexes stand for `all` and `default`. A new link's settings are announced before the link itself, so
+    // its index is still unknown here and the message is ignored.
     const index = attributesOf(message, netconfmsgBytes).bytes(NETCONFA_IFINDEX)?.readInt32LE() ?? -1;
     return index < 0 || isDevice(links.get(index)) ? ["settings"] : [];
   }
@@ -67,11 +74,12 @@ export class LinkCopy {
 
 function applyLink(links: Map<number, LinkSummary>, message: Message): readonly InterfaceChange[] {
   const attributes = attributesOf(message, ifinfomsgBytes);
-  // The kernel announces a bridge's features whenever a port comes or goes.
+  // Ignore changes of offload features: the kernel announces them for a bridge whenever a port is added or removed.
   if (attributes.hostU32(IFLA.EVENT) === IFLA_EVENT_FEATURES) return [];
   const link = summaryOf(message);
   const before = links.get(link.index);
-  // A bridge's messages about a port, and the events of Wi-Fi, lack fields. A bridge also "deletes" a port that leaves it.
+  // Only complete messages update the copy. AF_BRIDGE messages about a port, and Wi-Fi events, lack fields. A bridge
+  // also sends RTM_DELLINK for a port that merely leaves it.
   if (message.family !== AF_BRIDGE && attributes.hostU32(IFLA.MTU) !== undefined) {
     if (message.type === RTM.DELLINK) links.delete(link.index);
     else links.set(link.index, link);
@@ -81,12 +89,18 @@ function applyLink(links: Map<number, LinkSummary>, message: Message): readonly 
   return ["interfaces", "devices", "settings", ...(link.name.startsWith(ownPrefix) ? [] : (["host"] as const))];
 }
 
-/** A veth that is down or a port of a bridge carries no route of the host. All runtimes make containers' interfaces in this way. */
+/**
+ * Whether a link is a "device", which can carry the host's routes. A veth that is down or in a bridge cannot, and all
+ * runtimes create their containers' veths in one of these states.
+ */
 function isDevice(link: LinkSummary | undefined): boolean {
   return link !== undefined && (link.kind !== "veth" || (link.isUp && link.masterIndex === 0));
 }
 
-/** Whether a bridge without devices got its carrier from its first container, or lost it with the last one. */
+/**
+ * Whether the change is only a side effect of containers that start or stop: a bridge whose ports are all containers
+ * gains its carrier with the first port, and loses it with the last.
+ */
 function followsContainers(links: ReadonlyMap<number, LinkSummary>, before: LinkSummary, now: LinkSummary): boolean {
   if (now.kind !== "bridge" || before.isUp !== now.isUp || before.hasCarrier === now.hasCarrier) return false;
   return ![...links.values()].some((port) => port.masterIndex === now.index && isDevice(port));

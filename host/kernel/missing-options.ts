@@ -1,12 +1,12 @@
 /**
- * Asks the running kernel for the options of `options.ts`, with requests that change nothing. The kernel loads the modules that the
- * requests need. It needs root.
+ * Tests which of the options in `options.ts` the running kernel lacks, with requests that change nothing. The kernel
+ * loads the modules that the requests need. The tests require root.
  */
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { release } from "node:os";
 import { resolve } from "node:path";
 import { WeaveError } from "../../base/error.ts";
-import { openInjector } from "../bpf.ts";
+import { openInjector } from "../filter/bpf.ts";
 import { addLink } from "../netlink/link.ts";
 import { listRoutingRules } from "../netlink/routing-rule.ts";
 import type { Family } from "../nftables/compile.ts";
@@ -15,7 +15,7 @@ import * as rules from "../nftables/rules.ts";
 import { Transaction } from "../nftables/transaction.ts";
 import { allOptions, type KernelOption, kernelOptions, type OptionId } from "./options.ts";
 
-/** Returns false, or throws one of `unsupported`, if the kernel lacks the option. */
+/** Tests for a kernel option. If the option is missing, it returns false or throws an errno from `unsupported`. */
 type Question = () => unknown;
 
 /** Objects for an nftables table. The kernel refuses them if it lacks the option. */
@@ -24,18 +24,21 @@ interface Sample {
   readonly add: (to: Transaction) => void;
 }
 
-/** Other errors, such as EPERM, say nothing about the kernel. */
+/** The errnos that mean that an option is missing. Other errors, such as EPERM, say nothing about the kernel. */
 const unsupported = ["ENOENT", "ENOTSUP", "EAFNOSUPPORT", "EPROTONOSUPPORT", "EINVAL", "ENODEV"];
 const tableName = "options_of_weave";
 
 const table = (family: Family, add: Sample["add"] = () => {}): Sample => ({ family, add });
 const rule = (statement: rules.Statement, family: Family = "inet") =>
   table(family, (to) => to.addRule("sample", [statement]));
-/** A kernel that knows the kind refuses this group address with EADDRNOTAVAIL. */
+/**
+ * Tests for a kind of link without creating one. The MAC is a multicast address, so a kernel that supports the kind
+ * refuses the request with EADDRNOTAVAIL.
+ */
 const link = (kind: string) => () => addLink("weave-sample", { kind, mac: "01:00:00:00:00:00" });
 
 const probes: Readonly<Record<OptionId, Question | Sample>> = {
-  // preflight.ts reports a missing node.
+  // A missing /dev/net/tun does not count here, because preflight.ts reports it.
   tun: () => !existsSync("/dev/net/tun") || closeSync(openSync("/dev/net/tun", "r+")),
   veth: link("veth"),
   bridge: link("bridge"),
@@ -75,18 +78,19 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
     return check(to);
   },
   ctNetlink: () => mayHaveModule("nf_conntrack_netlink"),
-  // Loading these two would change the host: the first filters all bridges, the second adds an interface to every namespace.
+  // Only look for these two modules, because loading them would change the host: br_netfilter filters all bridges, and
+  // ipip adds an interface to every namespace.
   bridgeFilter: () => mayHaveModule("br_netfilter"),
   ipip: () => mayHaveModule("ipip"),
   ingressPrograms: () => {
     if (mayHaveModule("cls_bpf") && mayHaveModule("sch_ingress")) return true;
-    // Newer kernels need neither module.
+    // Newer kernels have tcx, which needs neither module. So test whether a program can be attached to a device.
     const injector = openInjector();
     return injector >= 0 && closeSync(injector);
   },
 };
 
-/** The probe of the first also fails without the second. */
+/** Maps an option to the option that its probe depends on. If both probes fail, only the prerequisite is reported. */
 const prerequisites: Readonly<Partial<Record<OptionId, OptionId>>> = {
   objref: "counter",
   labels: "ct",
@@ -98,7 +102,7 @@ const prerequisites: Readonly<Partial<Record<OptionId, OptionId>>> = {
   ingressPrograms: "tun",
 };
 
-/** An option that cannot be checked counts as present. */
+/** Returns the options in `ids` that the kernel lacks. An option that cannot be checked counts as present. */
 export async function missingOptions(ids: readonly OptionId[] = allOptions): Promise<readonly KernelOption[]> {
   const failed = new Set<OptionId | undefined>();
   const samples: (Sample & { readonly id: OptionId })[] = [];
@@ -108,7 +112,7 @@ export async function missingOptions(ids: readonly OptionId[] = allOptions): Pro
     else if (!(await passes(probe))) failed.add(id);
   }
   for (const [family, some] of Map.groupBy(samples, (sample) => sample.family)) {
-    // Each check takes the kernel some milliseconds, and most kernels accept all samples together.
+    // Try all samples in one check first: each check takes some milliseconds, and most kernels accept them all.
     if (await accepts(family, some)) continue;
     for (const sample of some)
       if (!failed.has("inetTables") && !(await accepts(family, [sample]))) failed.add(sample.id);
@@ -133,7 +137,7 @@ async function passes(question: Question): Promise<boolean> {
   }
 }
 
-/** Also true where the list of modules cannot be read, as in a pod. */
+/** Whether a kernel module is loaded, built in or installed. Also true if that cannot be determined, as in a pod. */
 function mayHaveModule(module: string): boolean {
   if (existsSync(`/sys/module/${module}`)) return true;
   const folder = `/lib/modules/${release()}`;

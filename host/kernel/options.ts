@@ -1,17 +1,17 @@
 /**
- * The parts of Linux that weave uses and that a kernel may lack, and what is lost without each. `missing-options.ts` asks the kernel
- * for them. No version is ever compared, because distributions backport features.
+ * The parts of Linux that weave uses and that a kernel may lack, and what is lost without each. `missing-options.ts`
+ * asks the kernel for them. No version is ever compared, because distributions backport features.
  */
 
 export interface KernelOption {
-  /** In the kernel's configuration; or a description, if the feature has no option of its own. */
+  /** The option's name in the kernel's configuration, or a description if the feature has no option of its own. */
   readonly name: string;
   readonly module?: string;
-  /** The first release of Linux that has it. */
+  /** The first Linux release that has the feature. */
   readonly since?: string;
-  /** No router starts without it. */
+  /** The router does not start without this option. */
   readonly isRequired?: true;
-  /** Completes "the kernel lacks X, so ...". */
+  /** What does not work without the option. The text completes the message "the kernel lacks X, so ...". */
   readonly loss: string;
 }
 
@@ -72,7 +72,7 @@ const table = {
   },
 } as const satisfies Record<string, KernelOption>;
 
-/** The option of an nftables expression has the expression's name. */
+/** Identifies a kernel option. If the option provides an nftables expression, the id is that expression's name. */
 export type OptionId = keyof typeof table;
 export const kernelOptions: Readonly<Record<OptionId, KernelOption>> = table;
 export const allOptions = Object.keys(table) as readonly OptionId[];

@@ -33,7 +33,7 @@ async function listing(host: ScratchNamespace): Promise<string> {
 
 const started = `
   import { kernelOf } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
-  import { missingProtections } from "${new URL("../protections.ts", import.meta.url).pathname}";
+  import { missingProtections } from "${new URL("../filter/protections.ts", import.meta.url).pathname}";
   const kernel = kernelOf(), events = [];
   kernel.start(({ name, facts }) => events.push(name + " " + facts.owner));
   const declare = () => kernel.set("test", { protection: "the test's rules", tables: [${JSON.stringify(table)}] });

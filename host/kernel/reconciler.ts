@@ -1,9 +1,10 @@
 /**
- * The one object that changes the kernel for the router's features (decision 0066). It writes the state that an owner declares,
- * restores it when another program changes it, and retries changes that the kernel refuses.
+ * The only object that changes the kernel for the router's features (decision 0066). An *owner*, usually a feature,
+ * declares the state that it wants. The reconciler writes that state, restores it when another program changes it, and
+ * retries changes that the kernel refuses.
  *
- * It never touches objects that no owner has named. So a router that starts adopts the state of the one before it, and no packet
- * is lost.
+ * It never touches objects that no owner has named. So a restarted router adopts the previous router's state, and no
+ * packet is lost.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,8 +12,8 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
+import { recordProtection } from "../filter/protections.ts";
 import { gateTableName } from "../nftables/transaction.ts";
-import { recordProtection } from "../protections.ts";
 import { coalesced } from "../serialize.ts";
 import { type GateDeps, GateKeeper } from "./gate-keeper.ts";
 import { Routing } from "./routing.ts";
@@ -21,17 +22,23 @@ import { reconcileSysctls } from "./sysctls.ts";
 import { tableId, writeTable } from "./tables.ts";
 import { announceUnknownChanges, everythingChanged, type KernelChanges, watchKernel } from "./watch.ts";
 
-/** Limits the cost of a program that undoes our changes again and again. */
+/**
+ * The pause between two runs of a watcher, a callback that reacts to changes in the kernel. It limits the cost if
+ * another program keeps undoing weave's changes.
+ */
 const defaultPauseMs: Millis = 500;
 const retryMs: Millis = 2_000;
-/** A host whose notifications overflow again and again spends one part in this many of its time on rewriting tables. */
+/**
+ * After a netlink overflow, a watcher pauses this many times as long as its run took. So a host with constant overflows
+ * spends only about 5 % of its time on rewriting tables.
+ */
 const overflowShare = 20;
-/** The only timer that polls the kernel. */
+/** The interval of checks for changes that the kernel does not announce. No other timer polls the kernel. */
 const unannouncedEveryMs: Millis = 120_000;
 
 const reconcilers = new Map<string, Reconciler>();
 
-/** The reconciler of a network namespace; by default of this process's own. */
+/** Returns the reconciler of a network namespace, by default of this process's own namespace. */
 export function kernelOf(netns?: string): Reconciler {
   return getOrCreate(reconcilers, netns ?? "", () => new Reconciler(netns));
 }
@@ -41,9 +48,9 @@ export class Reconciler implements Kernel {
   readonly #netns: string | undefined;
   readonly #owners = new Map<string, Owner>();
   #report: (event: EventOutput) => void = () => {};
-  /** Restores the state that other programs changed. Undefined: not started. */
+  /** Restores the state that other programs changed. Undefined until `start` is called. */
   #restore: (() => Promise<void>) | undefined;
-  /** Opens the gate if it is shut. Undefined: the gate is not kept yet. */
+  /** Opens the gate if it is shut. Undefined until `keepGate` is called. */
   #reopen: (() => Promise<void>) | undefined;
   #isClosed = false;
 
@@ -52,7 +59,11 @@ export class Reconciler implements Kernel {
     this.gate = new GateKeeper(netns);
   }
 
-  /** From now on it restores and retries. Only in the process's own namespace. @throws HOST_REQUIREMENT_MISSING */
+  /**
+   * Starts to restore the state that other programs change, and to retry refused writes. It works only in the process's
+   * own network namespace.
+   * @throws HOST_REQUIREMENT_MISSING
+   */
   start(report: (event: EventOutput) => void): void {
     this.#report = report;
     const watch = watchKernel();
@@ -64,7 +75,10 @@ export class Reconciler implements Kernel {
     setInterval(announceUnknownChanges, unannouncedEveryMs).unref();
   }
 
-  /** Opens the gate, now and after each flush. Call it when all owners have declared their state. Never throws: it retries. */
+  /**
+   * Opens the gate (gate.ts), and opens it again after each flush of the nftables ruleset. Call it when all owners have
+   * declared their state. It never throws: a failure is retried.
+   */
   async keepGate({ restore, judged }: GateDeps): Promise<void> {
     const restoreAll = async () => {
       await this.#restore?.();
@@ -97,14 +111,17 @@ export class Reconciler implements Kernel {
     await this.#reconcile(name, owner);
     if (!owner.hasRemovedAddress) return;
     owner.hasRemovedAddress = false;
-    // With an address the kernel removes others of its subnet, and with a device's last one all its routes.
-    for (const [other, one] of this.#owners)
-      if (one.routing.doubt({ devices: false, routes: true }))
-        await this.#reconcile(other, one).catch(() => ignoreError("kernel-state-is-retried"));
+    // Check the routing state of all owners. When an address is removed, the kernel also removes the other addresses of
+    // its subnet. When a device's last address is removed, it removes all routes through the device.
+    for (const [otherName, otherOwner] of this.#owners)
+      if (otherOwner.routing.doubt({ devices: false, routes: true }))
+        await this.#reconcile(otherName, otherOwner).catch(() => ignoreError("kernel-state-is-retried"));
   }
 
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs = defaultPauseMs): void {
-    let [isBusy, isDue, hasFailed] = [false, false, false];
+    let isBusy = false;
+    let isDue = false;
+    let hasFailed = false;
     const run = async () => {
       while (isDue && !this.#isClosed) {
         const changed = watch.take();
@@ -116,7 +133,8 @@ export class Reconciler implements Kernel {
           hasFailed = false;
         } catch (error) {
           if (!hasFailed) this.#report(event("warn", "kernel-not-restored", { reason: (error as Error).message }));
-          isDue = hasFailed = true;
+          isDue = true;
+          hasFailed = true;
         }
         const overflowPauseMs = changed.allTables ? overflowShare * (performance.now() - began) : 0;
         await sleep(Math.max(pauseMs, hasFailed ? retryMs : 0, overflowPauseMs), undefined, { ref: false });
@@ -135,7 +153,9 @@ export class Reconciler implements Kernel {
     for (const [name, owner] of this.#owners) {
       if (this.#isClosed || !owner.doubt(changed)) continue;
       const { changes } = owner;
-      const restored = () => owner.changes > changes && this.#report(event("warn", "kernel-restored", { owner: name }));
+      const restored = () => {
+        if (owner.changes > changes) this.#report(event("warn", "kernel-restored", { owner: name }));
+      };
       await this.#reconcile(name, owner).then(restored, () => ignoreError("kernel-state-is-retried"));
     }
   }
@@ -161,11 +181,11 @@ export class Reconciler implements Kernel {
   }
 }
 
-/** The state of one owner. Its changes are written one after the other, and those that wait are written as one. */
+/** The declared state of one owner. Its writes run one at a time, and changes that wait are merged into one write. */
 class Owner {
   failure: string | undefined;
   retry: NodeJS.Timeout | undefined;
-  /** Counts the writes that restored something. */
+  /** The number of writes that repaired state which another program had changed. */
   changes = 0;
   hasRemovedAddress = false;
   readonly routing: Routing;
@@ -173,9 +193,9 @@ class Owner {
   readonly #netns: string | undefined;
   #protection: string | undefined;
   #isProtecting = false;
-  /** The next write of routing state is the owner's own change. */
+  /** The owner has declared new state, so the next write of its routing state does not count as a repair. */
   #isNewlyWanted = false;
-  /** By `tableId`. A table that the owner has dropped stays here without chains. */
+  /** The declared tables, by `tableId`. A table that is no longer declared keeps an entry with no chains: a removal. */
   readonly #wanted = new Map<string, TableSpec>();
   /** The tables whose contents in the kernel are known. */
   readonly #written = new Map<string, TableSpec>();
@@ -196,7 +216,7 @@ class Owner {
     for (const table of tables) this.#wanted.set(tableId(table), table);
   }
 
-  /** True if the owner's state must be written again. */
+  /** Marks the state that `changed` may have damaged. Returns true if the owner's state must be written again. */
   doubt(changed: KernelChanges): boolean {
     for (const [id, { name, chains }] of this.#wanted)
       if (chains.length > 0 && changed.table(name)) this.#doubted.add(id);
@@ -207,7 +227,7 @@ class Owner {
     if (this.#doubted.size > 0) this.changes++;
     for (const id of this.#doubted) this.#written.delete(id);
     this.#doubted.clear();
-    // Tables guard routes, so they come first and go last.
+    // The rules in the tables protect the routes, so tables are added before routes, and removed after them.
     const tables = [...this.#wanted];
     const failure =
       (await this.#writeTables(tables.filter(([, { chains }]) => chains.length > 0))) ??
@@ -218,7 +238,7 @@ class Owner {
     if (failure !== undefined) throw failure;
   }
 
-  /** Returns the first failure. */
+  /** Tries to write all the tables, even after a failure. Returns the first error, if any. */
   async #writeTables(tables: readonly (readonly [string, TableSpec])[]): Promise<Error | undefined> {
     let failure: Error | undefined;
     for (const [id, table] of tables) {

@@ -1,15 +1,16 @@
 /**
- * Writes one owner's sysctls, addresses, routes and routing rules. It reads the kernel's state each time, and writes the difference.
- * Each kind is added after those that it needs, and removed before them.
+ * Writes one owner's sysctls, addresses, routes and routing rules. It reads the kernel's state each time, and writes
+ * the difference. Objects are added in dependency order (addresses, then routes, then rules), and removed in the
+ * reverse order.
  */
 import { familyOf, ipFamilies } from "../../base/ip.ts";
+import { readSysctl, releaseSysctls, writeSysctls } from "../devices/sysctl.ts";
 import { type Address, addAddresses, listAddresses } from "../netlink/address.ts";
 import { getLink } from "../netlink/link.ts";
 import { type MacEntry, replaceMacEntries } from "../netlink/neighbour.ts";
 import { listRoutes, mainTable, ownProtocol, replaceRoutes } from "../netlink/route.ts";
 import { addRoutingRules, listRoutingRules } from "../netlink/routing-rule.ts";
 import { deleteListed } from "../netlink/rtnetlink.ts";
-import { readSysctl, releaseSysctls, writeSysctls } from "../sysctl.ts";
 import { addressChanges } from "./addresses.ts";
 import { routeChanges } from "./routes.ts";
 import { ruleChanges } from "./routing-rules.ts";
@@ -17,7 +18,10 @@ import { sharedRouteChanges } from "./shared-routes.ts";
 import { type RoutingState, routingNumbers } from "./state.ts";
 import type { KernelChanges } from "./watch.ts";
 
-/** `removed-address`: the kernel may have removed other addresses and routes with it, also those of other owners. */
+/**
+ * The result of a write. After `removed-address`, the kernel may have removed other addresses and routes together with
+ * the address, including those of other owners.
+ */
 export type RoutingOutcome = "unchanged" | "changed" | "removed-address";
 
 export class Routing {
@@ -26,13 +30,16 @@ export class Routing {
   /** The wanted state as JSON. */
   #text = "{}";
   #isDue = false;
-  /** Everything that the owner has claimed so far. */
+  /**
+   * The numbers of the routing tables that the owner has ever claimed, that is, declared as managed by it alone. The
+   * next two sets hold the same for routing rules and address labels.
+   */
   readonly #numbers = new Set<number>();
   readonly #ruleTables = new Set<number>();
   readonly #labels = new Set<string>();
-  /** The declared addresses that the kernel may have. */
+  /** The addresses that the owner has declared so far, and that may still be configured in the kernel. */
   #former: readonly Address[] = [];
-  /** The entries that the kernel has, as JSON. They are not read back. */
+  /** The MAC entries that were written to the kernel, as JSON. They are never read back. */
   #macEntries: ReadonlySet<string> = new Set();
 
   constructor(netns: string | undefined) {
@@ -47,10 +54,15 @@ export class Routing {
     for (const number of claims?.routingNumbers ?? []) this.#numbers.add(number);
     for (const table of claims?.ruleTables ?? claims?.routingNumbers ?? []) this.#ruleTables.add(table);
     for (const label of claims?.addressLabels ?? []) this.#labels.add(label);
-    [this.#wanted, this.#text, this.#isDue] = [wanted, text, true];
+    this.#wanted = wanted;
+    this.#text = text;
+    this.#isDue = true;
   }
 
-  /** True if the state must be compared again. A link silently loses routes and neighbours with its MAC, its state or its last address. */
+  /**
+   * Schedules a new comparison with the kernel after a change of devices or routes, and returns whether it did. A link
+   * loses routes and neighbour entries without a notification when its MAC or state changes, or its last address goes.
+   */
   doubt({ devices, routes }: Pick<KernelChanges, "devices" | "routes">): boolean {
     if (this.#text === "{}" || !(devices || routes)) return false;
     this.#macEntries = new Set();
@@ -58,7 +70,7 @@ export class Routing {
     return true;
   }
 
-  /** One call at a time. @throws HOST_NETLINK_REFUSED */
+  /** Brings the kernel in line with the declared state. Calls must not overlap. @throws HOST_NETLINK_REFUSED */
   async write(): Promise<RoutingOutcome> {
     if (!this.#isDue) return "unchanged";
     this.#isDue = false;
@@ -92,7 +104,7 @@ export class Routing {
       wanted.claims?.rules,
     );
     await addRoutingRules(rules.missing, netns);
-    // An earlier rule may be the exception to a later one, so it goes last.
+    // Delete routing rules in reverse order, because an earlier rule may be the exception to a later rule.
     const stale = [...rules.stale.toReversed(), ...routes.stale, ...shared.stale, ...addresses.stale];
     await deleteListed(stale, netns);
     this.#former = wanted.addresses ?? [];
@@ -121,20 +133,20 @@ export class Routing {
       [...entries].flatMap(([text, entry]) => (known.has(text) ? [] : entry)),
       this.#netns,
     );
-    // Unless the kernel changed meanwhile.
+    // Remember the written entries, unless `doubt` has reset the cache in the meantime.
     if (this.#macEntries === known) this.#macEntries = new Set(entries.keys());
   }
 
-  /** In a table that other programs use too, only the routes that we added. */
+  /** Lists the routes in the owner's tables. In a table that it has not claimed, only weave's own routes are listed. */
   async #presentRoutes({ routes = [], claims }: RoutingState) {
     const tables = new Set([...this.#numbers, ...routes.map(({ table }) => table)]);
     const selections = [...tables].map((table) => ({
       table,
       ...(!this.#numbers.has(table) && { protocol: ownProtocol }),
     }));
-    const lists = selections.map((one) => listRoutes({ family: "IPv4", ...one }, this.#netns));
+    const lists = selections.map((selection) => listRoutes({ family: "IPv4", ...selection }, this.#netns));
     if (claims?.includesIpv6)
-      lists.push(...selections.map((one) => listRoutes({ family: "IPv6", ...one }, this.#netns)));
+      lists.push(...selections.map((selection) => listRoutes({ family: "IPv6", ...selection }, this.#netns)));
     else if (routes.some(({ destination }) => familyOf(destination) === "IPv6"))
       lists.push(listRoutes({ family: "IPv6", protocol: ownProtocol }, this.#netns));
     return (await Promise.all(lists)).flat();
@@ -148,7 +160,10 @@ export class Routing {
     return sharedRouteChanges(lists.flat(), sharedRoutes);
   }
 
-  /** The kernel announces a device when it is back, and then the rest is written. */
+  /**
+   * Leaves out objects whose device is missing or down.
+   * They are written when the kernel announces the device again.
+   */
   async #onUsableDevices<T extends { readonly device?: string | undefined }>(
     objects: readonly T[],
     { mustBeUp = false } = {},
@@ -162,7 +177,10 @@ export class Routing {
   }
 }
 
-/** Removes the routing rules and tables that have our numbers, also those of an earlier router. Our other routes go with our interfaces. */
+/**
+ * Removes weave's routing rules and routing tables, including those of an earlier router. Weave's other routes
+ * disappear with its interfaces.
+ */
 export async function removeAllRouting(netns?: string): Promise<void> {
   const routing = new Routing(netns);
   routing.want({ claims: { routingNumbers, ruleTables: [mainTable, ...routingNumbers] } });

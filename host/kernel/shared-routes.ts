@@ -1,6 +1,7 @@
 /**
- * Compares declared routes with those of a container's main table. Its runtime and its own programs add routes there too, and a runtime
- * adds ours under its own protocol and metric. So a route is known by its destination and its next hop, and an owner claims only some. Pure.
+ * Compares declared routes with a container's main routing table. The runtime and the container's programs add routes
+ * there too, and a runtime adds weave's routes with its own protocol and metric. So a route is identified only by its
+ * destination and next hop. The feature that declares routes here (the owner) manages only some of the table's routes.
  */
 import { ipOf, lengthOf, type Prefix, prefixContains } from "../../base/ip.ts";
 import type { Route } from "../netlink/route.ts";
@@ -14,10 +15,10 @@ export function sharedRouteChanges<Listed extends Present>(
 ): Difference<Route, Listed> {
   const isClaimed = (route: Present) => claims.some((claim) => covers(claim, route));
   const isOverruled = ({ destination }: Route) =>
-    yields && present.some((other) => other.destination === destination && !isClaimed(other));
+    yields && present.some((candidate) => candidate.destination === destination && !isClaimed(candidate));
   return {
-    missing: routes.filter((route) => !present.some((other) => isSame(route, other)) && !isOverruled(route)),
-    stale: present.filter((route) => isClaimed(route) && !routes.some((other) => isSame(route, other))),
+    missing: routes.filter((route) => !present.some((candidate) => isSame(route, candidate)) && !isOverruled(route)),
+    stale: present.filter((route) => isClaimed(route) && !routes.some((candidate) => isSame(route, candidate))),
   };
 }
 

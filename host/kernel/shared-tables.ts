@@ -1,12 +1,14 @@
 /**
- * The owner of the hooks: writes the tables `inet weave` and `bridge weave`, which all features share (decision 0152).
+ * Writes the nftables tables `inet weave` and `bridge weave`, which all features share, and owns their base chains
+ * (decision 0152).
  *
- * Each feature has a *section* there: chains, sets and counters whose names begin with the section's name and a dot. A chain that is
- * named after a stage (stages.ts) is an *entry*, and a base chain jumps to it. A section is written in a transaction of its own, together
- * with the base chains that it changes, so a section that the kernel refuses takes no other with it.
+ * Each feature has a *section* there: chains, sets and counters whose names begin with the section's name and a dot. A
+ * chain that is named after a stage (stages.ts) is an *entry*, and a base chain jumps to it. A section is written in a
+ * transaction of its own, together with the base chains that it changes. So if the kernel refuses one section, the
+ * other sections are not affected.
  *
- * The names of the entries are all that the base chains need. So a router that starts keeps the sections of the one before it in force
- * until their owners declare them again.
+ * The base chains can be built from the names of the entries alone. So a restarted router keeps the previous router's
+ * sections in force until their owners declare them again.
  */
 import { hash } from "node:crypto";
 import { getOrCreate, setLatest } from "../../base/maps.ts";
@@ -21,15 +23,18 @@ import { type BaseChain, baseChains, type SharedFamily } from "./stages.ts";
 import { type ChainSpec, sharedTableName, type TableSpec } from "./state.ts";
 import { addTableChanges, isSame, type Names, succeeds, textOf } from "./table-changes.ts";
 
-/** The section of each entry in the kernel, by the entry's full name. Undefined: this process has not written the entry. */
+/**
+ * Maps the full name of each entry chain (a chain to which a base chain jumps) to its section, the part of the shared
+ * table that one owner declares. The section is undefined if this process has not written it.
+ */
 type Entries = ReadonlyMap<string, TableSpec | undefined>;
 
 const sharedTables = new Map<string, SharedTable>();
 
 /**
  * Writes a section, or removes it if it has no chains.
- * @param known what the kernel has of this section; undefined: unknown
- * @throws HOST_NFTABLES_REFUSED: then no rule has changed
+ * @param known the section's current contents in the kernel, or undefined if they are unknown
+ * @throws HOST_NFTABLES_REFUSED, in which case no rule has changed
  */
 export function writeSection(wanted: TableSpec, known: TableSpec | undefined, netns?: string): Promise<void> {
   const family = wanted.family as SharedFamily;
@@ -55,14 +60,15 @@ class SharedTable {
     return this.#serialize(async () => {
       if (known?.chains.length === 0 && wanted.chains.length === 0) return;
       const isRenewal = known?.revision !== wanted.revision && known?.chains.length !== 0 && wanted.chains.length > 0;
-      // The kernel refuses a difference if another program has just changed the table.
+      // Try an incremental update first. It can fail if another program has just changed the table.
       if (known !== undefined && !isRenewal && (await succeeds(this.#writeDifference(known, wanted)))) return;
       await this.#writeWhole(wanted);
     });
   }
 
   async #writeDifference(known: TableSpec, wanted: TableSpec): Promise<void> {
-    const [before, after] = [this.#entries, withSection(this.#entries, wanted)];
+    const before = this.#entries;
+    const after = withSection(before, wanted);
     const changed = this.#baseChains.filter((chain) => !isSame(rulesOf(chain, before), rulesOf(chain, after)));
     const to = new Transaction(this.#table);
     const present = changed.filter((chain) => rulesOf(chain, before).length > 0);
@@ -76,7 +82,7 @@ class SharedTable {
     this.#entries = after;
   }
 
-  /** Reads the names in the table, and writes the section and all base chains. Removes what other programs have added. */
+  /** Rewrites the whole section and all base chains, and removes the objects that other programs added to the table. */
   async #writeWhole(wanted: TableSpec): Promise<void> {
     const found = await this.#read();
     const own = await this.#namesOf(wanted, found);
@@ -84,7 +90,7 @@ class SharedTable {
     this.#entries = this.#entriesIn(found);
     if (isRemoval && own.chains.length + own.sets.length + own.counters.length === 0) return;
 
-    // The kernel does not wake a dormant table and change its base chains in one transaction.
+    // Add the table separately: the kernel cannot wake a dormant table and change its base chains in one transaction.
     const creation = new Transaction(wanted);
     creation.addGateTables();
     creation.addTable();
@@ -101,17 +107,19 @@ class SharedTable {
       for (const chain of this.#baseChains) writeBaseChain(to, chain, entries, present.includes(chain.name));
       return commit(to, this.#netns);
     };
-    // The first attempt keeps the counters and the sets that packets fill. It fails if a set with one of our names has another type.
+    // First update the section in place, which keeps its counters and dynamic sets. That fails if an existing set has
+    // the same name but another type. Then delete the section and create it again.
     if (isRemoval || !(await succeeds(write(false)))) await write(true);
     this.#entries = entries;
   }
 
   async #read(): Promise<Found> {
     const { family, name } = this.#table;
-    const [chains, sets] = [await listChains(this.#netns), await listSets(this.#table, this.#netns)];
+    const chains = await listChains(this.#netns);
+    const sets = await listSets(this.#table, this.#netns);
     return {
       chains: chains.filter(({ table }) => table.family === family && table.name === name),
-      // Anonymous sets go with their rules.
+      // Skip anonymous sets, which the kernel deletes with their rules.
       sets: sets.map((set) => set.name).filter((set) => !set.startsWith("__")),
     };
   }
@@ -127,7 +135,10 @@ class SharedTable {
     };
   }
 
-  /** Another program may have deleted a section that this process wrote. A base chain must not refer to its sets and chains then. */
+  /**
+   * Returns the entry chains that exist in the kernel. If another program has deleted some of a section's chains or
+   * sets, the section is returned as undefined, so that no rule of a base chain is built from the missing objects.
+   */
   #entriesIn(found: Found): Entries {
     const chains = regularChainsIn(found);
     const isComplete = (section: TableSpec) =>
@@ -142,7 +153,10 @@ class SharedTable {
     );
   }
 
-  /** Empties our base chains, and deletes the chains and sets that belong to no section. Returns the names of the base chains that stay. */
+  /**
+   * Flushes weave's base chains, and deletes the other chains and sets that belong to no section.
+   * @returns the names of the base chains that remain
+   */
   #clearBaseChains(to: Transaction, found: Found): readonly string[] {
     const isOurs = ({ name, base }: ListedChain) =>
       this.#baseChains.some(
@@ -183,7 +197,7 @@ function addRemoval(to: Transaction, { chains, sets, counters }: SectionNames): 
   for (const { name } of counters) to.deleteCounter(name);
 }
 
-/** Those that the section declares, and those that its rules create. */
+/** Returns the names of the counters that a section declares, and of the drop counters that its rules create. */
 function countersOf({ counters = [], chains }: TableSpec): ReadonlySet<string> {
   const statements = chains.flatMap(({ rules }) => rules.flat());
   const reasons = statements.flatMap((statement) => ("refuse" in statement && statement.reason) || []);
@@ -200,7 +214,7 @@ function withSection(entries: Entries, section: TableSpec): Entries {
   return new Map([...[...entries].filter(([name]) => splitFullName(name).section !== section.section), ...own]);
 }
 
-/** The statement as a base chain needs it: with the full name of its set, or of the chain that it leads to. */
+/** Prefixes the set or chain that a statement names with its section, so that a base chain can use the statement. */
 function withFullName(section: Table, statement: Statement): Statement {
   if ("verdict" in statement && statement.chain !== undefined)
     return { ...statement, chain: fullNameIn(section, statement.chain) };
@@ -229,15 +243,19 @@ function byFullNames(sections: readonly TableSpec[]): Sections {
 }
 
 /**
- * Deriving the rules of all base chains takes some milliseconds, and a container's start changes sections ten times. Most of these changes
- * concern only the elements of sets, and the others add and remove the same few sections. So the latest results are kept.
+ * A cache of the most recently derived base-chain rules. Deriving them takes some milliseconds, and a container's start
+ * changes sections ten times. Most of these changes affect only set elements, and the others add and remove the same
+ * few sections.
  */
 const derivedRules = new Map<string, Map<BaseChain, readonly Rule[]>>();
 const derivedMax = 32;
 const derivedByEntries = new WeakMap<Entries, Map<BaseChain, readonly Rule[]>>();
 const digests = new WeakMap<TableSpec, string>();
 
-/** Empty if the base chain is not needed. */
+/**
+ * Returns the rules of a base chain for these entries, from the cache if possible.
+ * Empty if the chain is not needed.
+ */
 function rulesOf(chain: BaseChain, entries: Entries): readonly Rule[] {
   const known = getOrCreate(derivedByEntries, entries, () => {
     const key = Array.from(entries, ([name, section]) => `${name} ${section && digestOf(section)}`)
@@ -250,7 +268,7 @@ function rulesOf(chain: BaseChain, entries: Entries): readonly Rule[] {
   return getOrCreate(known, chain, () => deriveRules(chain, entries));
 }
 
-/** Covers all that `deriveRules` reads of a section. */
+/** Returns a cache key for a section: a hash of all the fields that `deriveRules` reads. */
 function digestOf(section: TableSpec): string {
   return getOrCreate(digests, section, () => {
     const counted = section.sets?.flatMap(({ name, hasCounters }) => (hasCounters ? name : []));
@@ -258,7 +276,7 @@ function digestOf(section: TableSpec): string {
   });
 }
 
-/** Within a stage the sections follow the order of their names. */
+/** Builds a base chain's rules: early exits, shortcuts, then jumps to the sections, by stage and then by name. */
 function deriveRules({ family, hook, stages, skipsLoopback }: BaseChain, entries: Entries): readonly Rule[] {
   const sorted = [...entries.keys()].toSorted();
   const names = stages.flatMap((stage) => sorted.filter((name) => splitFullName(name).name === stage));
@@ -282,7 +300,10 @@ function deriveRules({ family, hook, stages, skipsLoopback }: BaseChain, entries
   return [...loopbackExit, ...exits, ...shortcuts, ...jumps];
 }
 
-/** `isPresent`: the kernel has the chain, and the transaction has emptied it. */
+/**
+ * Adds a base chain's rules to the transaction `to`, or deletes the chain if it is not needed. `isPresent` means that
+ * the chain exists in the kernel, and that `to` already flushes it.
+ */
 function writeBaseChain(to: Transaction, chain: BaseChain, entries: Entries, isPresent: boolean): void {
   const rules = rulesOf(chain, entries);
   if (rules.length > 0) to.addChain(chain.name, chain.hook);
@@ -294,8 +315,9 @@ const regularSections = new WeakMap<TableSpec, TableSpec>();
 const regularChains = new WeakMap<ChainSpec, ChainSpec>();
 
 /**
- * In a section `accept` means that the section has no objection. The kernel's `accept` would also skip the later sections, so it is written
- * as `return`. That means the same only in chains that the entries reach by `goto`.
+ * Rewrites each `accept` in a section as `return`. In a section, `accept` only means that this section lets the packet
+ * pass, but the kernel's `accept` would also skip the later sections. `return` has the intended effect only in entry
+ * chains, and in chains that they reach by `goto`.
  * @throws TypeError if a chain that is reached by `jump` accepts, or a chain has a hook
  */
 function asRegularChains(section: TableSpec): TableSpec {
@@ -303,7 +325,10 @@ function asRegularChains(section: TableSpec): TableSpec {
   const isAccept = (statement: Statement) => "verdict" in statement && statement.verdict === "accept";
   const targetsOf = ({ rules }: ChainSpec, verdicts: readonly string[]) =>
     rules.flatMap((rule) =>
-      rule.flatMap((one) => ("verdict" in one && verdicts.includes(one.verdict) && one.chain) || []),
+      rule.flatMap((statement) => {
+        const isWanted = "verdict" in statement && verdicts.includes(statement.verdict);
+        return isWanted && statement.chain ? statement.chain : [];
+      }),
     );
   const called = new Set(section.chains.flatMap((chain) => targetsOf(chain, ["jump"])));
   for (const name of called) {
@@ -315,7 +340,7 @@ function asRegularChains(section: TableSpec): TableSpec {
   const asRegular = (chain: ChainSpec): ChainSpec => {
     if (chain.hook !== undefined) throw new TypeError(`the chain ${fullNameIn(section, chain.name)} must name a stage`);
     const rules = chain.rules.map((rule) =>
-      rule.map((one): Statement => (isAccept(one) ? { verdict: "return" } : one)),
+      rule.map((statement): Statement => (isAccept(statement) ? { verdict: "return" } : statement)),
     );
     return { name: chain.name, rules };
   };

@@ -1,10 +1,11 @@
 /**
- * Derives *shortcuts*: single rules of a base chain that do the work of all its sections for a common kind of weave's own packets
- * (decision 0152). Pure.
+ * Derives *shortcuts*: single rules of a base chain that do the work of all its sections for a common kind of weave's
+ * own packets (decision 0152). This file does no I/O.
  *
- * The derivation follows such a packet through the sections. Where its description does not decide a rule, the shortcut gets the
- * matches that do, so its matches are the path condition of one way through the rules (King, "Symbolic Execution and Program Testing",
- * 1976). A packet that fails one of them goes on to the sections. So a wrong description costs time, but changes no packet's fate.
+ * The derivation follows such a packet through the sections. If the packet's description does not decide whether a rule
+ * matches, the shortcut gets additional matches that do. So its matches are the path condition of one path through the
+ * rules (King, "Symbolic Execution and Program Testing", 1976). A packet that fails one of the matches goes on to the
+ * sections. So a wrong description costs time, but never changes a packet's verdict.
  */
 import { isDeepStrictEqual } from "node:util";
 import { accept, goto, type Match, match, type Rule, type Statement } from "../nftables/rules.ts";
@@ -20,7 +21,7 @@ export interface Sections {
 /** The kernel refuses a rule with more than 128 expressions (NFT_RULE_MAXEXPRS), and a match takes up to six. */
 const matchesMax = 20;
 
-/** A way through the rules on which none drops or changes the packet. */
+/** A path through the rules on which no rule drops or changes the packet. */
 interface Path {
   /** Every packet that passes these matches takes the path. */
   readonly condition: readonly Match[];
@@ -29,7 +30,9 @@ interface Path {
 }
 
 /**
- * @param packet the matches that describe the packets. The most selective one comes first, because other packets pay for it
+ * Returns the shortcut rule for one kind of packet.
+ * @param packet the matches that describe these packets. Put the most selective match first, because all other packets
+ *   evaluate that match too
  * @param entries the chains that the base chain jumps to, in their order
  * @returns undefined if one rule cannot do the work, for example because a section drops or changes these packets
  */
@@ -44,14 +47,15 @@ export function shortcutFor(
   const deferred = path.counting === undefined ? [] : statementsFrom(path.counting, sections);
   const lookedUp = path.condition.map(setOf);
   if (deferred.some((statement) => "change" in statement && lookedUp.includes(statement.set))) return undefined;
-  // A packet that failed a later match would be counted again by its section.
+  // A lookup in a set with counters must be the last match, so there can be only one. Otherwise a packet that fails a
+  // later match would be counted here, and again by its section.
   const counted = path.condition.filter((test) => isCounted(test, sections));
   if (counted.length > 1) return undefined;
   const others = path.condition.filter((test) => !counted.includes(test));
   return [...others, ...counted, path.counting === undefined ? accept : goto(path.counting)];
 }
 
-/** Extends the path to the end of a chain. Undefined: a rule on it drops or changes the packet. */
+/** Extends the path to the end of a chain. Returns undefined if a rule on the path drops or changes the packet. */
 function follow(rules: readonly Rule[], path: Path, sections: Sections): Path | undefined {
   const [rule, ...later] = rules;
   if (rule === undefined) return path;
@@ -62,7 +66,9 @@ function follow(rules: readonly Rule[], path: Path, sections: Sections): Path | 
   const requiring = (...more: readonly Match[]): Path => ({ ...path, condition: [...path.condition, ...more] });
 
   if (action !== undefined && "verdict" in action && action.verdict === "return") {
-    // The rule makes no difference if the later ones do nothing either. Otherwise common packets take the first rule that accepts.
+    // This rule lets matching packets pass (`return`). If the later rules would let the packet pass as well, it does
+    // not matter whether this rule matches. Otherwise assume that common packets match the first such rule, and add
+    // its matches to the shortcut.
     const isNeedless = !undecided.some((test) => isCounted(test, sections)) && follow(later, path, sections) === path;
     return undecided.length === 0 || isNeedless ? path : requiring(...undecided);
   }
@@ -81,7 +87,7 @@ function enter(chain: string, path: Path, sections: Sections): Path | undefined 
   return path.counting === undefined ? { ...path, counting: chain } : undefined;
 }
 
-/** The statements of a chain, and of all chains that it leads to. */
+/** Returns the statements of a chain, and of all chains that it reaches by `jump` or `goto`. */
 function statementsFrom(chain: string, sections: Sections): readonly Statement[] {
   const reached = new Set([chain]);
   const statements: Statement[] = [];
@@ -106,21 +112,24 @@ function isCounted(test: Match, sections: Sections): boolean {
   return set !== undefined && sections.countsLookups(set);
 }
 
-/** For a header, matches that only packets without this header pass. */
+/** For each protocol header, the matches which prove that a packet does not have that header. */
 const excluding: Readonly<Record<string, readonly Match[]>> = {
   ip6: [match("meta nfproto", "==", "ipv4"), match("ether type", "==", "ip")],
   tcp: [match("meta l4proto", "==", "udp")],
 };
 
-/** In these fields, different names or numbers mean different values. That is not so for prefixes and masks. */
+/**
+ * The fields for which a packet that equals one operand cannot also equal a different operand. That is not true of
+ * fields that are matched by address prefix or by mask.
+ */
 const exactFields: readonly unknown[] = ["iifname", "oifname", "meta pkttype", "meta l4proto", "th sport", "th dport"];
 
-/** Whether each packet that passes `known` passes the test. Undefined: some may pass it, and others fail it. */
+/** Returns the result of `test` for the packets that pass all matches in `known`, or undefined if it can vary. */
 function outcomeOf(test: Match, known: readonly Match[]): boolean | undefined {
   if (test.match === "udp dport" && outcomeOf({ ...test, match: "th dport" }, known) === false) return false;
   const header = typeof test.match === "string" ? selectors[test.match].of : undefined;
   for (const fact of known) {
-    if (excluding[header ?? ""]?.some((other) => isDeepStrictEqual(other, fact))) return false;
+    if (excluding[header ?? ""]?.some((exclusion) => isDeepStrictEqual(exclusion, fact))) return false;
     if (!isDeepStrictEqual(fact.match, test.match) || !["==", "!="].includes(test.operator)) continue;
     const isEqual = equalityGiven(fact, test.operand);
     if (isEqual !== undefined) return isEqual === (test.operator === "==");
@@ -128,7 +137,7 @@ function outcomeOf(test: Match, known: readonly Match[]): boolean | undefined {
   return undefined;
 }
 
-/** Whether the field of `fact` equals the operand. Undefined: the fact does not decide that. */
+/** Whether the field that `fact` matches equals `operand`. Undefined if `fact` does not decide that. */
 function equalityGiven(fact: Match, operand: Match["operand"]): boolean | undefined {
   if (fact.operator !== "==" && fact.operator !== "!=") return undefined;
   if (isDeepStrictEqual(fact.operand, operand)) return fact.operator === "==";
@@ -139,13 +148,14 @@ function equalityGiven(fact: Match, operand: Match["operand"]): boolean | undefi
       return from <= fact.operand && fact.operand <= to;
   }
   if (typeof operand === "object" || typeof operand !== typeof fact.operand) return undefined;
-  const [known, asked] = [String(fact.operand), String(operand)];
+  const known = String(fact.operand);
+  const asked = String(operand);
   if (fact.operator === "!=") return covers(known, asked) ? false : undefined;
   if (covers(asked, known)) return true;
   return covers(known, asked) ? undefined : false;
 }
 
-/** `weave*` covers `weave`, and also `weave-*`. */
+/** Whether a wildcard pattern includes a name or a narrower pattern: `weave*` covers `weave` and `weave-*`. */
 function covers(pattern: string, name: string): boolean {
   return pattern.endsWith("*") && name.startsWith(pattern.slice(0, -1));
 }

@@ -1,9 +1,10 @@
 /**
- * The stages of the host's packet filter, and the base chains that run them. This is the only file that names hooks and priorities for
- * the host's packets. docs/design/packet-filter.md follows a packet through the stages, and says what each guarantees.
+ * The stages of the host's packet filter, and the base chains that run them. This is the only file that names hooks and
+ * priorities for the host's packets. docs/design/packet-filter.md follows a packet through the stages, and says what
+ * each guarantees.
  *
- * Every packet of the host pays for each base chain at the hooks that it passes. So all features share these base chains, and a base chain
- * exists only while a feature has rules in one of its stages (decision 0152).
+ * Every packet of the host pays for each base chain at the hooks that it passes. So all features share these base
+ * chains, and a base chain exists only while a feature has rules in one of its stages (decision 0152).
  */
 import type { Hook } from "../nftables/transaction.ts";
 
@@ -14,11 +15,13 @@ export interface BaseChain {
   readonly name: string;
   readonly hook: Hook;
   /**
-   * In the order in which a packet passes them. Within a stage the sections run in the order of their names, so a rule that changes a
-   * packet must not share a stage with another section's rule that reads the changed field.
+   * The chain's stages, in the order in which a packet passes them. Within a stage the sections run in name order, so a
+   * rule that changes a packet must not share a stage with another section's rule that reads the changed field.
    */
   readonly stages: readonly Stage[];
-  /** Packets on the loopback interface leave by the first rule. The stages of the hook `output` have seen them. */
+  /**
+   * The chain's first rule accepts loopback packets, because the stages of the hook `output` have already seen them.
+   */
   readonly skipsLoopback?: true;
 }
 
@@ -26,7 +29,7 @@ const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter"
 const nat = (hook: Hook["hook"], priority: number): Hook => ({ type: "nat", hook, priority });
 
 const chains = [
-  // Frames on bridges. The priority is before ebtables, and before br_netfilter hands a frame to the hooks of IP.
+  // The bridge chains run before ebtables, and before br_netfilter hands a frame to the IP hooks.
   {
     family: "bridge",
     name: "prerouting",
@@ -43,7 +46,7 @@ const chains = [
   { family: "bridge", name: "output", hook: filter("output", -300), stages: ["frame_from_host"] },
   { family: "bridge", name: "postrouting", hook: filter("postrouting", -300), stages: ["frame_delivery"] },
 
-  // After the reassembly of fragments (-400). Before other programs' raw tables (-300) and connection tracking (-200).
+  // Runs after fragment reassembly (-400), but before other programs' raw tables (-300) and conntrack (-200).
   {
     family: "inet",
     name: "prerouting",
@@ -51,7 +54,7 @@ const chains = [
     stages: ["flood_limit", "source_check", "tracking_zone"],
     skipsLoopback: true,
   },
-  // After VPNs have overwritten the packet's mark (-150), and before destination NAT.
+  // Runs after VPNs have overwritten the packet mark (-150), and before destination NAT.
   {
     family: "inet",
     name: "prerouting_marks",
@@ -59,7 +62,7 @@ const chains = [
     stages: ["route_marks"],
     skipsLoopback: true,
   },
-  // Before the destination NAT of Docker and kube-proxy (-100).
+  // Runs before the destination NAT of Docker and kube-proxy (-100).
   { family: "inet", name: "prerouting_nat", hook: nat("prerouting", -101), stages: ["dnat_ports", "dnat_dns"] },
   {
     family: "inet",
@@ -68,7 +71,7 @@ const chains = [
     stages: ["after_dnat"],
     skipsLoopback: true,
   },
-  // These two come after other programs' mangle tables (-150), and before policies and the host's firewall (0).
+  // `input` and `forward` run after other programs' mangle tables (-150), and before policies and the firewall (0).
   {
     family: "inet",
     name: "input",
@@ -81,7 +84,7 @@ const chains = [
     hook: filter("forward", -20),
     stages: ["forward_source", "forward_accounting", "forward_isolation", "forward_access"],
   },
-  // Before connection tracking (-200).
+  // Runs before connection tracking (-200).
   {
     family: "inet",
     name: "output",
@@ -89,7 +92,7 @@ const chains = [
     stages: ["output_tunnels", "output_access", "output_zone"],
   },
   { family: "inet", name: "output_nat", hook: nat("output", -101), stages: ["output_dnat_ports", "output_dnat_dns"] },
-  // Before the source NAT of Docker and kube-proxy (100).
+  // Runs before the source NAT of Docker and kube-proxy (100).
   {
     family: "inet",
     name: "postrouting_nat",
@@ -109,16 +112,19 @@ export type Stage = (typeof chains)[number]["stages"][number];
 
 export const baseChains: readonly BaseChain[] = chains;
 
-/** After all other programs, which may overwrite the packet's mark. */
+/** A hook priority that runs after the chains of all other programs, which may overwrite the packet mark. */
 const lastPriority = 0x7fff_fffe;
 
 /** The stages whose base chains are in a table of their own. */
 export const separateStages = {
   /**
-   * Policies come after the shared stages, and before the host's firewall. They may have thousands of chains, and the kernel walks all
-   * chains of a table whenever a jump is added to it.
+   * Policies come after the shared stages, and before the host's firewall. They may have thousands of chains, and the
+   * kernel walks all chains of a table whenever a jump is added to it.
    */
   policy: { forward: filter("forward", -10), input: filter("input", -10), output: filter("output", -10) },
-  /** A flush removes the oldest tables first, and the gate must shut before any other rule goes (gate-keeper.ts). */
+  /**
+   * The gate has its own tables, which are created first. A flush of the ruleset removes the oldest tables first, and
+   * the gate must shut before any other rule disappears (gate-keeper.ts).
+   */
   gate: { input: filter("input", lastPriority), postrouting: filter("postrouting", lastPriority) },
 } as const;

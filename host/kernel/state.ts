@@ -1,4 +1,7 @@
-/** The state that an owner wants in the kernel, as plain data, and the interface by which it declares that (decision 0066). */
+/**
+ * The state that an owner (usually a feature) wants in the kernel, as plain data, and the interface through which the
+ * owner declares that state (decision 0066).
+ */
 import type { Prefix } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Address } from "../netlink/address.ts";
@@ -12,54 +15,64 @@ import type { KernelChanges } from "./watch.ts";
 
 export interface Kernel {
   /**
-   * Makes the kernel hold `wanted`, and keeps it so. It replaces what `owner` declared before; `{}` removes that. Resolves when the
-   * state is in force. After a failure the reconciler tries again by itself, until the owner declares something else.
+   * Writes `wanted` to the kernel, and keeps it there. It replaces the state that `owner` declared before, so `{}`
+   * removes that state. Resolves when the state is in force. After a failure the reconciler retries by itself, until
+   * the owner declares something else.
    * @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED
    */
   set(owner: string, wanted: KernelState): Promise<void>;
   /**
-   * Calls `reconcile` after changes in the kernel, when all declared state is restored. It is for state that cannot be declared, and
-   * for owners whose wishes depend on the host. Calls do not overlap, and a call that throws is repeated.
-   * @param pauseMs the least time between two calls; half a second by default
+   * Calls `reconcile` after changes in the kernel, once all declared state is restored. Use it for state that cannot be
+   * declared, or that depends on the host's configuration. Calls do not overlap, and a call that throws is repeated.
+   * @param pauseMs the minimum time between two calls, by default half a second
    */
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs?: Millis): void;
-  /** Writes now what the kernel has refused, and opens the gate if it is shut. Never throws. */
+  /** Retries at once the writes that the kernel has refused, and opens the gate if it is shut. Never throws. */
   retry(): Promise<void>;
 }
 
 export interface KernelState extends RoutingState {
-  /** A name for users, such as "the anti-spoofing rules". With it, the host is not ready while the kernel refuses this state. */
+  /**
+   * Marks the state as security-critical, and names it for users, such as "the anti-spoofing rules". The host is not
+   * ready while the kernel refuses such state.
+   */
   readonly protection?: string;
   readonly tables?: readonly TableSpec[];
 }
 
-/** The numbers of our routing tables, and the usual priorities of our routing rules. They surround the control port's, 6783. */
+/** Weave's routing table numbers and default rule priorities: 6780 to 6792, around the control port's number 6783. */
 export const routingNumbers: readonly number[] = Array.from({ length: 13 }, (_, at) => 6780 + at);
 
-/** Written in this order, after the tables. An item whose device is missing or down waits for it, without an error. */
+/**
+ * An owner's routing state. The fields are written in this order, after the nftables tables. An item whose device is
+ * missing or down is written when the device returns, and causes no error.
+ */
 export interface RoutingState {
-  /** The areas that belong to this owner alone. Anything undeclared in them is removed, even if an earlier router left it. */
+  /**
+   * The kernel objects that this owner manages alone. The reconciler removes every claimed object that the owner does
+   * not declare, even if an earlier router created it.
+   */
   readonly claims?:
     | {
-        /** From `routingNumbers`: the tables with these numbers. */
+        /** Claims the routing tables with these numbers, which must come from `routingNumbers`. */
         readonly routingNumbers?: readonly number[];
-        /** Also the IPv6 tables with these numbers. */
+        /** Claims the IPv6 routing tables with those numbers too. */
         readonly includesIpv6?: boolean;
-        /** Our rules that lead to these tables. By default `routingNumbers`. */
+        /** Claims weave's routing rules that lead to these tables. Default: the claimed `routingNumbers`. */
         readonly ruleTables?: readonly number[];
-        /** Rules that are equal to these. */
+        /** Claims the routing rules that are equal to these rules. */
         readonly rules?: readonly RoutingRule[];
-        /** The label of an IPv4 address is by default the name of its device. */
+        /** Claims the IPv4 addresses with these labels. An address's default label is the name of its device. */
         readonly addressLabels?: readonly string[];
       }
     | undefined;
-  /** By path below /proc/sys. A setting that is not declared any more keeps its value. */
+  /** Sysctl values by path below /proc/sys. A sysctl that is no longer declared keeps its last value. */
   readonly sysctls?: Readonly<Record<string, string>> | undefined;
-  /** In the spelling of base/ip.ts. */
+  /** Interface addresses. They must be in the canonical text form of base/ip.ts. */
   readonly addresses?: readonly Address[] | undefined;
-  /** The MACs of next hops. They are removed only with their device. */
+  /** Static entries for the MACs of next hops. An entry is removed only together with its device. */
   readonly macEntries?: readonly MacEntry[] | undefined;
-  /** Outside the claimed tables a route is removed only with its device or its source address. */
+  /** The wanted routes. Outside the claimed tables, a route is removed only with its device or its source address. */
   readonly routes?: readonly Route[] | undefined;
   readonly routingRules?: readonly DeclaredRule[] | undefined;
   readonly sharedRoutes?: SharedRoutes | undefined;
@@ -68,88 +81,103 @@ export interface RoutingState {
 /** Routes in the main table of a container's namespace (shared-routes.ts). */
 export interface SharedRoutes {
   readonly routes: readonly Route[];
-  /** Undeclared routes that match one of these are removed. */
+  /** A route in the container that matches one of these claims is removed, unless it is in `routes`. */
   readonly claims: readonly RouteClaim[];
-  /** A route is left out if the container has an unclaimed one to the same destination. */
+  /** If true, a declared route is not added while the container has an unclaimed route to the same destination. */
   readonly yields?: boolean;
 }
 
-/** The routes with this device and this gateway, or without a gateway. Each further field narrows the claim. */
+/**
+ * Selects the routes with this device and gateway (or no gateway, if absent).
+ * Each other field narrows the selection.
+ */
 export interface RouteClaim {
   readonly device: string;
   readonly gateway?: string;
   readonly protocol?: number | undefined;
-  /** The destination lies in one of these networks. */
+  /** Selects only routes whose destination lies within one of these networks. */
   readonly within?: readonly Prefix[];
-  /** The destination is one of these. */
+  /** Selects only routes with exactly one of these destinations. */
   readonly only?: readonly string[];
-  /** The destination is none of these. */
+  /** Excludes the routes with these destinations. */
   readonly except?: readonly string[];
 }
 
-/** If its priority is one of `routingNumbers`, then beside a VPN the kernel gets a lower one (routing-rules.ts). */
+/**
+ * A routing rule that an owner declares. If its priority is one of `routingNumbers`, the reconciler lowers the priority
+ * as far as needed to precede a VPN's catch-all rule (routing-rules.ts).
+ */
 export interface DeclaredRule extends RoutingRule {
   /** The rule is needed only while another program has a catch-all rule. */
   readonly isOnlyBeforeCatchAll?: boolean;
 }
 
-/** The objects to add, and those of the kernel's to delete. */
+/** The result of a comparison with the kernel: the objects to add (`missing`) and to delete (`stale`). */
 export interface Difference<Wanted, Present> {
   readonly missing: readonly Wanted[];
   readonly stale: readonly Present[];
 }
 
 /**
- * A section of a shared nftables table (`sectionOf`), or a whole table whose name begins with `weave_`. Whole tables are for the hooks of one
- * device, and for a container's namespace. Either has one owner. Without chains it is removed, also if an earlier router left it.
+ * A section of a shared nftables table (`sectionOf`), or a whole table whose name begins with `weave_`. Whole tables
+ * are for the hooks of one device, and for a container's namespace. Each section or table has a single owner. Declaring
+ * it without chains removes it, even if an earlier router created it.
  */
 export interface TableSpec extends Table {
   readonly sets?: readonly SetSpec[];
-  /** They keep their values when the table is written again. */
+  /** The names of the table's named counters. They keep their values when the table is rewritten. */
   readonly counters?: readonly string[];
   readonly chains: readonly ChainSpec[];
   /**
-   * Only in a section. For a stage, the kinds of packets that pass it most often, each as a list of matches. The stage's base chain gets
-   * a shortcut for each kind (shortcut.ts). This changes only the speed.
+   * For sections only: the kinds of packets that pass each stage most often, each as a list of matches. The stage's
+   * base chain gets a shortcut rule for each kind (shortcut.ts). This affects only the speed.
    */
   readonly commonPackets?: Readonly<Partial<Record<Stage, readonly (readonly Match[])[]>>>;
-  /** The whole table is written again when this changes: to renew elements with a timeout, or to hook a device that is new. */
+  /**
+   * Changing this value makes the reconciler rewrite the whole table. Use it to renew set elements that have a timeout,
+   * or to attach the table's base chains to a device that was recreated.
+   */
   readonly revision?: number | string;
-  /** A descriptor from `openOwner`. The table then ends with that socket, and no other program can change it (Linux 5.12). */
+  /**
+   * A netlink socket from `openOwner` that owns the table (since Linux 5.12). The kernel deletes the table when the
+   * socket is closed, and lets no other program change it.
+   */
   readonly ownerSocket?: number;
 }
 
 export interface SetSpec extends NamedSet {
-  /** Absent: packets or the owner's own transactions fill the set, and the reconciler leaves its elements alone. */
+  /** If absent, the reconciler leaves the elements alone, because packets or the owner's transactions fill the set. */
   readonly elements?: readonly Element[] | undefined;
 }
 
 export interface ChainSpec {
   readonly name: string;
-  /** Present in a base chain, which only a whole table has. */
+  /** Makes the chain a base chain. Only a whole table may have base chains; a section may not. */
   readonly hook?: Hook | undefined;
   readonly rules: readonly Rule[];
 }
 
 export const sharedTableName = "weave";
 
-/** A feature's part of the table that has weave's base chains for this family (shared-tables.ts). `section` has no dot. */
+/** Identifies a feature's section of the family's shared table (shared-tables.ts). `section` must not contain a dot. */
 export function sectionOf(family: SharedFamily, section: string): Table {
   return { family, name: sharedTableName, section };
 }
 
 /**
- * The chains by which packets enter a section, by stage (docs/design/packet-filter.md). A stage without rules gets no chain. `accept` passes
- * a packet on to the next section.
+ * Builds the chains through which packets enter a section, one for each stage that has rules
+ * (docs/design/packet-filter.md). In these chains, `accept` passes a packet on to the next section.
  *
- * Begin each rule with the match that sets weave's packets apart from the host's other traffic, because that traffic pays for each distinct
- * first match (early-exit.ts). Prefer `th dport` to `udp dport` there: only UDP can pass the negation of the latter.
+ * Begin each rule with the match that distinguishes weave's packets from the host's other traffic. That traffic skips
+ * all sections by an early exit, which tests the negation of each distinct first match (early-exit.ts). Prefer
+ * `th dport` to `udp dport` as a first match: only UDP packets can pass a negated `udp dport`, so no other packet could
+ * take the early exit.
  */
 export function stageChains(rules: Readonly<Partial<Record<Stage, readonly Rule[]>>>): readonly ChainSpec[] {
   return Object.entries(rules).flatMap(([name, own]) => (own.length === 0 ? [] : { name, rules: own }));
 }
 
-/** Chains from their rules by name. Those in `hooks` are base chains. */
+/** Builds chains from a map of chain names to rules. A chain with an entry in `hooks` becomes a base chain. */
 export function chainsFrom(
   rules: Readonly<Record<string, readonly Rule[]>>,
   hooks: Readonly<Record<string, Hook>> = {},

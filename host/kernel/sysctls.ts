@@ -1,14 +1,14 @@
-/** Restores the kernel settings that this process keeps (host/sysctl.ts), and reports what it did. */
+/** Restores the sysctls that this process has set (host/devices/sysctl.ts), and logs each change and failure. */
 import { type EventOutput, event } from "../../base/machine.ts";
-import { recordProtection } from "../protections.ts";
-import { restoreSysctls } from "../sysctl.ts";
+import { restoreSysctls } from "../devices/sysctl.ts";
+import { recordProtection } from "../filter/protections.ts";
 
-/** The settings that could not be written at the last try. Each is reported once. */
+/** The sysctls that could not be written in the last attempt. They are remembered so that each is logged only once. */
 let refusedBefore: ReadonlySet<string> = new Set();
 
 const dotted = (path: string) => path.replaceAll("/", ".");
 
-/** False if the kernel refused one. */
+/** Restores the sysctls that another program has changed. Returns false if the kernel refused any of the writes. */
 export async function reconcileSysctls(report: (event: EventOutput) => void): Promise<boolean> {
   const refused = new Set<string>();
   const restored = await restoreSysctls((path, { message: reason }) => {

@@ -1,17 +1,20 @@
-/** The changes that lead from the contents of a table, or of a section of a shared table, to those that are declared. Pure. */
+/** Computes the nftables commands that turn a table, or a section of a shared table, into its declared contents. */
 import { areSameItems } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Element } from "../nftables/rules.ts";
 import type { Transaction } from "../nftables/transaction.ts";
 import type { SetSpec, TableSpec } from "./state.ts";
 
-/** A table whose chains and sets have unknown contents. */
+/** The names of a table's chains and sets, for a table whose rules and elements are unknown. */
 export interface Names {
   readonly chains: readonly { readonly name: string; readonly rules?: undefined }[];
   readonly sets: readonly { readonly name: string; readonly elements?: undefined }[];
 }
 
-/** `present` undefined: the table is empty. Counters, and the elements of sets that packets fill, are kept. */
+/**
+ * Adds to the transaction `to` the commands that turn `present` into `wanted`. `present` is undefined for an empty
+ * table. Counters, and the elements of sets that packets fill, are kept.
+ */
 export function addTableChanges(to: Transaction, present: TableSpec | Names | undefined, wanted: TableSpec): void {
   const known = present !== undefined && "family" in present ? present : undefined;
   const chains = new Map((present?.chains ?? []).map((chain) => [chain.name, chain]));
@@ -33,7 +36,7 @@ export function addTableChanges(to: Transaction, present: TableSpec | Names | un
   for (const name of chains.keys()) to.deleteChain(name);
 }
 
-/** For an attempt that has a fallback. */
+/** Resolves to whether `work` succeeded, and discards its error. Use it for an attempt that has a fallback. */
 export const succeeds = (work: Promise<void>): Promise<boolean> =>
   work.then(
     () => true,
@@ -45,7 +48,8 @@ function changeElements(to: Transaction, set: SetSpec, present: readonly Element
   if (wanted === undefined || (present !== undefined && areSameItems(present, wanted))) return;
   const gone = missingIn(present ?? [], wanted);
   const added = missingIn(wanted, present ?? []);
-  // In such a set the end of one interval may be the start of the next, so they cannot be changed one by one.
+  // In an interval set whose key is not a concatenation, one interval may end where the next starts. So the elements of
+  // such a set cannot be changed individually, and the set is flushed and refilled.
   const hasEdges = set.flags?.includes("interval") === true && typeof set.key === "string";
   if (present === undefined || (hasEdges && gone.length + added.length > 0)) {
     to.flushSet(set);
@@ -59,7 +63,7 @@ function changeElements(to: Transaction, set: SetSpec, present: readonly Element
   to.addElements(set, added);
 }
 
-/** An owner with many elements passes the same objects again, and then each is serialized once. */
+/** Caches the JSON text of each object, because an owner with many set elements passes the same objects repeatedly. */
 const texts = new WeakMap<object, string>();
 
 export function textOf(value: object): string {
@@ -68,12 +72,13 @@ export function textOf(value: object): string {
 
 export const isSame = (a: object, b: object | undefined) => a === b || (b !== undefined && textOf(a) === textOf(b));
 
-/** Each once. */
+/** Returns the elements that are not in `others`, without duplicates. */
 function missingIn(elements: readonly Element[], others: readonly Element[]): readonly Element[] {
-  // Most changes concern one container, so the two lists begin with the same objects.
+  // Skip the leading elements that are the same objects in both lists. Most changes concern one container, so that
+  // usually skips many.
   const differsAt = elements.findIndex((element, at) => element !== others[at]);
   if (differsAt < 0) return [];
   const missing = new Map(elements.slice(differsAt).map((element) => [textOf(element), element]));
-  for (const other of others) missing.delete(textOf(other));
+  for (const element of others) missing.delete(textOf(element));
   return [...missing.values()];
 }

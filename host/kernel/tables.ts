@@ -1,6 +1,7 @@
 /**
- * Writes declared nftables tables. Rules are never read back and compared: either we know the table because only we changed it, and
- * write the difference, or we write all of it. Both are one transaction, and keep counters and the sets that packets fill.
+ * Writes declared nftables tables. Rules are never read back and compared. If only this process has changed a table,
+ * its contents are known and the difference is written. Otherwise the whole table is written. Either way it is one
+ * transaction, which keeps counters and the sets that packets fill.
  */
 
 import { commit, commitBy } from "../nftables/kernel.ts";
@@ -14,8 +15,9 @@ import { isOwnTable } from "./watch.ts";
 export const tableId = ({ family, name, section = "" }: Table): string => `${family} ${name} ${section}`;
 
 /**
- * @param known what the kernel has; undefined: unknown
- * @throws HOST_NFTABLES_REFUSED: then nothing has changed
+ * Writes a table or a section, or removes it if it has no chains.
+ * @param known the table's current contents in the kernel, or undefined if they are unknown
+ * @throws HOST_NFTABLES_REFUSED, in which case nothing has changed
  */
 export async function writeTable(wanted: TableSpec, known: TableSpec | undefined, netns?: string): Promise<void> {
   if (wanted === known) return;
@@ -26,17 +28,17 @@ export async function writeTable(wanted: TableSpec, known: TableSpec | undefined
     return;
   }
   if (known !== undefined && known.chains.length > 0 && known.revision === wanted.revision) {
-    // The kernel refuses a difference if another program has just changed the table.
+    // Try an incremental update first. It can fail if another program has just changed the table.
     if (await succeeds(commit(tableChanges(known, wanted), netns))) return;
   }
-  // A table that we removed has nothing to keep.
+  // Rewrite the table in place to keep its counters and dynamic sets, unless this process has removed it before.
   const mayExist = known?.chains.length !== 0;
   if (mayExist && (await succeeds(commit(tableChanges(await namesIn(wanted, netns), wanted), netns)))) return;
-  // Also if a set or a chain with one of our names has another type or hook.
+  // Recreate the table. This is also needed if an existing set or chain has a wanted name, but another type or hook.
   await commit(tableChanges(undefined, wanted), netns);
 }
 
-/** Replaces the rules that an earlier router wrote through the same socket. */
+/** Returns the transaction for a table that a socket owns. It replaces rules that an earlier router left there. */
 function ownedTable(wanted: TableSpec): Transaction {
   const to = new Transaction(wanted);
   if (wanted.chains.length === 0) {
@@ -57,11 +59,14 @@ function ownedTable(wanted: TableSpec): Transaction {
 
 export async function namesIn(table: Table, netns?: string): Promise<Names> {
   const chains = (await listChains(netns)).filter((chain) => tableId(chain.table) === tableId(table));
-  // Anonymous sets go with their rules.
+  // Skip anonymous sets, which the kernel deletes with their rules.
   return { chains, sets: (await listSets(table, netns)).filter(({ name }) => !name.startsWith("__")) };
 }
 
-/** The transaction that leads from `present` to `wanted`. Without `present` it replaces the table. `generation`: as for `Transaction`. Pure. */
+/**
+ * Returns the transaction that turns `present` into `wanted`, or that recreates the table if `present` is undefined.
+ * @param generation if given, the kernel refuses the transaction unless the ruleset still has this generation
+ */
 export function tableChanges(
   present: TableSpec | Names | undefined,
   wanted: TableSpec,
@@ -76,7 +81,11 @@ export function tableChanges(
   return to;
 }
 
-/** Works on any kernel: asking for a table is never an error, but changing one of an unknown family is. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Removes a table if it exists. Checking first makes this work on any kernel: a query for a table of an unsupported
+ * family is no error, but a deletion is.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export async function removeTable(table: Table, netns?: string): Promise<void> {
   if (!(await hasTable(table, netns))) return;
   const removal = new Transaction(table);
@@ -84,7 +93,7 @@ export async function removeTable(table: Table, netns?: string): Promise<void> {
   await commit(removal, netns);
 }
 
-/** Removes the tables that have our names, also those of an earlier router. @throws HOST_NFTABLES_REFUSED */
+/** Removes all of weave's nftables tables, including those of an earlier router. @throws HOST_NFTABLES_REFUSED */
 export async function removeAllTables(netns?: string): Promise<void> {
   for (const table of await listTables(netns)) if (isOwnTable(table.name)) await removeTable(table, netns);
 }

@@ -1,7 +1,7 @@
 /** In a network namespace of its own: each change is reported once, by kind, and nothing else is. */
 import { expect, test } from "vitest";
-import { attachContainer, detachContainers } from "../attach.ts";
-import { ensureBridge, overlayBridge } from "../bridge.ts";
+import { attachContainer, detachContainers } from "../containers/attach.ts";
+import { ensureBridge, overlayBridge } from "../devices/bridge.ts";
 import { scratchNamespace } from "../testing/scratch-namespace.ts";
 import { scratchProgram } from "../testing/scratch-program.ts";
 

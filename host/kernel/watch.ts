@@ -1,6 +1,6 @@
 /**
- * Changes in this network namespace, as the kernel announces them by netlink. Our own nftables transactions do not count; our other
- * changes do. After an overflow of the socket everything counts as changed.
+ * Watches this network namespace for changes, through netlink notifications. This process's own nftables transactions
+ * are not reported, but its other changes are. After an overflow of the socket, everything counts as changed.
  */
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../addon.ts";
@@ -11,35 +11,35 @@ import { coalesced } from "../serialize.ts";
 import { anyInterfaceChange, dumpLinks, LinkCopy } from "./link-copy.ts";
 
 export interface KernelChanges {
-  /** Any interface, also a container's. */
+  /** Some interface changed, possibly a container's veth. */
   readonly interfaces: boolean;
-  /** Interfaces that can carry the host's routes. A container that comes or goes changes none. */
+  /** An interface that can carry the host's routes changed. Starting or stopping a container does not set this. */
   readonly devices: boolean;
-  /** Routes, addresses and routing rules. */
+  /** A route, an address or a routing rule changed. */
   readonly routes: boolean;
-  /** Any table of nftables, and iptables on top of it. */
+  /** Some nftables table changed. That includes the tables of iptables-nft. */
   readonly rules: boolean;
-  /** Devices that are not ours, and all addresses and routes. */
+  /** The host's network changed: a device that is not weave's, or any address or route. */
   readonly host: boolean;
-  /** The sysctls for forwarding and the reverse-path filter, also those of a new device. The kernel announces few others. */
+  /** A forwarding or reverse-path-filter sysctl changed, or a device is new. The kernel announces few other sysctls. */
   readonly settings: boolean;
   /** Messages were lost, so any table may have changed. */
   readonly allTables: boolean;
-  /** Another program changed an nftables table of ours. */
+  /** Another program changed one of weave's nftables tables. */
   readonly ownTables: boolean;
   /** Whether another program changed an nftables table with this name. */
   table(name: string): boolean;
 }
 
 export interface KernelWatch {
-  /** The changes since the last call. */
+  /** Returns the changes since the last call, and resets them. */
   take(): KernelChanges;
 }
 
-/** The first three, and `lostMessages`, are as `native/kernel_watch.cc` sets them. */
+/** The bit of each kind of change. The first three, and `lostMessages`, must match `native/kernel_watch.cc`. */
 const bits = { routes: 1, rules: 2, allTables: 4, interfaces: 16, devices: 32, host: 64, settings: 128 } as const;
 const lostMessages = 8;
-/** A program's changes often come in a burst. */
+/** How long notifications are collected before watchers are called, because changes often come in a burst. */
 const burstMs: Millis = 50;
 
 interface Pending {
@@ -56,7 +56,7 @@ let isOpen = false;
 let isInBurst = false;
 
 /**
- * Collects the changes from now on. `changed` is called when there are new ones.
+ * Starts to collect the kernel's changes. `changed` is called whenever there are new changes to `take`.
  * @throws HOST_REQUIREMENT_MISSING
  */
 export function watchKernel(changed?: () => void): KernelWatch {
@@ -76,9 +76,9 @@ export function watchKernel(changed?: () => void): KernelWatch {
 }
 
 /**
- * The links of a network namespace, by index. A process that watches its own namespace answers from its copy. That has every change
- * that was made before the call, because the kernel sends a notification before it acknowledges the change.
- * Use the map at once: later notifications change it.
+ * Returns the links of a network namespace, by index. A process that watches its own namespace uses its cached copy.
+ * The copy includes every change made before the call, because the kernel sends a notification before it acknowledges a
+ * change. Use the map at once, because later notifications modify it.
  * @throws HOST_NETLINK_REFUSED
  */
 export async function linkSummaries(netns?: string): Promise<ReadonlyMap<number, LinkSummary>> {
@@ -90,18 +90,21 @@ export async function linkSummaries(netns?: string): Promise<ReadonlyMap<number,
   return copy.links ?? dumpLinks();
 }
 
-/** Reports that interfaces, routes and rules changed, for what the kernel does not announce: iptables-legacy, for example. */
+/**
+ * Tells all watchers that interfaces, routes and rules may have changed. This covers changes that the kernel does not
+ * announce, such as those of iptables-legacy.
+ */
 export function announceUnknownChanges(): void {
   announce(bits.interfaces | bits.devices | bits.routes | bits.rules, []);
 }
 
 export const isOwnTable = (name: string): boolean => /^weave(_|$)/.test(name);
 
-/** For a retry, which must repeat all work. */
+/** Reports every kind of change. A watcher gets this value when it is retried, so that it repeats all its work. */
 export const everythingChanged: KernelChanges = changesOf(~0, new Set());
 
 function open(): void {
-  // The addon calls again only after a read.
+  // The addon calls the callback once, and then not again until `takeChanges` has been called.
   const errno = loadAddon().openWatch(notifyAfterBurst);
   isOpen = errno === 0;
   if (isOpen) return;

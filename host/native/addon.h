@@ -1,4 +1,5 @@
-// Shared code of the addon's parts: functions for JavaScript whose arguments and results are mostly integers.
+// Helpers that all parts of the Node addon share. They define JavaScript functions and convert their arguments and
+// results.
 #pragma once
 #include <node_api.h>
 #include <sys/socket.h>
@@ -10,7 +11,8 @@
 
 namespace weave {
 
-// Sets the size of a socket's send or receive buffer. In a user namespace, `wmem_max` and `rmem_max` of the outer host limit it.
+// Sets the size of a socket's send or receive buffer. In a user namespace, `wmem_max` and `rmem_max` of the outer host
+// limit it.
 inline void growBuffer(int socket, bool isForSending, int bytes) {
   if (setsockopt(socket, SOL_SOCKET, isForSending ? SO_SNDBUFFORCE : SO_RCVBUFFORCE, &bytes, sizeof bytes) == 0) return;
   setsockopt(socket, SOL_SOCKET, isForSending ? SO_SNDBUF : SO_RCVBUF, &bytes, sizeof bytes);
@@ -28,7 +30,7 @@ inline napi_value integer(napi_env env, int32_t value) {
   return result;
 }
 
-// Argument number `index`, counted from 0.
+// Returns the JavaScript call's argument at position `index`, counted from 0.
 template <size_t index>
 napi_value valueArgument(napi_env env, napi_callback_info info) {
   size_t count = index + 1;
@@ -37,7 +39,7 @@ napi_value valueArgument(napi_env env, napi_callback_info info) {
   return values[index];
 }
 
-// -1 if it is not a number.
+// Returns an integer argument, or -1 if the argument is not a number.
 template <size_t index = 0>
 int32_t argument(napi_env env, napi_callback_info info) {
   int32_t value = -1;
@@ -52,7 +54,7 @@ bool flagArgument(napi_env env, napi_callback_info info) {
   return flag;
 }
 
-// Cut off at the length of the longest path.
+// Returns a string argument, truncated to 4,095 bytes, the length of the longest path.
 template <size_t index>
 std::string textArgument(napi_env env, napi_callback_info info) {
   char text[4096] = {};
@@ -65,7 +67,7 @@ struct Bytes {
   size_t length = 0;
 };
 
-// Empty if it is not a buffer.
+// Returns the memory of a buffer argument. The result is empty if the argument is not a buffer.
 template <size_t index>
 Bytes bytesArgument(napi_env env, napi_callback_info info) {
   Bytes bytes;
@@ -73,16 +75,18 @@ Bytes bytesArgument(napi_env env, napi_callback_info info) {
   return bytes;
 }
 
-// Returns the negative errno.
+// Closes the descriptor after a failure, and returns the errno `error` as a negative number.
 inline int closeWith(int descriptor, int error) {
   close(descriptor);
   return -error;
 }
 
-// The netlink port from which this process changes nftables in its own namespace; 0 before the first time.
+// The netlink port id of the socket through which this process changes nftables in its own namespace; 0 until it is
+// opened.
 extern uint32_t transactionsPort;  // nftables.cc
 
-// Calls `act` in the network namespace with this path, or in ours if it is empty. Returns its result, or a negative errno.
+// Calls `act` in the network namespace at `path`, or in the current namespace if `path` is empty. Returns the result of
+// `act`, or a negative errno if the namespace cannot be entered.
 int inNamespace(const std::string &path, const std::function<int()> &act);  // nftables.cc
 
 void defineBpf(napi_env env, napi_value exports);           // bpf.cc

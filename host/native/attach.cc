@@ -1,33 +1,35 @@
 /**
- * build/weave-attach: puts containers' interfaces on the bridge, or repairs existing ones, in both namespaces. `host/attach.ts`
- * decides, and writes requests to standard input: for each attach lines of a word and a value, then an empty line. The program
- * runs until that closes, because starting a program costs the router more than an attach does; each attach is done by a fork of
- * its own, which may enter a namespace, fail and end without harm to others.
+ * build/weave-attach: creates or repairs a container's veth pair, in the host's and in the container's namespace.
+ * `host/containers/attach.ts` writes requests to standard input. A request consists of lines with a keyword and a value, and ends
+ * with an empty line. The program runs until standard input is closed, because starting a program costs the router more
+ * than an attach does. Each request runs in a forked child, which can enter a namespace or fail without affecting
+ * others.
  *
- *   id N          begins the line of the answer
+ *   id N          the request's id, with which the answer begins
  *   bridge NAME   outside NAME   inside NAME   netns PATH   mac MAC   mtu N   hairpin 0|1
  *   make          the pair does not exist yet
  *   learns        the container may send from other MACs as well
  *   chained       other CNI plugins may configure traffic control on the outer end
- *   shaped        one of them will do so, to limit the container's rate
- *   withoutIpv6   the interfaces are too narrow for IPv6
+ *   shaped        a chained plugin will limit the container's rate with traffic control
+ *   withoutIpv6   the MTU is too small for IPv6
  *   waits         another program moves the inner end into the container and configures it: leave it down and unchanged
  *   setting PATH=VALUE             below /proc/sys, in the container's namespace
- *   address 10.32.0.5/12           any number, both families
- *   route DESTINATION GATEWAY|- PROTOCOL METRIC MTU       any number; 0: none
+ *   address 10.32.0.5/12           IPv4 or IPv6; may be repeated
+ *   route DESTINATION GATEWAY|- PROTOCOL METRIC MTU       may be repeated; a METRIC or MTU of 0 means the default
  *
- * The order matters: addresses are announced when the bridge lets frames through.
- * The answer is `N done MAC-OF-THE-OUTER-END [LACKS]`, or `N failed STEP: REASON`: the caller undoes the partial attach.
- * LACKS names the programs that the kernel refused: `ungated` for the gate, `unchecked` for the checksum guard, or both.
- * An attach that takes longer than `kSecondsMax` ends without one.
+ * The order of the steps matters: the container's addresses are announced only once the bridge forwards its frames.
+ * The answer is `N done MAC-OF-THE-OUTER-END [LACKS]`, or `N failed STEP: REASON`: the caller undoes the partial
+ * attach. LACKS names the programs that the kernel refused: `ungated` for the gate, `unchecked` for the checksum guard,
+ * or both. An attach that takes longer than `kSecondsMax` is killed, and gets no answer.
  *
- * To remove an interface: `id N`, `remove`, `outside NAME`. The answer is `N done removed`, or `N done absent` when there was
- * none.
+ * To remove an interface: `id N`, `remove`, `outside NAME`. The answer is `N done removed`, or `N done absent` if the
+ * interface did not exist.
  *
- * To give an interface the programs of the gate: `id N`, `gate`, `outside NAME`, `ingress PROGRAM`, `egress PROGRAM`, with the names of
- * `Programs` or `none`. The answer is `N done set [LACKS]`.
+ * To give an interface the programs of the gate: `id N`, `gate`, `outside NAME`, `ingress PROGRAM`, `egress PROGRAM`,
+ * with the names of `Programs` or `none`. The answer is `N done set [LACKS]`.
  *
- * To count the frames that these programs dropped: `id N`, `drops`. The answer is `N done`, and a number for each `DropReason`.
+ * To count the frames that these programs dropped: `id N`, `drops`. The answer is `N done`, and a number for each
+ * `DropReason`.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -82,7 +84,7 @@ void answer(const std::string &text) {
   if (write(STDOUT_FILENO, line.data(), line.size()) < 0) exit(1);
 }
 
-/** Ends the attach when a step failed. */
+/** If `error` is not 0, reports that `step` failed and exits the child process. */
 void check(const std::string &step, int error) {
   if (error == 0) return;
   answer("failed " + step + ": " + strerror(error));
@@ -119,7 +121,7 @@ ifinfomsg linkOf(unsigned index, unsigned flags = 0) {
   return link;
 }
 
-/** The attribute below `from`, which has `length` bytes; null when there is none. */
+/** Finds a netlink attribute by type in the `length` bytes that start at `from`. Returns null if there is none. */
 const rtattr *attributeIn(const rtattr *from, int length, unsigned short type) {
   for (; RTA_OK(from, length); from = RTA_NEXT(from, length))
     if ((from->rta_type & NLA_TYPE_MASK) == type) return from;
@@ -147,7 +149,7 @@ class LinkView {
   std::string answer_;
 };
 
-/** The bridge's largest super-frame, which applies to all its ports. */
+/** Returns the bridge's largest GSO super-frame in bytes. All its ports get the same limit. */
 uint32_t gsoMaxSizeOf(Netlink &host, unsigned bridge) {
   const LinkView view(host, bridge);
   const rtattr *size = view.attribute(IFLA_GSO_MAX_SIZE);
@@ -183,8 +185,8 @@ void writeSetting(const std::string &setting) {
 }
 
 /**
- * The port has as little of an IP stack as the kernel allows (host/spoof.ts blocks the rest). The bridge does not learn
- * MACs from it: it gets the MAC as a fixed entry. Only a MAC that may move between containers is learned.
+ * Adds the veth's host end to the bridge, with ARP and IPv6 disabled (host/spoofing/spoof.ts blocks the rest of its IP stack).
+ * MAC learning is off, and `pinMac` adds a static entry instead, unless the container may use a MAC that can move.
  */
 void configureOutside(Netlink &host, const Words &words, unsigned outside, unsigned bridge, uint32_t gso) {
   Message link(RTM_NEWLINK, 0, linkOf(outside));
@@ -203,21 +205,22 @@ void configureOutside(Netlink &host, const Words &words, unsigned outside, unsig
   check("configure the port", host.send(port));
 }
 
-/** The folder of this program. */
+/** Returns the directory that contains this executable. */
 std::string ownFolder() {
   char path[PATH_MAX] = {};
   const char *slash = readlink("/proc/self/exe", path, sizeof path - 1) < 0 ? nullptr : strrchr(path, '/');
   return slash == nullptr ? "" : std::string(path, slash - path);
 }
 
-/** The loaded programs. They are loaded in the main process, so that all forks have them. */
+/** The loaded BPF programs. The parent process loads them, so that all forked children inherit them. */
 class Programs {
  public:
   /** Loads what the request needs. Returns false if weave-bpf did not reply. The next request then tries again. */
   bool prepare(bool needsChecksumGuard) {
     if (!gate_.hasReply) gate_ = BpfLoading(folder_, "gate").finish();
     if (!gate_.hasReply) return false;
-    // libbpf reads all types of the kernel for the guard. So it starts with the first request, and is ready for the first container.
+    // The checksum guard loads slowly, because libbpf reads all of the kernel's BTF. So start to load it at the first
+    // request, to have it ready for the first container.
     if (!guard_.hasReply && !guardLoading_) guardLoading_.emplace(folder_, "checksum-guard");
     if (!needsChecksumGuard || guard_.hasReply) return true;
     guard_ = guardLoading_->finish();
@@ -227,12 +230,15 @@ class Programs {
 
   TrafficProgram ingress() const { return {"weave_ingress", gate_, weave::classic::ingress}; }
   TrafficProgram exit() const { return {"weave_exit", gate_}; }
-  /** For a device that carries only our frames. */
+  /**
+   * The gate's egress program for a device that carries only weave's frames.
+   * Unlike `exit`, it has a classic fallback.
+   */
   TrafficProgram ownExit() const { return {"weave_exit", gate_, weave::classic::strictExit}; }
   TrafficProgram containerIngress() const { return {"weave_checksum", guard_}; }
   TrafficProgram containerExit() const { return {"weave_strict_exit", gate_, weave::classic::strictExit}; }
 
-  /** All are zero if the kernel has refused the programs. */
+  /** Reads the number of frames that the programs dropped. All counts are zero if the kernel refused the programs. */
   DropCounts dropCounts() const {
     const uint32_t key = 0;
     DropCounts counts{};
@@ -252,11 +258,14 @@ class Programs {
 
 struct Guarded {
   bool hasChecksumGuard, hasGate;
-  /** The end of an answer. */
+  /** Returns the suffix of the answer that names the missing programs. */
   std::string lacks() const { return std::string(hasGate ? "" : " ungated") + (hasChecksumGuard ? "" : " unchecked"); }
 };
 
-/** A program is missing if the kernel cannot run it, or if it would take the place that the plugin `bandwidth` needs. */
+/**
+ * Attaches the checksum guard and the gate to a container's port, and returns which of them are in place. A program is
+ * left out if the kernel cannot run it, or if it would occupy the ingress qdisc that the CNI plugin `bandwidth` needs.
+ */
 Guarded guardContainer(Netlink &host, const Words &words, unsigned outside, const Programs &programs) {
   const auto add = [&](const TrafficProgram &program, Direction direction) {
     if (words.count("shaped") > 0) return program.attachByTcx(outside, direction);
@@ -298,7 +307,10 @@ void answerDrops(const Programs &programs) {
   answer(text);
 }
 
-/** For a port without the guard: the inner end then writes each checksum before the host reads the frame. This is slower. */
+/**
+ * Disables TX checksum offload on the container's end, for a port without the checksum guard. The checksum is then
+ * written before the host's rules read the frame, which is slower.
+ */
 void endChecksumOffload(const std::string &inside) {
   ethtool_value setting{ETHTOOL_STXCSUM, 0};
   ifreq request{};
@@ -365,7 +377,7 @@ void addRoute(Netlink &container, const std::string &text, unsigned inside, uint
   check("route to " + text, error == EEXIST ? 0 : error);
 }
 
-/** Waits until the bridge forwards, a moment after both ends are up. */
+/** Waits until the bridge port is in the forwarding state, which it reaches shortly after both veth ends are up. */
 void awaitForwarding(Netlink &host, unsigned outside) {
   for (int waited = 0; waited <= kForwardingMsMax; waited++) {
     const LinkView port(host, outside);
@@ -415,28 +427,29 @@ void attach(const Words &words, const Programs &programs) {
     return answerDone(host, outside, guarded);
   }
 
-  // From here on we are in the container's namespace; `host` stays where it was opened.
+  // The rest runs in the container's namespace. The netlink socket `host` stays in the host's namespace.
   check("enter " + wordOf(words, "netns"), setns(netns, CLONE_NEWNET) == 0 ? 0 : errno);
   Netlink container;
   const unsigned inside = if_nametoindex(wordOf(words, "inside").c_str());
   if (!guarded.hasChecksumGuard) endChecksumOffload(wordOf(words, "inside"));
-  const auto each = [&](const char *name, auto work) {
+  const auto forEachValue = [&](const char *name, auto work) {
     const auto [from, to] = words.equal_range(name);
     for (auto word = from; word != to; ++word) work(word->second);
   };
-  each("setting", writeSetting);
-  each("address", [&](const std::string &text) { addAddress(container, text, inside); });
+  forEachValue("setting", writeSetting);
+  forEachValue("address", [&](const std::string &text) { addAddress(container, text, inside); });
   Message up(RTM_NEWLINK, 0, linkOf(inside, IFF_UP));
   check("bring it up", container.send(up.add(IFLA_GSO_MAX_SIZE, gso)));
-  each("route", [&](const std::string &text) { addRoute(container, text, inside, NLM_F_APPEND); });
+  forEachValue("route", [&](const std::string &text) { addRoute(container, text, inside, NLM_F_APPEND); });
 
   awaitForwarding(host, outside);
-  // A change of the MAC, also to the same, makes the kernel announce all addresses of an interface that is up.
+  // Setting the MAC, even to its current value, makes the kernel announce all addresses of an interface that is up
+  // (gratuitous ARP, unsolicited neighbour advertisements).
   const Mac mac(wordOf(words, "mac"));
   Message same(RTM_NEWLINK, 0, linkOf(inside));
   check("announce", container.send(same.add(IFLA_ADDRESS, mac.bytes, sizeof mac.bytes)));
-  // Added last, so that a program that waits for this route finds everything else in place.
-  // Without a flag it goes in front of another interface's route, which applies again when this interface is gone.
+  // The multicast route comes last, so that a program that waits for it finds everything else in place. Without
+  // NLM_F_APPEND it precedes another interface's multicast route, which applies again when this interface is gone.
   addRoute(container, "224.0.0.0/4 - 3 0 0", inside, 0);
   answerDone(host, outside, guarded);
 }

@@ -1,11 +1,12 @@
-// BPF programs and their maps, for host/bpf.ts. A negative number as a result is an errno.
+// Loads BPF programs and accesses their maps, for host/filter/bpf.ts. A negative result is a negated errno.
 #include "addon.h"
 #include "bpf_object.h"
 
 namespace weave {
 namespace {
 
-// loadBpf(folder, name): an object with the descriptors by name, an errno, or undefined if weave-bpf did not reply.
+// loadBpf(folder, name): returns an object with the descriptors by name, a negative errno, or undefined if the loader
+// weave-bpf did not reply.
 napi_value loadBpf(napi_env env, napi_callback_info info) {
   const BpfObject object = BpfLoading(textArgument<0>(env, info), textArgument<1>(env, info)).finish();
   if (!object.hasReply) return nullptr;
@@ -17,19 +18,21 @@ napi_value loadBpf(napi_env env, napi_callback_info info) {
   return result;
 }
 
-// The kernel reads and writes the map's key and value sizes, regardless of the buffers' lengths. Per-CPU maps never fit.
+// Whether the buffers have exactly the map's key and value sizes. The kernel accesses that many bytes, regardless of
+// the buffers' lengths. Other map types, such as per-CPU maps, are rejected.
 bool fits(int map, const Bytes &key, const Bytes *value) {
   const bpf_map_info about = describeMap(map);
   const bool isPlain = about.type == BPF_MAP_TYPE_HASH || about.type == BPF_MAP_TYPE_ARRAY || about.type == BPF_MAP_TYPE_LRU_HASH;
   return isPlain && key.length == about.key_size && (value == nullptr || value->length == about.value_size);
 }
 
-// setBpfElement(map, key, value), readBpfElement(map, key, room for the value) and deleteBpfElement(map, key)
+// Implements setBpfElement(map, key, value), readBpfElement(map, key, output buffer) and deleteBpfElement(map, key).
 template <bpf_cmd command>
 napi_value onElement(napi_env env, napi_callback_info info) {
   constexpr bool hasValue = command != BPF_MAP_DELETE_ELEM;
   const int map = argument<0>(env, info);
-  const Bytes key = bytesArgument<1>(env, info), value = hasValue ? bytesArgument<2>(env, info) : Bytes{};
+  const Bytes key = bytesArgument<1>(env, info);
+  const Bytes value = hasValue ? bytesArgument<2>(env, info) : Bytes{};
   if (!fits(map, key, hasValue ? &value : nullptr)) return integer(env, -EINVAL);
   bpf_attr request = emptyBpfRequest();
   request.map_fd = map;
@@ -38,7 +41,7 @@ napi_value onElement(napi_env env, napi_callback_info info) {
   return integer(env, bpf(command, request));
 }
 
-// linkBpf(program, interface index, bpf_attach_type, flags): a descriptor.
+// linkBpf(program, interface index, bpf_attach_type, flags): attaches the program, and returns the link's descriptor.
 napi_value linkBpf(napi_env env, napi_callback_info info) {
   bpf_attr request = emptyBpfRequest();
   request.link_create.prog_fd = argument<0>(env, info);

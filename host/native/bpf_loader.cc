@@ -1,6 +1,6 @@
 /**
- * build/weave-bpf FILE: loads a compiled BPF object with libbpf, sends the descriptors of its programs and maps to the socket that is
- * its standard output (bpf_object.h), and ends. No other part of weave contains libbpf (decision 0153).
+ * build/weave-bpf FILE: loads a compiled BPF object with libbpf, sends the descriptors of its programs and maps to the
+ * socket that is its standard output (bpf_object.h), and ends. No other part of weave contains libbpf (decision 0153).
  *
  * Run it in a terminal to see why a kernel refuses an object: it prints the verifier's log. It attaches nothing.
  */
@@ -17,8 +17,9 @@ namespace weave {
 namespace {
 
 /**
- * Returns the descriptor of this network namespace's map of drop counts, or a negative errno. Containers keep the programs of an
- * earlier router, and those keep their map. So the map is found by a name that has the namespace's inode.
+ * Opens or creates this network namespace's map of drop counts. Returns its descriptor, or a negative errno. Containers
+ * keep the programs of an earlier router, and those programs keep their map. So an existing map is reused. It is found
+ * by its name, which contains the namespace's inode number.
  */
 int openDropMap(const bpf_map *declared) {
   struct stat netns {};
@@ -40,9 +41,9 @@ int openDropMap(const bpf_map *declared) {
   return bpf(BPF_MAP_CREATE, creation);
 }
 
-/** Returns 0, or a negative errno. */
+/** Loads the object, and stores the descriptors of its maps and programs by name. Returns 0, or a negative errno. */
 int load(bpf_object *object, std::map<std::string, int> &descriptors) {
-  // A map that is reused takes the name that it has in the kernel, so the names of the source are read first.
+  // Read the maps' names from the source first, because a reused map takes on the name that it has in the kernel.
   std::map<std::string, bpf_map *> maps;
   bpf_map *map = nullptr;
   bpf_object__for_each_map(map, object) maps[bpf_map__name(map)] = map;
@@ -91,11 +92,12 @@ int main(int count, char **arguments) {
     fputs("usage: weave-bpf FILE.bpf.o\n", stderr);
     return 64;
   }
-  // Before Linux 5.11, all programs and maps of a user count against this limit.
+  // Before Linux 5.11, all BPF programs and maps of a user count against RLIMIT_MEMLOCK.
   const rlimit unlimited{RLIM_INFINITY, RLIM_INFINITY};
   setrlimit(RLIMIT_MEMLOCK, &unlimited);
   bpf_object *object = bpf_object__open_file(arguments[1], nullptr);
-  // No reply, because a missing or damaged file is not the kernel's refusal.
+  // Exit without a reply if the file is missing or damaged. The caller would take an error reply to mean that the
+  // kernel refused the object.
   if (libbpf_get_error(object) != 0) return 66;
   std::map<std::string, int> descriptors;
   int error = -weave::load(object, descriptors);

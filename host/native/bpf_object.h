@@ -1,4 +1,7 @@
-/** The programs and maps of a compiled `NAME.bpf.c`. The program weave-bpf (bpf_loader.cc) loads them, and sends their descriptors. */
+/**
+ * The programs and maps of a compiled `NAME.bpf.c`. The program weave-bpf (bpf_loader.cc) loads them, and sends their
+ * descriptors.
+ */
 #pragma once
 
 #include <fcntl.h>
@@ -22,14 +25,17 @@ inline int bpf(int command, bpf_attr &request) {
   return result < 0 ? -errno : result;
 }
 
-/** The kernel refuses a request unless all its unused bytes are zero, which `bpf_attr{}` does not promise for a union. */
+/**
+ * Returns a zeroed bpf_attr.
+ * The kernel requires all unused bytes to be zero, which `{}` does not ensure for a union.
+ */
 inline bpf_attr emptyBpfRequest() {
   bpf_attr request;
   memset(&request, 0, sizeof request);
   return request;
 }
 
-/** All fields are zero if `map` is not the descriptor of a map. */
+/** Returns the kernel's description of a BPF map. All fields are zero if `map` is not the descriptor of a map. */
 inline bpf_map_info describeMap(int map) {
   bpf_map_info description{};
   bpf_attr request = emptyBpfRequest();
@@ -38,7 +44,7 @@ inline bpf_map_info describeMap(int map) {
   return description;
 }
 
-/** The only message of weave-bpf. It carries one descriptor for each name, in the same order. */
+/** The only message that weave-bpf sends. It carries one descriptor (SCM_RIGHTS) for each name, in the same order. */
 struct LoaderReply {
   static constexpr size_t descriptorsMax = 16;
   /** 0, or the errno with which libbpf or the kernel refused the object. */
@@ -47,14 +53,14 @@ struct LoaderReply {
 };
 
 struct BpfObject {
-  /** False if weave-bpf could not start, or ended without a reply. That says nothing about the kernel. */
+  /** False if weave-bpf could not start, or exited without a reply. The kernel may still support the object. */
   bool hasReply = false;
-  /** As in `LoaderReply`. */
+  /** 0, or the errno with which libbpf or the kernel refused the object. */
   int error = 0;
-  /** By the names in the source. The receiver closes them. */
+  /** The descriptors of the programs and maps, by their names in the source. The caller must close them. */
   std::map<std::string, int> descriptors;
 
-  /** -1 if the object was not loaded. */
+  /** Returns the descriptor of a program or map, or -1 if the object was not loaded. */
   int descriptorOf(const std::string &name) const {
     const auto found = descriptors.find(name);
     return found == descriptors.end() ? -1 : found->second;
@@ -64,16 +70,18 @@ struct BpfObject {
 /** A run of weave-bpf. The caller can do other work until it calls `finish`, which it must do once. */
 class BpfLoading {
  public:
-  /** `folder` has weave-bpf and `NAME.bpf.o`. */
+  /** Starts weave-bpf to load `NAME.bpf.o`. Both files must be in `folder`. */
   BpfLoading(const std::string &folder, const std::string &name) {
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) return;
-    std::string program = folder + "/weave-bpf", object = folder + "/" + name + ".bpf.o";
-    char *const arguments[] = {program.data(), object.data(), nullptr}, *const environment[] = {nullptr};
+    std::string program = folder + "/weave-bpf";
+    std::string object = folder + "/" + name + ".bpf.o";
+    char *const arguments[] = {program.data(), object.data(), nullptr};
+    char *const environment[] = {nullptr};
     posix_spawn_file_actions_t actions;
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    // The messages of libbpf would land between the lines of the router's log.
+    // Discard standard error, because the messages of libbpf would end up in the router's log.
     posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
     if (posix_spawn(&loader_, program.c_str(), &actions, nullptr, arguments, environment) != 0) loader_ = 0;
     posix_spawn_file_actions_destroy(&actions);
@@ -81,7 +89,7 @@ class BpfLoading {
     socket_ = ends[0];
   }
 
-  /** Waits until weave-bpf has ended. */
+  /** Waits until weave-bpf has exited, and returns what it loaded. */
   BpfObject finish() {
     LoaderReply reply{};
     iovec content{&reply, sizeof reply};
@@ -101,7 +109,7 @@ class BpfLoading {
     const size_t count = rights == nullptr ? 0 : (rights->cmsg_len - CMSG_LEN(0)) / sizeof(int);
     for (size_t at = 0; at < count; at++)
       memcpy(&object.descriptors[reply.names[at]], CMSG_DATA(rights) + at * sizeof(int), sizeof(int));
-    // The kernel leaves descriptors out if this process may not open more.
+    // The kernel omits descriptors (MSG_CTRUNC) if this process is at its limit of open files. That counts as no reply.
     if ((message.msg_flags & MSG_CTRUNC) == 0) return object;
     for (const auto &named : object.descriptors) close(named.second);
     return {};

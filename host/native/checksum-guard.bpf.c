@@ -1,22 +1,25 @@
-// Drops frames whose offloaded checksum would overwrite bytes that rules read (decision 0063).
+// Drops frames whose offloaded checksum would overwrite bytes that rules read
+// (docs/design/kernel.md#the-checksum-guard).
 //
-// A sender may leave a checksum to the network card, and names the offset at which to write it (`CHECKSUM_PARTIAL`). A packet
-// socket or a virtual machine can name any offset, and chooses the value by padding. The write happens after all rules, so it
-// could change an address or a port. nftables cannot see the offset. This program reads it from the kernel's `sk_buff`, at the
-// ingress of a container's port. There it also does the work of the gate's ingress program (gate.bpf.c).
+// A sender may leave a checksum to the network card, and names the offset at which to write it (`CHECKSUM_PARTIAL`). A
+// packet socket or a virtual machine can name any offset, and can pad the frame so that the checksum has any value. The
+// write happens after all rules, so it could change an address or a port. nftables cannot see the offset. This program
+// reads it from the kernel's `sk_buff`, at the ingress of a container's port. There it also does the work of the gate's
+// ingress program (gate.bpf.c).
 //
 // It is an object of its own because it needs the kernel's BTF. Without BTF the gate's programs still load.
 #include "gate.bpf.h"
-// These need the types of the header above.
+// These headers need the types from the header above.
 #include <bpf/bpf_core_read.h>
 #include <linux/in.h>
 #include <linux/ip.h>
 #include <linux/ipv6.h>
 
-// The kernel lets only programs with such a licence read its memory.
+// The kernel lets only programs with a GPL-compatible licence read its memory.
 char licence[] SEC("license") = "Dual BSD/GPL";
 
-// The members that this program reads, in the kernel's order. libbpf replaces their offsets by those of the running kernel.
+// The members that this program reads, in the kernel's order. libbpf relocates their offsets to the running kernel
+// (CO-RE).
 struct sk_buff {
   __u8 ip_summed : 2;
   // `csum_start` and `mac_header` count bytes from the start of the buffer, and `csum_offset` from `csum_start`.
@@ -27,13 +30,13 @@ struct sk_buff {
 #define OFFSET_OF(member) LAYOUT(member, BPF_FIELD_BYTE_OFFSET)
 
 enum { checksumPartial = 3, fragmentBits = 0x3fff, extensionHeadersMax = 4 };
-// The bytes of a transport header that rules read: of TCP all before its checksum, and of other protocols the ports.
+// How many leading bytes of a transport header the rules read: for TCP all before the checksum, otherwise the ports.
 enum { tcpBytesRead = 16, portBytes = 4 };
-// No offset of a checksum is as large as this.
+// A value larger than any checksum offset. It means that the frame may not have an offloaded checksum at all.
 enum { nowhere = 1 << 30 };
 
-// Tells whether the frame's linear part has all bytes before `end`. The kernel keeps an offloaded checksum in that part. So if a
-// header is missing there, the checksum does not lie behind it.
+// Whether the frame's linear data includes all bytes before `end`. The kernel keeps an offloaded checksum in the linear
+// data. So if a header is not completely in there, the checksum cannot lie after that header.
 static __always_inline bool hasBytesBefore(const struct __sk_buff *frame, const void *end) {
   return end <= (void *)(long)frame->data_end;
 }
@@ -42,7 +45,7 @@ static __always_inline bool hasBytesBefore(const struct __sk_buff *frame, const 
 static __always_inline int behindTransport(__u8 protocol, int offset) {
   if (protocol == IPPROTO_TCP) return offset + tcpBytesRead;
   if (protocol == IPPROTO_UDP || protocol == IPPROTO_SCTP) return offset + portBytes;
-  // A tunnel offloads the checksum of its inner packet.
+  // A tunnel may offload the checksum of its inner packet, so these protocols are allowed too.
   if (protocol == IPPROTO_GRE || protocol == IPPROTO_IPIP || protocol == IPPROTO_IPV6) return offset + portBytes;
   return nowhere;
 }
@@ -50,7 +53,7 @@ static __always_inline int behindTransport(__u8 protocol, int offset) {
 static __always_inline int behindIpv4(const struct __sk_buff *frame) {
   const struct iphdr *ip = (void *)(long)frame->data + ETH_HLEN;
   if (!hasBytesBefore(frame, ip + 1)) return nowhere;
-  // An honest fragment never has an offloaded checksum.
+  // A legitimate fragment never has an offloaded checksum.
   if (ip->frag_off & bpf_htons(fragmentBits)) return nowhere;
   if (ip->ihl < 5) return nowhere;
   return behindTransport(ip->protocol, ETH_HLEN + ip->ihl * 4);
@@ -81,9 +84,9 @@ static __always_inline int behindHeaders(const struct __sk_buff *frame) {
 }
 
 static __always_inline bool hasHarmlessChecksum(struct __sk_buff *frame) {
-  // The verifier shows a program only `__sk_buff`, but `frame` is the address of the kernel's `sk_buff`. Each call of a helper
-  // costs time, so a single call copies the aligned words from the first member to the last: about 56 bytes. If they did not
-  // fit in `copy`, the verifier would refuse the program.
+  // The verifier shows a program only `__sk_buff`, but `frame` is the address of the kernel's `sk_buff`. Each call of a
+  // helper costs time, so a single call copies the aligned words from the first member to the last: about 56 bytes. If
+  // they did not fit in `copy`, the verifier would refuse the program.
   union {
     __u64 firstWord;
     __u16 shorts[64];

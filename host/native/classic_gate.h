@@ -1,6 +1,7 @@
 /**
- * The gate in classic BPF, for a kernel that refuses gate.bpf.c, as it does in a user namespace (decision 0159). Classic programs need
- * only CAP_NET_ADMIN. They cannot tag a frame, remove its mark or count it, so they serve only on devices that carry nothing but our frames.
+ * The gate in classic BPF, for a kernel that refuses gate.bpf.c, as it does in a user namespace
+ * (docs/design/kernel.md#unprivileged-containers). Classic programs need only CAP_NET_ADMIN. They cannot tag a frame,
+ * remove its mark or count it, so they serve only on devices that carry nothing but our frames.
  */
 #pragma once
 
@@ -13,7 +14,7 @@
 
 namespace weave::classic {
 
-/** `acceptedMark` of host/bridge.ts. */
+/** The packet mark of a frame that all rules have accepted. It must equal `acceptedMark` in host/devices/bridge.ts. */
 constexpr uint32_t acceptedMark = 0x20;
 constexpr uint32_t markField = static_cast<uint32_t>(SKF_AD_OFF + SKF_AD_MARK);
 constexpr uint32_t protocolField = static_cast<uint32_t>(SKF_AD_OFF + SKF_AD_PROTOCOL);
@@ -28,7 +29,11 @@ inline const std::vector<sock_filter> strictExit = {
     drop,
 };
 
-/** Drops what `bypassesBridge` of gate.bpf.h describes. A jump's two numbers are the instructions to skip if it is true, and if it is false. */
+/**
+ * Drops IP, ARP and VLAN frames to the link-local addresses 01:80:c2:00:00:0x, as `bypassesBridge` in gate.bpf.h does.
+ * The last two arguments of a jump are the numbers of instructions to skip if its condition is true, and if it is
+ * false.
+ */
 inline const std::vector<sock_filter> ingress = {
     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x0180c200, 0, 8),

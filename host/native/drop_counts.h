@@ -1,12 +1,15 @@
-/** The counts of the frames that the gate's programs drop. The BPF programs (C) and weave-attach (C++) both include this file. */
+/**
+ * The counts of the frames that the gate's programs drop. The BPF programs (C) and weave-attach (C++) both include this
+ * file.
+ */
 #pragma once
 
 #include <linux/types.h>
 
-/** host/drop-counts.ts has the same order. */
+/** The reasons for a drop. `reasonsOfPrograms` in host/filter/drop-counts.ts must list them in the same order. */
 enum DropReason { dropLocalOnly, dropRulesMissing, dropChecksumOffload, dropReasons };
 
-/** The only value of the map `drops`. */
+/** The value of the single element of the BPF map `drops`: the number of dropped frames for each `DropReason`. */
 struct DropCounts {
   __u64 frames[dropReasons];
 };

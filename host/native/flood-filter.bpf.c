@@ -1,15 +1,16 @@
-// The flood filter in the driver of an underlay interface (datapath/flood-filter/flood-filter-xdp.ts). It judges the common packets as the rules of
-// datapath/flood-filter/flood-filter-rules.ts do, and leaves the rest to them: VLAN tags, IP options, extension headers and fragments.
+// The flood filter as an XDP program for an underlay interface (datapath/flood-filter/flood-filter-xdp.ts). It filters
+// common packets as the nftables rules in datapath/flood-filter/flood-filter-rules.ts do. It leaves packets with VLAN
+// tags, IP options or extension headers, and fragments, to those rules.
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
 #include <linux/in.h>
 #include <linux/ip.h>
 #include <linux/ipv6.h>
-// These need the types of the headers above.
+// These headers need the types from the headers above.
 #include <bpf/bpf_endian.h>
 #include <bpf/bpf_helpers.h>
 
-// IPv4 is mapped into IPv6.
+// An IPv6 address, or an IPv4 address in its IPv4-mapped form (::ffff:a.b.c.d).
 struct address {
   __u32 words[4];
 };
@@ -36,7 +37,7 @@ struct settings {
 };
 
 enum { tcpSyn = 0x02, fragmentBits = 0x3fff, sourceGroups = 256 };
-// Indexes of `spentUntil`. TCP has a budget for each last byte of the source address.
+// Indexes into the map `spentUntil`. TCP has separate rate limits for each value of the source address's last byte.
 enum { udpBudget, synBudgets, segmentBudgets = synBudgets + sourceGroups, budgets = segmentBudgets + sourceGroups };
 
 #define SET(name, Key)                    \
@@ -63,11 +64,13 @@ ARRAY(settings, struct settings, 1);
 ARRAY(spentUntil, __u64, budgets);
 ARRAY(dropped, __u64, 1);
 
-// The generic cell rate algorithm. Without a lock: a race between processors lets a packet more pass.
+// Rate-limits a packet with the generic cell rate algorithm (GCRA), and returns the XDP verdict. There is no lock,
+// because a race between processors only lets an additional packet pass.
 static __always_inline int spend(__u32 index, const struct budget *budget) {
   __u64 *until = bpf_map_lookup_elem(&spentUntil, &index);
   if (!until) return XDP_PASS;
-  const __u64 now = bpf_ktime_get_ns(), from = *until > now ? *until : now;
+  const __u64 now = bpf_ktime_get_ns();
+  const __u64 from = *until > now ? *until : now;
   if (from - now <= budget->burstNs) {
     *until = from + budget->intervalNs;
     return XDP_PASS;

@@ -5,13 +5,14 @@
 #include <linux/if_ether.h>
 #include <linux/pkt_cls.h>
 #include <stdbool.h>
-// These need the types of the headers above.
+// These headers need the types from the headers above.
 #include <bpf/bpf_endian.h>
 #include <bpf/bpf_helpers.h>
 
 #include "drop_counts.h"
 
-// The value of `tc_index` in a frame that has entered one of our bridges. Neither nftables nor iptables can change that field.
+// The value of `tc_index` in a frame that has entered one of our bridges. Neither nftables nor iptables can change that
+// field.
 enum { gateTag = 6783 };
 
 // The loader gives all programs of a network namespace the same map of this name (bpf_loader.cc).
@@ -22,18 +23,19 @@ struct {
   __type(value, struct DropCounts);
 } drops SEC(".maps");
 
-// Returns the verdict that drops the frame.
+// Counts a drop under `reason`, and returns the tc verdict that drops the frame.
 static __always_inline int drop(enum DropReason reason) {
   struct DropCounts *counts = bpf_map_lookup_elem(&drops, &(__u32){0});
   if (counts) __sync_fetch_and_add(&counts->frames[reason], 1);
   return TC_ACT_SHOT;
 }
 
-// Returns the verdict that lets the frame go on, also to the filters of other programs.
+// Returns the tc verdict that lets the frame continue, so that other programs' filters still see it.
 static __always_inline int pass(void) { return TC_ACT_UNSPEC; }
 
-// No bridge forwards a frame for 01:80:c2:00:00:00 to 01:80:c2:00:00:0f (IEEE 802.1Q, 8.6.3). It reaches the IP stack of the port
-// itself, past all exits. So only the link's own protocols, such as LLDP, may use these addresses.
+// Whether an IP, ARP or VLAN frame is addressed to 01:80:c2:00:00:00 to 01:80:c2:00:00:0f. No bridge forwards these
+// addresses (IEEE 802.1Q, 8.6.3): the frame would reach the IP stack of the port itself, and bypass all exit programs.
+// So only link-layer protocols, such as LLDP, may use them.
 static __always_inline bool bypassesBridge(const struct __sk_buff *frame) {
   const struct {
     __be32 high;

@@ -1,6 +1,7 @@
-// Notifications of changes in this network namespace (rtnetlink(7), groups of NETLINK_NETFILTER), for host/kernel/watch.ts. Messages
-// about one interface are passed on. Of the others only the kind is read, and the name of the nftables table: there may be millions.
-// This process's own transactions (nftables.cc) are left out. A thread waits for the sockets, because Node cannot poll them.
+// Receives the netlink notifications of this network namespace (rtnetlink(7), NETLINK_NETFILTER), for
+// host/kernel/watch.ts. Messages about an interface are passed on whole. There may be millions of other messages, so
+// only their kind and their nftables table are reported. This process's own nftables transactions (nftables.cc) are
+// left out. A thread waits on the sockets, because Node cannot poll them.
 #include <arpa/inet.h>
 #include <linux/filter.h>
 #include <linux/netfilter/nf_tables.h>
@@ -26,8 +27,9 @@
 namespace weave {
 namespace {
 
-// The kernel's memory for unread messages. After an overflow everything is read again, so no change is lost.
-// kube-proxy rewrites thousands of rules at once, and each overflow makes the router write all its tables.
+// The size of each socket's receive buffer. After an overflow the router reads all state again, so no change is lost.
+// It is large because kube-proxy rewrites thousands of rules at once, and each overflow makes the router rewrite all
+// its tables.
 constexpr int bufferBytes = 16 << 20;
 
 // The bits that `takeChanges` returns; watch.ts has the same.
@@ -52,7 +54,7 @@ int listenTo(int protocol, std::initializer_list<int> groups) {
   return -1;
 }
 
-// A link, its settings, or a route that the kernel made for its IPv6 addresses.
+// Whether a message is about a link, a link's settings, or a route that the kernel created for a link's IPv6 address.
 bool isAboutInterface(const nlmsghdr *message) {
   const uint16_t type = message->nlmsg_type;
   if (type != RTM_NEWROUTE && type != RTM_DELROUTE)
@@ -61,8 +63,9 @@ bool isAboutInterface(const nlmsghdr *message) {
   return route->rtm_family == AF_INET6 && route->rtm_protocol == RTPROT_KERNEL;
 }
 
-// Appends the pending messages about interfaces, and returns the kinds of the others. The kernel sends each in a datagram of its own.
-// After an overflow the socket must be drained, or the next overflow would not be reported.
+// Reads all pending rtnetlink messages, which arrive one per datagram. Appends those about interfaces to `messages`,
+// and returns the change bits for the others. After an overflow the socket must be drained, or the next overflow would
+// not be reported.
 uint32_t drainRoutes(int descriptor, std::string &messages) {
   uint32_t changed = 0;
   alignas(NLMSG_ALIGNTO) char bytes[16384];
@@ -92,7 +95,7 @@ void ignoreOwn(int descriptor) {
   setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
 }
 
-// The table that a message is about. The first attribute of each object names its table.
+// Adds the name of the nftables table that a message is about to `tables`. Every object has that name as attribute 1.
 void addTableOf(const nlmsghdr *message, std::set<std::string> &tables) {
   if (message->nlmsg_type == (NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_NEWGEN)) return;
   const auto *body = static_cast<const char *>(NLMSG_DATA(message));
@@ -109,7 +112,8 @@ void addTableOf(const nlmsghdr *message, std::set<std::string> &tables) {
 uint32_t drainRules(int descriptor, std::set<std::string> &tables) {
   ignoreOwn(descriptor);
   uint32_t changed = 0;
-  // The kernel puts a transaction's messages together, up to 8 KiB. The rest of a longer one is lost, and may be about any table.
+  // The kernel batches a transaction's messages into datagrams of up to 8 KiB. If a longer datagram is truncated, the
+  // lost part may be about any table.
   alignas(NLMSG_ALIGNTO) char bytes[16384];
   for (;;) {
     const ssize_t length = recv(descriptor, bytes, sizeof bytes, 0);
@@ -120,20 +124,21 @@ uint32_t drainRules(int descriptor, std::set<std::string> &tables) {
     }
     if (length < 0) return errno == EAGAIN ? changed : rules | allTables;
     int left = static_cast<int>(length);
-    auto *one = reinterpret_cast<const nlmsghdr *>(bytes);
-    // A datagram is all ours or all another program's. Ours may wait from before the filter.
-    if (transactionsPort != 0 && one->nlmsg_pid == transactionsPort) continue;
-    for (; NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) addTableOf(one, tables);
+    auto *message = reinterpret_cast<const nlmsghdr *>(bytes);
+    // Skip this process's own notifications that were queued before the filter was attached. A datagram never mixes the
+    // messages of several programs.
+    if (transactionsPort != 0 && message->nlmsg_pid == transactionsPort) continue;
+    for (; NLMSG_OK(message, left); message = NLMSG_NEXT(message, left)) addTableOf(message, tables);
     changed |= left > 0 ? rules | allTables : rules;
   }
 }
 
-// One watch for the process.
+// The two netlink sockets and the epoll descriptor. They are global, because a process has only one watch.
 int routeSocket = -1;
 int ruleSocket = -1;
 int waiting = -1;
 
-// Wakes the thread once, at the next message.
+// Arms epoll to wake the waiting thread once, at the socket's next message.
 bool arm(int operation, int descriptor) {
   epoll_event event = {EPOLLIN | EPOLLONESHOT, {}};
   return epoll_ctl(waiting, operation, descriptor, &event) == 0;
@@ -158,8 +163,9 @@ void callOnMessages() {
 
 // openWatch(function): 0, or an errno. The function is called when `takeChanges` has something to report.
 napi_value openWatch(napi_env env, napi_callback_info info) {
-  napi_value function = valueArgument<0>(env, info), name = nullptr;
-  // An IPv4 address goes without a message about a route if its local route was replaced.
+  napi_value function = valueArgument<0>(env, info);
+  napi_value name = nullptr;
+  // Subscribe to IPv4 addresses too: if an address's local route was replaced, its removal causes no route message.
   routeSocket = listenTo(NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE,
                                          RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV6_RULE, RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF});
   if (routeSocket < 0) return integer(env, errno);

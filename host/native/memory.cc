@@ -1,9 +1,10 @@
-// Returns unused memory to the kernel, for router/heap.ts.
+// Returns unused memory to the kernel, for router/process/heap.ts.
 #include <malloc.h>
 
 #include "addon.h"
 
-// Node-API has no call for this, and V8's headers need C++20. The pinned Node exports both functions.
+// V8's functions are declared by hand, because Node-API has no call for memory pressure and V8's headers need C++20.
+// The pinned Node version exports both functions.
 namespace v8 {
 enum class MemoryPressureLevel { kNone, kModerate, kCritical };
 class __attribute__((visibility("default"))) Isolate {
@@ -21,7 +22,7 @@ napi_value beginCompaction(napi_env, napi_callback_info) {
   return nullptr;
 }
 
-// By itself the C library returns only the pages above the last one in use.
+// Returns all free heap pages to the kernel. By itself, malloc returns only the pages above the last page in use.
 napi_value returnFreeMemory(napi_env, napi_callback_info) {
   malloc_trim(0);
   return nullptr;

@@ -1,4 +1,4 @@
-// build/host.node, for host/addon.ts only, which types it.
+// The entry point of the addon build/host.node. Only host/addon.ts loads it, and declares its TypeScript types.
 #include "addon.h"
 
 NAPI_MODULE_INIT() {

@@ -1,4 +1,6 @@
-/** Requests to the kernel by netlink: built in place, sent, and answered before the next. */
+/**
+ * A minimal, synchronous netlink client: each request is built in a fixed buffer, and answered before the next is sent.
+ */
 #pragma once
 
 #include <linux/netlink.h>
@@ -14,7 +16,10 @@
 
 namespace weave {
 
-/** A message with its attributes. It has room for the messages of an attach; `Netlink::send` refuses a longer one. */
+/**
+ * A netlink message with its attributes, of at most 4,096 bytes.
+ * `Netlink::send` refuses a message that did not fit.
+ */
 class Message {
  public:
   template <typename Body>
@@ -35,7 +40,7 @@ class Message {
   Message &addByte(uint16_t type, uint8_t value) { return add(type, &value, sizeof value); }
   Message &add(uint16_t type, const std::string &text) { return add(type, text.c_str(), text.size() + 1); }
 
-  /** `inner` adds the nested attributes. */
+  /** Adds a nested attribute. The callback `inner` adds the attributes inside it. */
   template <typename Inner>
   Message &nest(uint16_t type, Inner inner) {
     const size_t start = header()->nlmsg_len;
@@ -62,7 +67,7 @@ class Message {
   bool isTooLong_ = false;
 };
 
-/** A socket of the namespace in which it was opened. */
+/** A netlink socket. It stays in the network namespace in which it was opened. */
 class Netlink {
  public:
   explicit Netlink(int protocol = NETLINK_ROUTE) : socket_(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol)) {}
@@ -70,10 +75,13 @@ class Netlink {
   Netlink(const Netlink &) = delete;
   Netlink &operator=(const Netlink &) = delete;
 
-  /** The socket, which is the caller's to close from now on. */
+  /** Returns the socket's descriptor and gives up its ownership. The caller must close it. */
   int release() { return std::exchange(socket_, -1); }
 
-  /** 0, or an errno. A message that the kernel sends before its acknowledgement is left in `answer`. */
+  /**
+   * Sends a request and waits for the acknowledgement. Returns 0, or an errno. If the kernel sends a reply message
+   * before the acknowledgement, that message is stored in `answer`.
+   */
   int send(Message &message, std::string *answer = nullptr) {
     if (message.isTooLong()) return EMSGSIZE;
     message.header()->nlmsg_seq = ++sequence_;
@@ -84,10 +92,10 @@ class Netlink {
       if (got < 0 && errno == EINTR) continue;
       if (got < 0) return errno;
       size_t left = got;
-      for (auto *one = reinterpret_cast<nlmsghdr *>(bytes); NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) {
-        if (one->nlmsg_seq != sequence_) continue;
-        if (one->nlmsg_type == NLMSG_ERROR) return -static_cast<nlmsgerr *>(NLMSG_DATA(one))->error;
-        if (answer != nullptr) answer->assign(reinterpret_cast<char *>(one), one->nlmsg_len);
+      for (auto *reply = reinterpret_cast<nlmsghdr *>(bytes); NLMSG_OK(reply, left); reply = NLMSG_NEXT(reply, left)) {
+        if (reply->nlmsg_seq != sequence_) continue;
+        if (reply->nlmsg_type == NLMSG_ERROR) return -static_cast<nlmsgerr *>(NLMSG_DATA(reply))->error;
+        if (answer != nullptr) answer->assign(reinterpret_cast<char *>(reply), reply->nlmsg_len);
       }
     }
   }

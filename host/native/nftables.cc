@@ -1,5 +1,5 @@
-// Netlink messages to the kernel (host/netlink/socket.ts), sent by a thread of libuv's pool: the kernel carries a transaction out within the system
-// call, which for a large one takes a while.
+// Sends netlink messages for host/netlink/socket.ts, on a thread of libuv's pool. The kernel executes an nftables
+// transaction within the system call, so a large transaction would block the event loop.
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <linux/membarrier.h>
@@ -29,19 +29,19 @@ uint32_t transactionsPort = 0;
 int inNamespace(const std::string &path, const std::function<int()> &act) {
   if (path.empty()) return act();
   const int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-  const int other = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  const bool isInside = own >= 0 && other >= 0 && setns(other, CLONE_NEWNET) == 0;
+  const int target = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const bool isInside = own >= 0 && target >= 0 && setns(target, CLONE_NEWNET) == 0;
   const int result = isInside ? act() : -errno;
-  // The rest of this thread's work belongs to our own namespace.
+  // Abort if the thread cannot return to its own namespace, because all its later work would affect the wrong one.
   if (isInside && setns(own, CLONE_NEWNET) != 0) abort();
   if (own >= 0) close(own);
-  if (other >= 0) close(other);
+  if (target >= 0) close(target);
   return result;
 }
 
 namespace {
 
-// A job for libuv's thread pool, and the promise of its result: a number, or the bytes if there are any.
+// A job for libuv's thread pool. Its promise resolves to `bytes`, or to the number `result` if `bytes` is empty.
 struct Work {
   std::function<int(std::string &)> act;
   int result = 0;
@@ -56,8 +56,8 @@ napi_value promiseOf(napi_env env, std::function<int(std::string &)> act) {
   napi_create_promise(env, &work->deferred, &promise);
   napi_create_string_utf8(env, "weave nftables", NAPI_AUTO_LENGTH, &name);
   const auto execute = [](napi_env, void *data) {
-    auto &one = *static_cast<Work *>(data);
-    one.result = one.act(one.bytes);
+    auto &job = *static_cast<Work *>(data);
+    job.result = job.act(job.bytes);
   };
   const auto complete = [](napi_env env, napi_status, void *data) {
     auto *done = static_cast<Work *>(data);
@@ -90,7 +90,8 @@ napi_value createTap(napi_env env, napi_callback_info info) {
   return integer(env, inNamespace(textArgument<0>(env, info), create));
 }
 
-// writeSysctl(path of a network namespace, file, value): 0, or a negative errno. /proc/sys/net shows the namespace of the thread.
+// writeSysctl(path of a network namespace, file, value): 0, or a negative errno. /proc/sys/net shows the namespace of
+// the thread.
 napi_value writeSysctl(napi_env env, napi_callback_info info) {
   const std::string path = textArgument<1>(env, info), value = textArgument<2>(env, info);
   const auto store = [&] {
@@ -102,8 +103,8 @@ napi_value writeSysctl(napi_env env, napi_callback_info info) {
   return integer(env, inNamespace(textArgument<0>(env, info), store));
 }
 
-// openNetlink(path of a network namespace, or "" for ours; protocol; whether our own changes of nftables go through it): a
-// descriptor, or a negative errno. A netlink socket belongs to the namespace in which it was opened.
+// openNetlink(path of a network namespace, or "" for ours; protocol; whether our own changes of nftables go through
+// it): a descriptor, or a negative errno. A netlink socket belongs to the namespace in which it was opened.
 napi_value openNetlink(napi_env env, napi_callback_info info) {
   const int protocol = argument<1>(env, info);
   const bool isForChanges = flagArgument<2>(env, info);
@@ -111,11 +112,12 @@ napi_value openNetlink(napi_env env, napi_callback_info info) {
     const int opened = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol);
     return opened < 0 ? -errno : opened;
   });
-  // A refusal does not repeat the whole message, which may be longer than `ask` reads. It says why. Lists honour filters.
+  // NETLINK_CAP_ACK: an error does not echo the request, which may be longer than the buffer of `ask`. NETLINK_EXT_ACK:
+  // an error includes a reason. NETLINK_GET_STRICT_CHK: dumps apply the filters in the request.
   const int on = 1;
   for (const int option : {NETLINK_CAP_ACK, NETLINK_EXT_ACK, NETLINK_GET_STRICT_CHK})
     if (descriptor >= 0) setsockopt(descriptor, SOL_NETLINK, option, &on, sizeof on);
-  // Bound now, so that its port is known.
+  // Bind the socket now to learn its port id, by which kernel_watch.cc recognizes this process's own changes.
   sockaddr_nl address = {};
   address.nl_family = AF_NETLINK;
   auto *any = reinterpret_cast<sockaddr *>(&address);
@@ -125,33 +127,37 @@ napi_value openNetlink(napi_env env, napi_callback_info info) {
   return integer(env, descriptor);
 }
 
-// Whether these messages end an answer: an acknowledgement, an error or the end of a list.
+// Whether one of these messages ends a reply: an acknowledgement, an error, or the end of a dump.
 bool isEnd(const char *bytes, ssize_t length) {
   int left = static_cast<int>(length);
-  for (auto *one = reinterpret_cast<const nlmsghdr *>(bytes); NLMSG_OK(one, left); one = NLMSG_NEXT(one, left))
-    if (one->nlmsg_type == NLMSG_ERROR || one->nlmsg_type == NLMSG_DONE) return true;
+  for (auto *reply = reinterpret_cast<const nlmsghdr *>(bytes); NLMSG_OK(reply, left); reply = NLMSG_NEXT(reply, left))
+    if (reply->nlmsg_type == NLMSG_ERROR || reply->nlmsg_type == NLMSG_DONE) return true;
   return false;
 }
 
-// Appends the messages that contain one of `wanted`, and those that end an answer. A busy host tracks a million connections.
+// Appends to `answer` the control messages, and the messages that contain one of the byte strings in `wanted` (all, if
+// `wanted` is empty). The filter keeps the answer small, because a busy host tracks a million connections.
 void appendWanted(const char *bytes, ssize_t length, const std::vector<std::string> &wanted, std::string &answer) {
   int left = static_cast<int>(length);
-  for (auto *one = reinterpret_cast<const nlmsghdr *>(bytes); NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) {
-    const auto isIn = [one](const std::string &part) { return memmem(one, one->nlmsg_len, part.data(), part.size()) != nullptr; };
-    if (wanted.empty() || one->nlmsg_type < NLMSG_MIN_TYPE || std::any_of(wanted.begin(), wanted.end(), isIn))
-      answer.append(reinterpret_cast<const char *>(one), NLMSG_ALIGN(one->nlmsg_len));
+  for (auto *reply = reinterpret_cast<const nlmsghdr *>(bytes); NLMSG_OK(reply, left); reply = NLMSG_NEXT(reply, left)) {
+    const auto isIn = [reply](const std::string &part) {
+      return memmem(reply, reply->nlmsg_len, part.data(), part.size()) != nullptr;
+    };
+    if (wanted.empty() || reply->nlmsg_type < NLMSG_MIN_TYPE || std::any_of(wanted.begin(), wanted.end(), isIn))
+      answer.append(reinterpret_cast<const char *>(reply), NLMSG_ALIGN(reply->nlmsg_len));
   }
 }
 
-// 0 with an answer, or an errno.
+// Sends netlink messages, and collects the kernel's reply in `answer`. Returns 0, or an errno.
 int ask(int descriptor, const std::string &messages, const std::vector<std::string> &wanted, std::string &answer) {
   alignas(NLMSG_ALIGNTO) char bytes[32768];
   // Discard the rest of an earlier answer: a transaction may get several errors, and a dump may have overflowed.
   while (recv(descriptor, bytes, sizeof bytes, MSG_DONTWAIT) >= 0 || errno == ENOBUFS) continue;
-  // The kernel takes a transaction whole.
+  // Enlarge the send buffer, because the kernel needs the whole transaction in a single datagram.
   growBuffer(descriptor, true, static_cast<int>(2 * messages.size()));
   if (send(descriptor, messages.data(), messages.size(), 0) < 0) return errno;
-  // The kernel has answered all messages when `send` returns, so nothing is waited for after the first end.
+  // The kernel has answered all messages when `send` returns. So block only until one message has ended a reply
+  // (`isEnd`), and read the rest without blocking.
   for (bool hasEnded = false;;) {
     const ssize_t length = recv(descriptor, bytes, sizeof bytes, hasEnded ? MSG_DONTWAIT : 0);
     if (length < 0 && errno == EINTR) continue;
@@ -173,12 +179,14 @@ std::string bytesOf(napi_env env, napi_value buffer) {
   return {static_cast<const char *>(data), length};
 }
 
-// askNetlink(descriptor of `openNetlink`, messages, whether to close it afterwards, optional list for `appendWanted`): a promise of
-// the kernel's messages in answer, or of an errno. One at a time.
+// askNetlink(descriptor from `openNetlink`, messages, whether to close it afterwards, optional filter for
+// `appendWanted`): returns a promise of the kernel's reply, or of an errno. Calls on one descriptor must not overlap.
 napi_value askNetlink(napi_env env, napi_callback_info info) {
   const int descriptor = argument<0>(env, info);
   const bool isLast = flagArgument<2>(env, info);
-  napi_value messages = valueArgument<1>(env, info), list = valueArgument<3>(env, info), part = nullptr;
+  napi_value messages = valueArgument<1>(env, info);
+  napi_value list = valueArgument<3>(env, info);
+  napi_value part = nullptr;
   uint32_t parts = 0;
   napi_get_array_length(env, list, &parts);
   std::vector<std::string> wanted;
@@ -191,8 +199,9 @@ napi_value askNetlink(napi_env env, napi_callback_info info) {
   });
 }
 
-// packetsGone(): a promise that every packet that was among rules when this was called has left them (membarrier(2) waits for all
-// readers under RCU). 0, or an errno where the kernel does not offer that.
+// packetsGone(): returns a promise that resolves when netfilter has finished with all packets that it is evaluating
+// now. This works because membarrier(2) waits for an RCU grace period. The result is 0, or an errno if the kernel does
+// not support that.
 napi_value packetsGone(napi_env env, napi_callback_info) {
   return promiseOf(env, [](std::string &) { return syscall(SYS_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0) < 0 ? errno : 0; });
 }

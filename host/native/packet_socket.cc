@@ -1,5 +1,5 @@
-// A packet socket that receives the untagged frames of one EtherType on one interface, also while that is in a bridge. It sends frames
-// on any interface.
+// A packet socket that receives the untagged frames of one EtherType on one interface, even if the interface is a
+// bridge port. The socket can send frames on any interface.
 #include <arpa/inet.h>
 #include <linux/filter.h>
 #include <linux/if_ether.h>
@@ -29,7 +29,7 @@ napi_value openPacketSocket(napi_env env, napi_callback_info info) {
   sock_filter code[] = {
       BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 12),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, static_cast<uint32_t>(argument<1>(env, info)), 0, 5),
-      // A tagged frame belongs to another network.
+      // Reject frames with a VLAN tag, which belong to another network.
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, static_cast<uint32_t>(SKF_AD_OFF + SKF_AD_VLAN_TAG_PRESENT)),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 3),
       BPF_STMT(BPF_LD | BPF_W | BPF_LEN, 0),
@@ -58,13 +58,14 @@ napi_value openPacketSocket(napi_env env, napi_callback_info info) {
 
 // takeFrames(descriptor, count): at most `count` waiting frames, oldest first.
 napi_value takeFrames(napi_env env, napi_callback_info info) {
-  const int descriptor = argument<0>(env, info), most = argument<1>(env, info);
+  const int descriptor = argument<0>(env, info);
+  const int most = argument<1>(env, info);
   napi_value frames = nullptr, frame = nullptr;
   napi_create_array(env, &frames);
   char bytes[ETH_FRAME_LEN];
   for (int count = 0; count < most;) {
     const ssize_t length = recv(descriptor, bytes, sizeof bytes, 0);
-    // The kernel reports once that the interface was down.
+    // After the interface was down, the kernel reports ENETDOWN once. Frames may still be queued.
     if (length < 0 && (errno == EINTR || errno == ENETDOWN)) continue;
     if (length < 0) break;
     napi_create_buffer_copy(env, static_cast<size_t>(length), bytes, nullptr, &frame);

@@ -1,11 +1,12 @@
 // The program of the TAP device for test packets (probe.cc).
 #include <linux/bpf.h>
 #include <linux/pkt_cls.h>
-// These need the types of the headers above.
+// These headers need the types from the headers above.
 #include <bpf/bpf_endian.h>
 #include <bpf/bpf_helpers.h>
 
-// Moves a frame to the ingress of the interface whose index is in its last four bytes. IP takes these bytes for padding.
+// Redirects a frame to the ingress of the interface whose index is in the frame's last four bytes. The IP stack ignores
+// these bytes as padding.
 SEC("classifier")
 int weave_probe(struct __sk_buff *frame) {
   __be32 interface;

@@ -13,11 +13,11 @@
 namespace weave {
 namespace {
 
-// openTrace(): a descriptor that does not block, or a negative errno.
+// openTrace(): subscribes to the trace messages of nftables. Returns a non-blocking descriptor, or a negative errno.
 napi_value openTrace(napi_env env, napi_callback_info) {
   const int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
   if (descriptor < 0) return integer(env, -errno);
-  // Each rule that matches is a message.
+  // The buffer is large, because the kernel sends a trace message for each rule that matches.
   constexpr int bufferBytes = 32 << 20;
   growBuffer(descriptor, false, bufferBytes);
   const sockaddr_nl address{AF_NETLINK, 0, 0, 1U << (NFNLGRP_NFTRACE - 1)};
@@ -25,8 +25,8 @@ napi_value openTrace(napi_env env, napi_callback_info) {
   return integer(env, isBound ? descriptor : closeWith(descriptor, errno));
 }
 
-// openInjector(the program of probe.bpf.c): the descriptor of a TAP device with that program, or a negative errno. The device ends
-// with the descriptor.
+// openInjector(descriptor of the program in probe.bpf.c): creates a TAP device with that program. Returns the device's
+// descriptor, or a negative errno. The kernel deletes the device when the descriptor is closed.
 napi_value openInjector(napi_env env, napi_callback_info info) {
   const TrafficProgram program("weave_probe", argument<0>(env, info));
   const int tap = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
@@ -39,7 +39,7 @@ napi_value openInjector(napi_env env, napi_callback_info info) {
   Netlink netlink;
   if (!program.attachByFilter(netlink, index, Direction::ingress) && !program.attachByTcx(index, Direction::ingress))
     return integer(env, closeWith(tap, ENOTSUP));
-  // Too small for IPv6, so that the device gets no address.
+  // This MTU is too small for IPv6, so the device gets no link-local address.
   constexpr uint32_t mtu = 1000;
   Message up(RTM_NEWLINK, 0, ifinfomsg{AF_UNSPEC, 0, 0, static_cast<int>(index), IFF_UP, IFF_UP});
   const int error = netlink.send(up.add(IFLA_MTU, mtu));

@@ -20,7 +20,8 @@ union Address {
   sockaddr_in6 v6;
 };
 
-// The kernel doubles it. About 2,500 queries fit, which may have to wait for a router that restarts.
+// The receive buffer of a UDP socket. The kernel doubles the value, so about 2,500 DNS queries can wait for a router
+// that restarts.
 constexpr int queueBytes = 1 << 20;
 
 bool setOption(int socket, int level, int name, int value) { return setsockopt(socket, level, name, &value, sizeof value) == 0; }
@@ -32,7 +33,7 @@ int optionOf(int socket, int name) {
   return value;
 }
 
-// Its family is AF_UNSPEC if the text is not valid.
+// Parses an IPv4 or IPv6 address. The result's family is AF_UNSPEC if the text is not a valid address.
 Address addressOf(const std::string &text, int port) {
   Address address = {};
   address.v6 = {};
@@ -43,9 +44,9 @@ Address addressOf(const std::string &text, int port) {
   return address;
 }
 
-// openSocket(path of a network namespace, or "" for ours; whether it is TCP; address; port; mark; whether to share the port;
-// address to connect to, or ""; its port): a descriptor that does not block, or a negative errno. A TCP socket that does not
-// connect listens.
+// openSocket(path of a network namespace, or "" for ours; whether it is TCP; address; port; mark; whether to share the
+// port; address to connect to, or ""; its port): a descriptor that does not block, or a negative errno. A TCP socket
+// that does not connect listens.
 napi_value openSocket(napi_env env, napi_callback_info info) {
   const std::string netns = textArgument<0>(env, info);
   const bool isStream = flagArgument<1>(env, info);
@@ -56,11 +57,12 @@ napi_value openSocket(napi_env env, napi_callback_info info) {
     return opened < 0 ? -errno : opened;
   });
   if (descriptor < 0) return integer(env, descriptor);
-  // A container's loopback interface may still be down.
+  // In a container, allow binding to an address that is not configured yet: its loopback interface may still be down.
   setOption(descriptor, IPPROTO_IP, IP_FREEBIND, !netns.empty());
   setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, flagArgument<5>(env, info));
   if (!isStream) growBuffer(descriptor, false, queueBytes);
-  // Accepted connections inherit it. They are reset when the router ends, and only then does glibc repeat its query.
+  // Accepted connections inherit SO_LINGER with a timeout of 0, so they are reset when the router exits. glibc repeats
+  // its DNS query only after a reset.
   const linger atOnce = {1, 0};
   if (isStream && peer.any.sa_family == AF_UNSPEC) setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &atOnce, sizeof atOnce);
   const auto begin = [&] {
@@ -72,7 +74,8 @@ napi_value openSocket(napi_env env, napi_callback_info info) {
   return integer(env, isOpen ? descriptor : closeWith(descriptor, errno));
 }
 
-// openOnDevice(whether it is IPv6; interface index): a TCP socket that is not connected and does not block, or a negative errno.
+// openOnDevice(whether it is IPv6; interface index): a TCP socket that is not connected and does not block, or a
+// negative errno.
 napi_value openOnDevice(napi_env env, napi_callback_info info) {
   const int descriptor = socket(flagArgument<0>(env, info) ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (descriptor < 0) return integer(env, -errno);
@@ -93,7 +96,7 @@ napi_value sendEmpty(napi_env env, napi_callback_info info) {
   return nullptr;
 }
 
-// "DEVICE:INODE", or "".
+// Identifies a socket's network namespace as "DEVICE:INODE". Returns "" if that fails.
 std::string namespaceOf(int socket) {
   const int netns = ioctl(socket, SIOCGSKNS);
   if (netns < 0) return "";
@@ -104,7 +107,8 @@ std::string namespaceOf(int socket) {
 }
 
 std::string description(int socket) {
-  const int family = optionOf(socket, SO_DOMAIN), protocol = optionOf(socket, SO_PROTOCOL);
+  const int family = optionOf(socket, SO_DOMAIN);
+  const int protocol = optionOf(socket, SO_PROTOCOL);
   if (family == AF_NETLINK && protocol == NETLINK_NETFILTER) return namespaceOf(socket) + " nftables";
   const bool isListener = protocol == IPPROTO_TCP && optionOf(socket, SO_ACCEPTCONN) == 1;
   if ((family != AF_INET && family != AF_INET6) || (!isListener && protocol != IPPROTO_UDP)) return "";

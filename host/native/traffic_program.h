@@ -16,16 +16,25 @@ namespace weave {
 
 enum class Direction { ingress, egress };
 
-/** A loaded program. An interface keeps it until the interface is deleted. */
+/** A loaded BPF program for traffic control (tc). Once attached, it stays until the interface is deleted. */
 class TrafficProgram {
  public:
-  /** `descriptor` is negative if the kernel has refused the program. Then both ways to attach it fail. */
+  /**
+   * `descriptor` is negative if the kernel refused the program.
+   * `attachByTcx` and `attachByFilter` then return false.
+   */
   TrafficProgram(const char *name, int descriptor) : name_(name), program_(descriptor) {}
-  /** `attachByFilter` attaches `classic` if the kernel has refused the object. */
+  /**
+   * Takes the program `name` from `object`.
+   * If the kernel refused the object, `attachByFilter` falls back to `classic`.
+   */
   TrafficProgram(const char *name, const BpfObject &object, const std::vector<sock_filter> &classic = {})
       : name_(name), program_(object.descriptorOf(name)), classic_(classic) {}
 
-  /** Since Linux 6.6. It leaves the ingress queueing discipline to other programs, but deleting the interface takes longer. */
+  /**
+   * Attaches the program with tcx (since Linux 6.6), and returns whether that worked. tcx leaves the ingress qdisc free
+   * for other programs, but makes deleting the interface slower.
+   */
   bool attachByTcx(unsigned interface, Direction direction) const {
     constexpr uint32_t tcxIngress = 46, tcxEgress = 47;  // BPF_TCX_*, which the headers of Debian 12 lack.
     bpf_attr request = emptyBpfRequest();
@@ -35,7 +44,10 @@ class TrafficProgram {
     return program_ >= 0 && bpf(BPF_PROG_ATTACH, request) == 0;
   }
 
-  /** Replaces our earlier filter at this place, without a moment in which there is none. */
+  /**
+   * Attaches the program as a clsact filter, and atomically replaces weave's earlier filter.
+   * Returns false on failure.
+   */
   bool attachByFilter(Netlink &netlink, unsigned interface, Direction direction) const {
     if (program_ < 0 && classic_.empty()) return false;
     tcmsg body{};
@@ -58,16 +70,20 @@ class TrafficProgram {
     return netlink.send(filter) == 0;
   }
 
-  /** The interface may have no filter of ours. */
+  /** Removes weave's tc filter from an interface. It is not an error if there is none. */
   static void removeFilter(Netlink &netlink, unsigned interface, Direction direction) {
     Message filter(RTM_DELTFILTER, 0, filterAt(interface, direction));
     netlink.send(filter.add(TCA_KIND, std::string("bpf")));
   }
 
  private:
-  /** The handle differs from those of other programs' filters, which count from 1. */
+  /**
+   * Identifies weave's tc filter.
+   * Its handle differs from the handles of other programs' filters, which count from 1.
+   */
   static tcmsg filterAt(unsigned interface, Direction direction) {
-    constexpr uint32_t firstPriority = 1 << 16, handle = 6783;
+    constexpr uint32_t firstPriority = 1 << 16;
+    constexpr uint32_t handle = 6783;
     tcmsg body{};
     body.tcm_ifindex = static_cast<int>(interface);
     body.tcm_handle = handle;

@@ -25,22 +25,22 @@ const ifaddrmsgBytes = 8;
 
 export interface Address {
   readonly device: string;
-  /** With prefix length. */
+  /** The address with its prefix length, such as `10.32.0.5/12`. */
   readonly address: string;
-  /** Its scope is the link or the host, not global. */
+  /** The address has link scope or host scope, and not global scope. */
   readonly isLocal?: boolean;
-  /** IPv4 only. By default the device's name. */
+  /** The address's label (IPv4 only). Default: the device's name. */
   readonly label?: string | undefined;
 }
 
 interface ListedAddress extends Address, Listed {
-  /** Neither tentative, nor a duplicate, nor deprecated (RFC 4862). */
+  /** The address is usable: it is not tentative, a duplicate or deprecated (RFC 4862). */
   readonly isPreferred: boolean;
   /** An IPv6 privacy address, which the kernel replaces within a day (RFC 8981). */
   readonly isTemporary: boolean;
 }
 
-/** The addresses of one interface, or of all. None if there is no such interface. @throws HOST_NETLINK_REFUSED */
+/** Lists the addresses of one interface, or of all. Empty if `device` does not exist. @throws HOST_NETLINK_REFUSED */
 export async function listAddresses(device?: string, netns?: string): Promise<readonly ListedAddress[]> {
   const index = device === undefined ? 0 : (await indexesOf([device], netns))(device);
   const header = struct(ifaddrmsgBytes, [], { 4: index });
@@ -73,7 +73,11 @@ export async function ipv4Addresses(device: string, netns?: string): Promise<rea
   return (await listAddresses(device, netns)).flatMap(({ address }) => parseAddressWithPrefix(address) ?? []);
 }
 
-/** IPv4 subnets get their broadcast address. IPv6 addresses are usable at once. @throws HOST_NETLINK_REFUSED */
+/**
+ * Adds addresses to interfaces. An IPv4 address gets its subnet's broadcast address. An IPv6 address skips duplicate
+ * address detection, so it is usable at once.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export async function addAddresses(addresses: readonly Address[], netns?: string): Promise<void> {
   const indexOf = await indexesOf(
     addresses.map(({ device }) => device),

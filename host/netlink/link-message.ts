@@ -1,4 +1,4 @@
-/** The message in which the kernel describes a link: its constants, the question for it, and the fields that the router keeps. */
+/** The rtnetlink message that describes a link: its constants, the request for it, and the fields the router caches. */
 import type { Message, MessageWriter } from "./message.ts";
 import { attributesOf, type Request, struct } from "./rtnetlink.ts";
 
@@ -23,16 +23,19 @@ export const IFF = { UP: 1, BROADCAST: 2, RUNNING: 0x40, NOARP: 0x80 };
 export const ifinfomsgBytes = 16;
 const RTEXT_FILTER_SKIP_STATS = 8;
 
-/** The kernel announces each change of these fields. That is not true of others, such as the alias or the other end of a veth. */
+/**
+ * The fields of a link that can be cached, because the kernel sends a notification whenever one of them changes. It
+ * does not do so for other fields, such as the alias or a veth's peer.
+ */
 export interface LinkSummary {
   readonly index: number;
   readonly name: string;
   /** For example `bridge`, `veth` or `tun`; empty for hardware and loopback. */
   readonly kind: string;
   readonly isUp: boolean;
-  /** The kernel announces it up to a second late. */
+  /** IFF_RUNNING. The kernel announces a change of this flag up to a second late. */
   readonly hasCarrier: boolean;
-  /** The index of its bridge or bond, or 0. */
+  /** The index of the bridge or bond that the link belongs to, or 0. */
   readonly masterIndex: number;
 }
 
@@ -48,7 +51,7 @@ export function summaryOf(message: Message): LinkSummary {
   };
 }
 
-/** `selection` adds attributes that the links must have. */
+/** Builds an RTM_GETLINK request. `selection` adds attributes by which the kernel filters the links. */
 export function linkQuestion(selection?: (to: MessageWriter) => void): Request {
   return {
     what: "read the interfaces",

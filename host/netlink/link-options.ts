@@ -2,7 +2,7 @@
 import type { Attributes, MessageWriter } from "./message.ts";
 import { decodeIp, encodeIp, struct } from "./rtnetlink.ts";
 
-/** `boolopt` is struct br_boolopt_multi, of which we use only the first bit: BR_BOOLOPT_NO_LL_LEARN. */
+/** The encoding of an option. `boolopt` is struct br_boolopt_multi; weave uses only its BR_BOOLOPT_NO_LL_LEARN. */
 type Format = "u8" | "u32" | "be16" | "ip" | "boolopt";
 
 const formats = {
@@ -65,7 +65,7 @@ export function writeOptions(
   }
 }
 
-/** Options that the kernel does not report are absent. */
+/** Decodes the options of a kind of link. Options that the kernel does not report are absent from the result. */
 export function readOptions(from: Attributes | undefined, kind: string): Readonly<Record<string, number | string>> {
   const options: Record<string, number | string> = {};
   for (const [name, [type, format]] of formatsOf(kind)) {

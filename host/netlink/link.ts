@@ -1,4 +1,4 @@
-/** Network interfaces. They are never read through /sys, because that shows the namespace of the process that mounted it. */
+/** Reads and changes network interfaces by netlink. /sys is not used: it shows the namespace that it was mounted in. */
 import { ignoring } from "../../base/error.ts";
 import { loadAddon } from "../addon.ts";
 import { hostError } from "../error.ts";
@@ -37,26 +37,32 @@ const VETH_INFO_PEER = 1;
 const ARPHRD_ETHER = 1;
 const nameBytesMax = 15;
 
-/** Interface names as the kernel takes them and as our rules can quote them. */
+/** Matches the interface names that the kernel accepts and that are safe to quote in weave's rules. */
 export const interfaceNamePattern: RegExp = /^[A-Za-z0-9_.:-]{1,15}$/;
 
 export interface Link extends Omit<LinkSummary, "masterIndex"> {
   readonly isEthernet: boolean;
-  /** It leads to a LAN: it has broadcasts and resolves neighbours. PPP and a modem in raw-IP mode do not. */
+  /** The link leads to a LAN: it supports broadcast and ARP. That is false for PPP and for a modem in raw-IP mode. */
   readonly isBroadcast: boolean;
   readonly mac: string;
   readonly mtu: number;
   readonly gsoMaxSize: number;
   readonly alias: string | undefined;
-  /** The name of its bridge or bond. */
+  /** The name of the bridge or bond that the link belongs to. */
   readonly master: string | undefined;
-  /** The link that this one is built on. For a veth it is the other end. `netns`: a number for its namespace, if that is another one. */
+  /**
+   * The underlying link (IFLA_LINK), which for a veth is its peer. `netns` is the id of that link's network namespace,
+   * or undefined if both links are in the same namespace.
+   */
   readonly parent: { readonly index: number; readonly netns: number | undefined } | undefined;
   readonly options: LinkOptions;
   readonly port: PortOptions;
 }
 
-/** The kernel applies the settings of one request in an order of its own: `isUp` before `master`, and `port` before both. */
+/**
+ * Changes to a link. An absent field is left unchanged. Within one request the kernel applies `port` first, then
+ * `isUp`, then `master`.
+ */
 export interface LinkSettings {
   readonly isUp?: boolean;
   readonly hasArp?: boolean;
@@ -64,13 +70,13 @@ export interface LinkSettings {
   readonly mtu?: number;
   readonly gsoMaxSize?: number;
   readonly txQueueLength?: number;
-  /** Empty: none. */
+  /** The link's alias. An empty string removes the alias. */
   readonly alias?: string;
-  /** Empty: none. */
+  /** The name of the bridge to join. An empty string takes the link out of its bridge. */
   readonly master?: string;
   /** The kernel gives the link no IPv6 link-local address. */
   readonly withoutLinkLocal?: true;
-  /** Needed with `options`. */
+  /** The kind of link, such as `bridge` or `vxlan`. It is required if `options` is given. */
   readonly kind?: string;
   readonly options?: LinkOptions;
   readonly port?: PortOptions;
@@ -84,7 +90,11 @@ export async function getLink(name: string, netns?: string): Promise<Link | unde
   return message === undefined ? undefined : (await linksIn([message], netns))[0];
 }
 
-/** Like `getLink`. `called`: the kind in words, such as "a bridge". @throws HOST_INTERFACE_TAKEN if the link is of another kind */
+/**
+ * Returns the link with this name, or undefined, and checks its kind.
+ * @param called the kind in words for the error message, such as "a bridge"
+ * @throws HOST_INTERFACE_TAKEN if the link is of another kind
+ */
 export async function getLinkOfKind(
   name: string,
   kind: string,
@@ -101,20 +111,20 @@ export async function getLinkOfKind(
 export async function listLinks(kind?: string, netns?: string): Promise<readonly Link[]> {
   const ofKind = (to: MessageWriter) => kind && to.nest(IFLA.LINKINFO, () => to.text(IFLA_INFO.KIND, kind));
   const links = await linksIn(await dump(linkQuestion(ofKind), netns), netns);
-  // The kernel ignores a kind whose module is not loaded.
+  // Filter again, because the kernel ignores the filter if the kind's module is not loaded.
   return links.filter((link) => link.kind === (kind ?? link.kind));
 }
 
-/** The names of those links that exist. */
+/** Maps interface indexes to names. Indexes of links that do not exist are left out. */
 export async function namesOf(indexes: readonly number[], netns?: string): Promise<ReadonlyMap<number, string>> {
   const links = indexes.some((index) => index > 0) ? await linkSummaries(netns) : undefined;
   return new Map(indexes.flatMap((index) => links?.get(index) ?? []).map(({ index, name }) => [index, name]));
 }
 
-/** Stands for a link that does not exist, so that the kernel refuses each request for it with ENODEV. */
+/** The index used for a link that does not exist. The kernel refuses each request with this index with ENODEV. */
 const missingIndex = 0x7fff_ffff;
 
-/** Returns a function that gives the index for each of these names. */
+/** Looks up interface names, and returns a function from name to index. An unknown name gives `missingIndex`. */
 export async function indexesOf(
   names: readonly (string | undefined)[],
   netns?: string,
@@ -135,7 +145,7 @@ export async function addLink(
   const what = `create the interface ${name}`;
   if (settings.kind !== "tun")
     return send([{ ...change(name, settings, 0), what, flags: NLM_F_CREATE | NLM_F_EXCL }], netns);
-  // Netlink cannot create this kind.
+  // A TAP device cannot be created by netlink, only by an ioctl on /dev/net/tun.
   const result = loadAddon().createTap(netns ?? "", name);
   const { name: errno, text } = describeErrno(-result);
   if (result < 0) throw hostError("HOST_NETLINK_REFUSED", `cannot ${what}: ${text} (${errno})`, { errno });
@@ -147,7 +157,7 @@ export async function setLink(name: string, settings: LinkSettings, netns?: stri
   await send([change(name, settings, master ? (await indexesOf([master], netns))(master) : 0)], netns);
 }
 
-/** Only for a link that is down. @throws HOST_NETLINK_REFUSED, with ENODEV if there is no such interface */
+/** Renames a link, which must be down. @throws HOST_NETLINK_REFUSED, with ENODEV if there is no such interface */
 export async function renameLink(name: string, newName: string): Promise<void> {
   const header = struct(ifinfomsgBytes, [], { 4: (await getLink(name))?.index ?? missingIndex });
   await send([{ ...change(newName, {}, 0), what: `rename the interface ${name}`, header }]);
@@ -162,7 +172,7 @@ export async function emptyQueues(name: string, txQueueLength: number): Promise<
   await send([change(name, { txQueueLength: 0 }, 0), change(name, { txQueueLength }, 0)]);
 }
 
-/** False when the interface is gone already. @throws HOST_NETLINK_REFUSED */
+/** Deletes an interface. Returns false if it did not exist. @throws HOST_NETLINK_REFUSED */
 export async function deleteLink(name: string, netns?: string): Promise<boolean> {
   try {
     await send([{ ...change(name, {}, 0), what: `delete the interface ${name}`, type: RTM.DELLINK }], netns);
@@ -173,7 +183,7 @@ export async function deleteLink(name: string, netns?: string): Promise<boolean>
   }
 }
 
-/** An interface of another kind is not ours, and stays. @throws HOST_NETLINK_REFUSED */
+/** Deletes an interface only if it has this kind; otherwise it is another program's. @throws HOST_NETLINK_REFUSED */
 export async function deleteLinkOfKind(name: string, kind: string, netns?: string): Promise<void> {
   if ((await getLink(name, netns))?.kind === kind) await deleteLink(name, netns);
 }
@@ -207,7 +217,7 @@ function change(name: string, settings: LinkSettings, masterIndex: number): Requ
   };
 }
 
-/** An ifinfomsg, followed by the attribute IFLA_IFNAME. */
+/** Encodes the value of VETH_INFO_PEER: an empty ifinfomsg, followed by the attribute IFLA_IFNAME. */
 function linkNamed(name = ""): Uint8Array {
   const text = Buffer.from(`${name}\0`);
   return Buffer.concat([struct(ifinfomsgBytes + 4, [], { 16: (4 + text.length) | (IFLA.IFNAME << 16) }), text]);

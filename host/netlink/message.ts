@@ -1,10 +1,10 @@
 /**
- * Netlink messages and their attributes, written and read. Headers and the numbers of rtnetlink are in the byte order of the
- * machine, which is little-endian on all that we are built for. The numbers of nfnetlink are big-endian.
+ * Writes and reads netlink messages and their attributes. Headers and the numbers of rtnetlink are in host byte order,
+ * which is little-endian on all supported architectures. The numbers of nfnetlink are big-endian.
  */
 
 const nlmsghdrBytes = 16;
-/** nlmsghdr and nfgenmsg. */
+/** The size of the headers of an nfnetlink message: struct nlmsghdr and struct nfgenmsg. */
 export const headerBytes = 20;
 const nested = 0x8000;
 const typeMask = 0x3fff;
@@ -13,10 +13,14 @@ export class MessageWriter {
   #bytes = Buffer.alloc(4_096);
   #length = 0;
   #message = 0;
-  /** Messages so far. They are numbered from 1, and the kernel's answers carry these numbers. */
+  /** The number of messages so far. It is also the last message's sequence number, which the kernel's reply repeats. */
   #count = 0;
 
-  /** Begins a message; the attributes that follow belong to it. `flags`: NLM_F_*. `header` follows nlmsghdr. */
+  /**
+   * Begins a message. The attributes that are written next belong to it.
+   * @param flags NLM_F_* flags
+   * @param header the protocol's own header, which follows struct nlmsghdr
+   */
   beginWith(type: number, flags: number, header: ArrayLike<number>): void {
     this.#endMessage();
     const start = this.#take(nlmsghdrBytes + header.length);
@@ -27,12 +31,12 @@ export class MessageWriter {
     this.#bytes.set(header, start + nlmsghdrBytes);
   }
 
-  /** Begins a message of nfnetlink. `resource`: nfgenmsg's `res_id`. */
+  /** Begins an nfnetlink message. `resource` is the field `res_id` of struct nfgenmsg. */
   begin(type: number, flags: number, family: number, resource = 0): void {
     this.beginWith(type, flags, [family, 0, resource >> 8, resource & 0xff]);
   }
 
-  /** Adds to the flags of the message that was begun last. */
+  /** Sets additional NLM_F_* flags on the current message. */
   flag(flags: number): void {
     this.#bytes.writeUInt16LE(this.#bytes.readUInt16LE(this.#message + 6) | flags, this.#message + 6);
   }
@@ -62,20 +66,20 @@ export class MessageWriter {
     this.#bytes.writeUInt32BE(value >>> 0, start);
   }
 
-  /** In the machine's byte order. Writes nothing for undefined. */
+  /** Writes a 32-bit attribute in host byte order, or nothing if `value` is undefined. */
   hostU32(type: number, value: number | undefined): void {
     if (value === undefined) return;
     const start = this.#attribute(type, 4);
     this.#bytes.writeUInt32LE(value, start);
   }
 
-  /** Up to 2^53. */
+  /** Writes a big-endian 64-bit attribute. `value` must not exceed 2^53. */
   u64(type: number, value: number): void {
     const start = this.#attribute(type, 8);
     this.#bytes.writeBigUInt64BE(BigInt(value), start);
   }
 
-  /** `attributes` adds the nested attributes. */
+  /** Writes a nested attribute. The callback `attributes` writes its contents. */
   nest(type: number, attributes: () => void): void {
     const start = this.#attribute(type | nested, 0) - 4;
     attributes();
@@ -84,7 +88,7 @@ export class MessageWriter {
     this.#bytes.writeUInt16LE(length, start);
   }
 
-  /** All messages. */
+  /** Finishes the last message, and returns the bytes of all messages. */
   end(): Buffer {
     this.#endMessage();
     return this.#bytes.subarray(0, this.#length);
@@ -94,10 +98,10 @@ export class MessageWriter {
     if (this.#count > 0) this.#bytes.writeUInt32LE(this.#length - this.#message, this.#message);
   }
 
-  /** Returns where its value goes. */
+  /** Writes an attribute's header, and reserves `length` bytes for its value. Returns the offset of the value. */
   #attribute(type: number, length: number): number {
     const start = this.#take(4 + length);
-    // Byte by byte: there are a million of them in a large transaction, and `writeUInt16LE` checks each.
+    // Write single bytes for speed: a large transaction has a million attributes, and `writeUInt16LE` checks each call.
     this.#bytes[start] = 4 + length;
     this.#bytes[start + 1] = (4 + length) >> 8;
     this.#bytes[start + 2] = type;
@@ -105,7 +109,7 @@ export class MessageWriter {
     return start + 4;
   }
 
-  /** Room that begins and ends at a multiple of 4, all zeros. */
+  /** Reserves `length` zeroed bytes, padded to a multiple of 4, and returns their offset. */
   #take(length: number): number {
     const start = this.#length;
     this.#length += (length + 3) & ~3;
@@ -121,16 +125,16 @@ export class MessageWriter {
 export interface Message {
   readonly type: number;
   readonly flags: number;
-  /** The number of the request that it answers. */
+  /** The sequence number of the request that this message answers. */
   readonly sequence: number;
   readonly family: number;
   /** The bytes after the netlink header. */
   readonly body: Buffer;
-  /** Only for a message of nfnetlink. */
+  /** The attributes after struct nfgenmsg. Valid only for nfnetlink; for rtnetlink use `attributesOf`. */
   readonly attributes: Attributes;
 }
 
-/** Stops at a truncated message. */
+/** Iterates over the netlink messages in a buffer. It stops at a truncated message. */
 export function* messagesIn(bytes: Buffer): Generator<Message> {
   for (let at = 0; at + 16 <= bytes.length; ) {
     const length = bytes.readUInt32LE(at);
@@ -147,7 +151,7 @@ export function* messagesIn(bytes: Buffer): Generator<Message> {
   }
 }
 
-/** Attributes by type, read where they are: nothing is copied. Unknown ones are passed over. */
+/** A view of netlink attributes, which finds them by type without copying. Unknown attributes are skipped. */
 export class Attributes {
   readonly #bytes: Buffer;
   readonly #start: number;
@@ -171,7 +175,7 @@ export class Attributes {
     return this.#bytes.toString("utf8", at, end < 0 ? this.#endOf(at) : Math.min(end, this.#endOf(at)));
   }
 
-  /** A big-endian number of any width; exact up to 2^53. */
+  /** Reads an attribute as a big-endian number of any width. The result is exact up to 2^53. */
   number(type: number): number | undefined {
     const at = this.#find(type);
     if (at === undefined) return undefined;
@@ -180,12 +184,12 @@ export class Attributes {
     return value;
   }
 
-  /** In the machine's byte order. */
+  /** Reads a 32-bit attribute in host byte order. */
   hostU32(type: number): number | undefined {
     return this.bytes(type)?.readUInt32LE();
   }
 
-  /** The bytes themselves, for a value that is a struct. */
+  /** The raw bytes of this view, for an attribute whose value is a struct and not a list of attributes. */
   get whole(): Buffer {
     return this.#bytes.subarray(this.#start, this.#end);
   }
@@ -195,7 +199,7 @@ export class Attributes {
     return at === undefined ? undefined : new Attributes(this.#bytes, at, this.#endOf(at));
   }
 
-  /** Each of a list. */
+  /** Iterates over all attributes regardless of their type, for a nested list. Yields a view of each value. */
   *items(): Generator<Attributes> {
     for (let at = this.#start; at + 4 <= this.#end; at = this.#next(at)) {
       if (this.#bytes.readUInt16LE(at) < 4) return;
@@ -215,7 +219,7 @@ export class Attributes {
     return at + ((this.#bytes.readUInt16LE(at) + 3) & ~3);
   }
 
-  /** `at`: where the value begins. */
+  /** Returns the offset at which an attribute's value ends, given the offset `at` at which the value begins. */
   #endOf(at: number): number {
     return Math.min(at - 4 + this.#bytes.readUInt16LE(at - 4), this.#end);
   }

@@ -1,4 +1,4 @@
-/** The numbers by which our network namespace knows others, as `ip netns list-id` shows them. */
+/** The ids by which this network namespace refers to other namespaces, as `ip netns list-id` shows them. */
 import { open } from "node:fs/promises";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { attributesOf, get, struct } from "./rtnetlink.ts";
@@ -8,7 +8,11 @@ const NETNSA_NSID = 1;
 const NETNSA_FD = 3;
 const rtgenmsgBytes = 4;
 
-/** As in `Link.parent.netns`. Undefined: the namespace has ended. @throws HOST_NETLINK_REFUSED */
+/**
+ * Returns the id of the namespace at the path `netns`, as `Link.parent.netns` has it. Returns undefined if the
+ * namespace no longer exists.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export async function namespaceId(netns: string): Promise<number | undefined> {
   const opened = await open(netns).catch(() => ignoreError("namespace-may-have-ended"));
   if (opened === undefined) return undefined;

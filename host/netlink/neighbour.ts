@@ -1,4 +1,6 @@
-/** Neighbours (ip-neighbour(8)), and the forwarding and multicast databases of bridges and VXLAN devices (bridge(8)). */
+/**
+ * Neighbours (ip-neighbour(8)), and the forwarding and multicast databases of bridges and VXLAN devices (bridge(8)).
+ */
 import { indexesOf, namesOf } from "./link.ts";
 import type { MessageWriter } from "./message.ts";
 import {
@@ -24,17 +26,17 @@ const NUD = { INCOMPLETE: 1, REACHABLE: 2, NOARP: 0x40, PERMANENT: 0x80 };
 const MDBA_MDB = 1;
 const ndmsgBytes = 12;
 const brPortMsgBytes = 8;
-/** By EtherType. Other groups are MACs. */
+/** The size of a multicast group's address by EtherType: IPv4 (0x0800) and IPv6 (0x86dd). Other groups are MACs. */
 const groupBytes: Readonly<Record<number, number>> = { 2048: 4, 34525: 16 };
 
 const kinds = {
-  /** The MAC of the next hop `address`, which answers no ARP. */
+  /** A permanent neighbour entry: the MAC of the next hop `address`, which does not answer ARP. */
   neighbour: { state: NUD.PERMANENT, flags: 0 },
-  /** In a VXLAN device: the MAC is behind the underlay's `address`. */
+  /** An FDB entry of a VXLAN device: frames for the MAC are tunnelled to the underlay address `address`. */
   tunnel: { state: NUD.NOARP | NUD.PERMANENT, flags: NTF.SELF },
-  /** In a bridge: the MAC is behind the port, and no frame from another port moves it. */
+  /** A sticky FDB entry of a bridge: the MAC is behind the port, and no frame from another port moves the entry. */
   pinned: { state: NUD.NOARP | NUD.REACHABLE, flags: NTF.MASTER | NTF.STICKY },
-  /** In a bridge: the MAC is behind the port, and the entry does not age. */
+  /** An externally learned FDB entry of a bridge: the MAC is behind the port, and the entry does not age. */
   learned: { state: NUD.NOARP | NUD.PERMANENT, flags: NTF.MASTER | NTF.EXT_LEARNED },
 };
 
@@ -45,12 +47,16 @@ export interface MacEntry {
   readonly address?: string | undefined;
 }
 
-/** Skips the entries of devices that are gone, or are not in a bridge any more. @throws HOST_NETLINK_REFUSED */
+/** Adds or replaces entries. It skips devices that are gone or have left their bridge. @throws HOST_NETLINK_REFUSED */
 export function replaceMacEntries(entries: readonly MacEntry[], netns?: string): Promise<void> {
   return change(entries, { type: RTM.NEWNEIGH, flags: NLM_F_CREATE | NLM_F_REPLACE }, netns);
 }
 
-/** In a bridge it deletes the port's entry of either kind. No error if there is none. @throws HOST_NETLINK_REFUSED */
+/**
+ * Deletes entries. In a bridge, `pinned` and `learned` both delete whichever entry the port has for the MAC. A missing
+ * entry is not an error.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export function deleteMacEntries(entries: readonly MacEntry[], netns?: string): Promise<void> {
   return change(entries, { type: RTM.DELNEIGH }, netns);
 }
@@ -82,7 +88,7 @@ async function change(
   await send(requests, netns);
 }
 
-/** Makes the kernel forget the MACs of these addresses, and ask for them now. @throws HOST_NETLINK_REFUSED */
+/** Deletes the neighbour entries of these addresses, and resolves them again at once. @throws HOST_NETLINK_REFUSED */
 export async function resolveNeighbours(device: string, addresses: readonly string[]): Promise<void> {
   const index = (await indexesOf([device]))(device);
   const requests = addresses.map(encodeIp).flatMap(({ family, bytes }): readonly Request[] => {
@@ -100,7 +106,11 @@ export async function resolveNeighbours(device: string, addresses: readonly stri
   await send(requests);
 }
 
-/** Drops the packets that wait for the MAC of a neighbour on these devices. @throws HOST_NETLINK_REFUSED */
+/**
+ * Drops the packets that are queued for ARP or neighbour discovery on the devices that `isMeant` selects, by deleting
+ * the incomplete neighbour entries.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export async function dropWaitingPackets(isMeant: (deviceIndex: number) => boolean, netns?: string): Promise<void> {
   const all = await dump({ what: "list neighbours", type: RTM.GETNEIGH, header: struct(ndmsgBytes, []) }, netns);
   const waiting = all.filter(({ body }) => body.readUInt16LE(8) === NUD.INCOMPLETE && isMeant(body.readUInt32LE(4)));
@@ -113,13 +123,13 @@ export async function dropWaitingPackets(isMeant: (deviceIndex: number) => boole
 export interface ForwardingEntry {
   readonly mac: string;
   readonly device: string;
-  /** For an entry of a bridge. */
+  /** The name of the bridge, if the entry is in a bridge's forwarding database. */
   readonly bridge: string | undefined;
-  /** In the underlay, for an entry of a VXLAN device. */
+  /** The remote underlay address, if the entry belongs to a VXLAN device. */
   readonly address: string | undefined;
 }
 
-/** The entries of all devices. @throws HOST_NETLINK_REFUSED */
+/** Lists the forwarding databases (FDB) of all bridges and VXLAN devices. @throws HOST_NETLINK_REFUSED */
 export async function listForwardingEntries(netns?: string): Promise<readonly ForwardingEntry[]> {
   const header = struct(ndmsgBytes, [AF_BRIDGE]);
   const messages = await dump({ what: "list forwarding entries", type: RTM.GETNEIGH, header }, netns);
@@ -141,7 +151,7 @@ export async function listForwardingEntries(netns?: string): Promise<readonly Fo
 
 export interface GroupEntry {
   readonly bridge: string;
-  /** The bridge itself for a program of the host. */
+  /** The port behind which the listener is. If the listener is a program of the host, this is the bridge's name. */
   readonly port: string;
   readonly group: string;
 }
@@ -153,7 +163,7 @@ export async function listGroupEntries(netns?: string): Promise<readonly GroupEn
   const entries = messages.flatMap((message) =>
     [...(attributesOf(message, brPortMsgBytes).nested(MDBA_MDB)?.items() ?? [])]
       .flatMap((group) => [...group.items()])
-      // struct br_mdb_entry
+      // Each item is a struct br_mdb_entry: the port's index at offset 0, the group at 8, and its EtherType at 24.
       .map(({ whole }) => ({
         bridge: message.body.readUInt32LE(4),
         port: whole.readUInt32LE(0),

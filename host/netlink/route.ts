@@ -38,27 +38,33 @@ const RTN = { unicast: 1, local: 2, unreachable: 7, throw: 9 };
 const RT_SCOPE = { UNIVERSE: 0, LINK: 253, HOST: 254 };
 const RTPROT_KERNEL = 2;
 const RTNH_F_ONLINK = 4;
-/** Without it, the answer to a look-up in IPv4 always names the main table. */
+/**
+ * Makes an IPv4 route lookup report the table that matched.
+ * Without this flag the reply always names the main table.
+ */
 const RTM_F_LOOKUP_TABLE = 0x1000;
 const rtmsgBytes = 12;
 const rtnexthopBytes = 8;
 
 export const mainTable = 254;
 export const localTable = 255;
-/** Marks the routes that we add, on the host and in containers. Free in iproute2's list; the kernel gives it no meaning. */
+/**
+ * The routing protocol number of the routes that weave adds, on the host and in containers. It is unassigned in
+ * iproute2's list, and has no meaning to the kernel.
+ */
 export const ownProtocol = 87;
 
 export interface Route {
   readonly table: number;
-  /** With prefix length. */
+  /** The destination network with its prefix length, such as `10.32.0.0/13`. */
   readonly destination: string;
-  /** By default `unicast`. `throw` continues with the next routing rule. */
+  /** The route's type, by default `unicast`. With `throw`, the lookup continues at the next routing rule. */
   readonly type?: keyof typeof RTN | "other" | undefined;
   readonly device?: string | undefined;
   readonly gateway?: string | undefined;
   /** The gateway is on the device's link, although no route says so. */
   readonly isOnLink?: boolean | undefined;
-  /** The source address of the host's own packets. */
+  /** The preferred source address for packets that the host itself sends by this route. */
   readonly source?: string | undefined;
   readonly metric?: number | undefined;
   /** The host does not fragment its own packets up to this size, whatever path MTU it has learned. */
@@ -67,7 +73,7 @@ export interface Route {
 
 export interface ListedRoute extends Route, Listed {
   readonly protocol: number;
-  /** `device`, or those of all next hops. */
+  /** The route's device, or the devices of all next hops of a multipath route. */
   readonly devices: readonly string[];
 }
 
@@ -77,11 +83,14 @@ export interface RouteSelection {
   readonly protocol?: number;
   /** The index of an interface that the route uses. */
   readonly deviceIndex?: number;
-  /** The kernel cannot select by this, but the other routes are not decoded. */
+  /** Selects routes by prefix length. The kernel cannot filter by it, but skipping other routes saves decoding them. */
   readonly prefixLength?: number;
 }
 
-/** The kernel selects, so the routes of a full BGP table cost little unless they are asked for. @throws HOST_NETLINK_REFUSED */
+/**
+ * Lists the selected routes. The kernel filters them, so a full BGP table costs little unless it is selected.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export async function listRoutes(
   { family, table, protocol = 0, deviceIndex, prefixLength }: RouteSelection,
   netns?: string,
@@ -95,7 +104,7 @@ export async function listRoutes(
       to.hostU32(RTA.TABLE, table);
       to.hostU32(RTA.OIF, deviceIndex);
     },
-    // A table exists only after its first route.
+    // The kernel creates a table with its first route, so an unused table gives ENOENT.
     tolerated: ["ENOENT"],
   };
   // A kernel without IPv6 answers with the routes of all families.
@@ -110,7 +119,11 @@ export function routeTo(address: string, netns?: string): Promise<Route | undefi
   return routeOf({ to: address }, netns);
 }
 
-/** Like `routeTo`, for a packet with a source. With `inputDevice` the host forwards it. @throws HOST_NETLINK_REFUSED */
+/**
+ * Returns the route that a packet would take, or undefined if there is none. With `inputDevice`, the lookup is for a
+ * packet that arrives on that interface.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export async function routeOf(
   packet: { readonly to: string; readonly from?: string | undefined; readonly inputDevice?: string | undefined },
   netns?: string,
@@ -128,14 +141,15 @@ export async function routeOf(
       if (from !== undefined) to.bytes(RTA.SRC, encodeIp(from).bytes);
       if (inputDevice !== undefined) to.hostU32(RTA.IIF, indexOf(inputDevice));
     },
-    // No route; one of the types unreachable, prohibit and blackhole; no IPv6; a refused source; no such device.
+    // These errors all mean "no route": there is none; its type is unreachable, prohibit or blackhole; the kernel has
+    // no IPv6; the source address is refused; or the input device does not exist.
     tolerated: ["ENETUNREACH", "EHOSTUNREACH", "EACCES", "EINVAL", "ENOTSUP", "EXDEV", "ENODEV"],
   };
   const message = await get(question, netns);
   return message && (await routesIn([message], netns))[0];
 }
 
-/** Each replaces the route with the same table, destination and metric. @throws HOST_NETLINK_REFUSED */
+/** Adds routes. Each replaces a route with the same table, destination and metric. @throws HOST_NETLINK_REFUSED */
 export async function replaceRoutes(routes: readonly Route[], netns?: string): Promise<void> {
   const indexOf = await indexesOf(
     routes.map(({ device }) => device),
@@ -150,9 +164,11 @@ export async function replaceRoutes(routes: readonly Route[], netns?: string): P
 function replacement(route: Route, deviceIndex: number | undefined): Request {
   const { table, destination, type = "unicast", gateway, isOnLink, source, metric, lockedMtu } = route;
   const { family, bytes, length } = encodeIp(destination);
-  const isDirect = type === "unicast" && gateway === undefined;
-  const scope = type === "local" ? RT_SCOPE.HOST : isDirect ? RT_SCOPE.LINK : RT_SCOPE.UNIVERSE;
-  // systemd-networkd deletes all other routes without a device. Ours are in claimed tables, where they need no mark.
+  let scope = RT_SCOPE.UNIVERSE;
+  if (type === "local") scope = RT_SCOPE.HOST;
+  else if (type === "unicast" && gateway === undefined) scope = RT_SCOPE.LINK;
+  // Use the protocol `kernel` for routes without a device, because systemd-networkd deletes such routes if they have
+  // any other protocol. Weave has them only in its own tables, so it does not need `ownProtocol` to recognize them.
   const protocol = type === "unreachable" || type === "throw" ? RTPROT_KERNEL : ownProtocol;
   const start = [family, length, 0, 0, 0, protocol, scope, type === "other" ? 0 : RTN[type]];
   return {
@@ -188,7 +204,7 @@ async function routesIn(messages: readonly Message[], netns: string | undefined)
       type: (Object.keys(RTN) as (keyof typeof RTN)[]).find((name) => RTN[name] === type) ?? "other",
       device: names.get(attributes.hostU32(RTA.OIF) ?? 0),
       devices: deviceIndexesIn(message).flatMap((index) => names.get(index) ?? []),
-      // RTA_VIA is a gateway of the other family, after two bytes that name it.
+      // RTA_VIA holds a gateway of the other address family. Its first two bytes are the family's number.
       gateway: decodeIp(attributes.bytes(RTA.GATEWAY) ?? attributes.bytes(RTA.VIA)?.subarray(2)),
       isOnLink: (message.body.readUInt32LE(8) & RTNH_F_ONLINK) !== 0,
       source: decodeIp(attributes.bytes(RTA.PREFSRC)),

@@ -31,42 +31,45 @@ const OTHER = { OIFNAME: 17, UID_RANGE: 20, IP_PROTO: 22, SPORT_RANGE: 23, DPORT
 const FR_ACT_TO_TBL = 1;
 const FR_ACT_BLACKHOLE = 6;
 const FIB_RULE_INVERT = 2;
-/** systemd-networkd deletes the rules of every other protocol. */
+/**
+ * The `protocol` (origin) that weave gives its routing rules. systemd-networkd deletes other programs' rules unless
+ * they have this value.
+ */
 const RTPROT_KERNEL = 2;
 const fibRuleHdrBytes = 12;
 const noSuppression = 0xffff_ffff;
 
 export interface RoutingRule {
-  /** By default IPv4. */
+  /** The address family to which the rule applies. Default: IPv4. */
   readonly family?: IpFamily | undefined;
   readonly priority: number;
   readonly table: number;
-  /** With prefix length. */
+  /** The source network with its prefix length. `to` is the destination network, in the same form. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
-  /** The interface by which the packet came; `lo` for the host's own. */
+  /** The interface on which the packet arrived. `lo` selects the packets that the host itself sends. */
   readonly inputDevice?: string | undefined;
   /** Bits that the packet's mark must have. */
   readonly markBits?: number | undefined;
-  /** Bits that it must not have. A listed rule shows this and the next one as `isOther`. */
+  /** Bits that the packet's mark must not have. A listing reports this field and `sourcePorts` only as `isOther`. */
   readonly withoutMarkBits?: number | undefined;
-  /** The IP protocol's number, and the first and the last port. */
+  /** Selects packets by protocol and source port: the IP protocol's number, the first port, and the last port. */
   readonly sourcePorts?: readonly [number, number, number] | undefined;
   /** Routes with a prefix up to this length are ignored. */
   readonly suppressPrefixLength?: number | undefined;
-  /** Only in a listed rule: it has a selector or an action that these fields do not show. */
+  /** Set only by `listRoutingRules`: the rule has a selector or an action that the other fields cannot express. */
   readonly isOther?: boolean;
-  /** Only in a listed rule: it takes only packets with a mark, which `markBits` cannot show. */
+  /** Set only by `listRoutingRules`: the rule matches only marked packets, in a way that `markBits` cannot express. */
   readonly needsMark?: true;
-  /** Only in a listed rule: it takes the packets that its selectors do not match. */
+  /** Set only by `listRoutingRules`: the rule applies to the packets that its selectors do not match (`not`). */
   readonly isInverted?: true;
-  /** Only in a listed rule: its action is blackhole, unreachable or prohibit. */
+  /** Set only by `listRoutingRules`: the rule's action is blackhole, unreachable or prohibit. */
   readonly discards?: true;
 }
 
 /** @throws HOST_NETLINK_REFUSED */
 export async function listRoutingRules(netns?: string): Promise<readonly (RoutingRule & Listed)[]> {
-  // Without a family the kernel lists those that it supports, also multicast.
+  // Without a family in the request, the kernel lists the rules of all families that it supports, including multicast.
   const header = struct(fibRuleHdrBytes, []);
   const messages = await dump({ what: "list routing rules", type: RTM.GETRULE, header }, netns);
   return messages
@@ -78,7 +81,8 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
         length > 0 ? `${decodeIp(attributes.bytes(type))}/${length}` : undefined;
       const priority = attributes.hostU32(FRA.PRIORITY) ?? 0;
       const suppressed = attributes.hostU32(FRA.SUPPRESS_PREFIXLEN);
-      const [mark, mask] = [attributes.hostU32(FRA.FWMARK), attributes.hostU32(FRA.FWMASK)];
+      const mark = attributes.hostU32(FRA.FWMARK);
+      const mask = attributes.hostU32(FRA.FWMASK);
       return {
         family: family === AF_INET ? "IPv4" : "IPv6",
         priority,
@@ -102,10 +106,11 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
     });
 }
 
-/** The kernel adds a rule even if it has the same one. @throws HOST_NETLINK_REFUSED */
+/** Adds routing rules. The kernel adds a duplicate if an equal rule exists already. @throws HOST_NETLINK_REFUSED */
 export function addRoutingRules(rules: readonly RoutingRule[], netns?: string): Promise<void> {
   const requests = rules.map((rule): Request => {
-    const [from, target] = [rule.from, rule.to].map((text) => (text === undefined ? undefined : encodeIp(text)));
+    const from = rule.from === undefined ? undefined : encodeIp(rule.from);
+    const target = rule.to === undefined ? undefined : encodeIp(rule.to);
     const family = rule.family === "IPv6" ? AF_INET6 : AF_INET;
     return {
       what: `add the routing rule ${rule.priority}`,

@@ -1,6 +1,6 @@
 /**
- * Requests and questions of rtnetlink(7), which the files beside this one build for links, addresses, routes, routing rules and
- * neighbours. Their functions take the path of a network namespace last; by default they work in our own.
+ * Sends the rtnetlink(7) requests that the other files in this folder build for links, addresses, routes, routing rules
+ * and neighbours. The last parameter of their functions is the path of a network namespace, by default the process's.
  */
 import { WeaveError } from "../../base/error.ts";
 import { familyOf, ipBytes, ipFromBytes, ipOf, lengthOf, parseIpOrPrefix } from "../../base/ip.ts";
@@ -23,32 +23,32 @@ export const NLM_F_REPLACE = 0x100;
 export const NLM_F_EXCL = 0x200;
 export const NLM_F_CREATE = 0x400;
 const NLMSGERR_ATTR_MSG = 1;
-/** The errno and the header of the refused message. */
+/** The size of struct nlmsgerr: the errno, and the header of the refused message. */
 const nlmsgerrBytes = 20;
-/** The acknowledgements of so many requests fit into a socket's default buffer. */
+/** The most requests to send in one write, so that their acknowledgements fit into the default receive buffer. */
 export const requestsPerWrite = 64;
 
 export interface Request {
-  /** Completes "cannot ...". */
+  /** Describes the request for an error message, which begins with "cannot ". Example: "list routes". */
   readonly what: string;
-  /** RTM_* */
+  /** The message type, an RTM_* constant. */
   readonly type: number;
-  /** NLM_F_* */
+  /** Additional NLM_F_* flags. */
   readonly flags?: number;
   /** The struct that messages of this type begin with. */
   readonly header: Uint8Array;
   readonly attributes?: (to: MessageWriter) => void;
-  /** Names of errnos that are not a failure. */
+  /** The names of the errnos that do not count as a failure, such as "ENOENT". */
   readonly tolerated?: readonly string[];
 }
 
-/** Apart, so that no change waits for a long list. */
+/** Changes and dumps use separate sockets, so that a long dump cannot delay a change. */
 const changes = new NetlinkSocket(NETLINK_ROUTE);
 const questions = new NetlinkSocket(NETLINK_ROUTE);
 
 /**
- * Carries out all requests in order, also those after one that fails.
- * @throws HOST_NETLINK_REFUSED for the first that failed
+ * Sends the requests in order. A request that fails does not stop the later requests.
+ * @throws HOST_NETLINK_REFUSED for the first request that failed
  */
 export async function send(requests: readonly Request[], netns?: string): Promise<void> {
   let failure: Error | undefined;
@@ -60,12 +60,15 @@ export async function send(requests: readonly Request[], netns?: string): Promis
   if (failure !== undefined) throw failure;
 }
 
-/** All objects that the question selects. Empty after a tolerated errno. @throws HOST_NETLINK_REFUSED */
+/**
+ * Lists all objects that the request selects. Empty if it fails with a tolerated errno.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export function dump(question: Request, netns?: string): Promise<readonly Message[]> {
   return ask(question, NLM_F_DUMP, netns);
 }
 
-/** One object. Undefined after a tolerated errno. @throws HOST_NETLINK_REFUSED */
+/** Reads a single object. Undefined if the request fails with a tolerated errno. @throws HOST_NETLINK_REFUSED */
 export async function get(question: Request, netns?: string): Promise<Message | undefined> {
   return (await ask(question, NLM_F_ACK, netns))[0];
 }
@@ -102,7 +105,7 @@ export function errnoOf(error: unknown): string | undefined {
 
 /** An object as the kernel listed it. */
 export interface Listed {
-  /** Deletes exactly this object, whatever attributes it has. No error if it is gone. */
+  /** The request that deletes exactly this object, whatever its attributes. It succeeds if the object is gone. */
   readonly deletion: Request;
 }
 
@@ -114,7 +117,7 @@ export function deleteListed(objects: readonly Listed[], netns?: string): Promis
   );
 }
 
-/** Sends the object's own message back. Each RTM_DEL* is its RTM_NEW* plus one. */
+/** Builds the request that deletes a listed object: the object's own message, with type RTM_DEL* (RTM_NEW* + 1). */
 export function deletionOf({ type, body }: Message, what: string): Request {
   return {
     what: `delete ${what}`,
@@ -128,7 +131,10 @@ export function attributesOf({ body }: Message, headerBytes: number): Attributes
   return new Attributes(body, headerBytes, body.length);
 }
 
-/** A struct of `length` bytes that begins with single bytes, and has 32-bit numbers at the offsets of `words`. */
+/**
+ * Encodes a zero-filled C struct of `length` bytes. `bytes` are its first bytes, and `words` maps byte offsets to
+ * 32-bit values in host byte order.
+ */
 export function struct(length: number, bytes: readonly number[], words: Readonly<Record<number, number>> = {}): Buffer {
   const buffer = Buffer.alloc(length);
   buffer.set(bytes);
@@ -136,7 +142,7 @@ export function struct(length: number, bytes: readonly number[], words: Readonly
   return buffer;
 }
 
-/** An address of either family, with or without prefix length. @throws HOST_INVALID_ARGUMENT */
+/** Encodes an IPv4 or IPv6 address, with or without a prefix length, for netlink. @throws HOST_INVALID_ARGUMENT */
 export function encodeIp(text: string): { readonly family: number; readonly bytes: Buffer; readonly length: number } {
   const prefix = parseIpOrPrefix(text);
   if (prefix === undefined) throw hostError("HOST_INVALID_ARGUMENT", `${text} is not a valid address`, { text });

@@ -1,6 +1,7 @@
 /**
- * Sockets to the kernel's netlink interfaces (netlink(7)). In our own network namespace they stay open, because closing one waits until
- * the kernel has freed everything that was deleted. In other namespaces each exchange has a socket of its own.
+ * Sockets to the kernel's netlink interfaces (netlink(7)). In the process's own network namespace a socket stays open,
+ * because closing it blocks until the kernel has freed all deleted objects. In other namespaces each exchange opens a
+ * new socket.
  */
 import { getSystemErrorMap } from "node:util";
 import { loadAddon } from "../addon.ts";
@@ -23,16 +24,16 @@ const triesMax = 20;
 
 export interface Refusal {
   readonly errno: number;
-  /** The number of the refused message; 0 if the socket itself failed. */
+  /** The sequence number of the refused message, or 0 if the socket itself failed. */
   readonly sequence: number;
   readonly message?: Message;
 }
 
 export interface Answer {
-  /** Without acknowledgements. */
+  /** The reply's messages, without acknowledgements and errors. */
   readonly messages: readonly Message[];
   readonly refusals: readonly Refusal[];
-  /** The objects changed while the kernel listed them. */
+  /** The objects changed during the dump (NLM_F_DUMP_INTR), so the list may be inconsistent. */
   readonly isInterrupted?: boolean;
 }
 
@@ -42,14 +43,15 @@ export class NetlinkSocket {
   #descriptor = -1;
   readonly #serialize = oneAtATime();
 
-  /** `isUnwatched`: changes of nftables through this socket are not reported as those of another program. */
+  /** With `isUnwatched`, the kernel watch (kernel/watch.ts) ignores the nftables changes made through this socket. */
   constructor(protocol: number, isUnwatched = false) {
     this.#protocol = protocol;
     this.#isUnwatched = isUnwatched;
   }
 
   /**
-   * @param netns the path of a network namespace; by default our own
+   * Sends netlink messages, and returns the kernel's reply.
+   * @param netns the path of a network namespace; by default the process's own
    * @param wanted if given, the answer has only the messages that contain one of these byte strings
    * @throws HOST_NAMESPACE_INVALID
    */
@@ -68,7 +70,7 @@ export class NetlinkSocket {
     });
   }
 
-  /** Repeats the question until the list is consistent. The answer is EAGAIN if the objects change too often. */
+  /** Runs a dump, and repeats it until it is consistent. It gives up with EAGAIN if the objects keep changing. */
   async list(question: Buffer, netns?: string): Promise<Answer> {
     for (let tries = 0; tries < triesMax; tries++) {
       const answer = await this.exchange(question, netns);
@@ -90,7 +92,7 @@ export function answerOf(bytes: Buffer | number): Answer {
   };
 }
 
-/** For example `ENOENT` and `no such file or directory`. */
+/** Returns the name and the description of an errno, such as `ENOENT` and `no such file or directory`. */
 export function describeErrno(errno: number): { readonly name: string; readonly text: string } {
   const [name = String(errno), text = "unknown error"] = getSystemErrorMap().get(-errno) ?? [];
   return { name, text };

@@ -29,9 +29,9 @@ export const nfta = {
   verdict: { code: 1, chain: 2 },
 } as const;
 
-/** Messages of every kind name their table by this attribute: NFTA_TABLE_NAME, NFTA_CHAIN_TABLE and so on. */
+/** The attribute that names the table. It has this number in all messages: NFTA_TABLE_NAME, NFTA_CHAIN_TABLE, etc. */
 export const tableAttribute = 1;
-/** NFT_OBJECT_COUNTER */
+/** The object type of a named counter (NFT_OBJECT_COUNTER). */
 export const counterObject = 1;
-/** NFT_SET_ELEM_INTERVAL_END */
+/** The flag of a set element that marks the end of an interval (NFT_SET_ELEM_INTERVAL_END). */
 export const endOfInterval = 1;

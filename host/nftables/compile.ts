@@ -15,38 +15,39 @@ export type Family = "inet" | "ip" | "ip6" | "arp" | "bridge" | "netdev";
 
 export interface RuleContext {
   readonly family: Family;
-  /** Makes a set or map for this rule alone. */
+  /** Creates an anonymous set or map, which belongs to this rule alone. */
   readonly anonymous: (
     key: TypeName,
     data: TypeName | "verdict" | undefined,
     elements: readonly Element[],
   ) => { readonly set: string; readonly setId: number };
-  /** The full name of a chain, set or counter that the rule refers to. */
+  /** Returns the kernel's name for a chain, set or counter that the rule refers to, with its section's prefix. */
   readonly fullName: (name: string) => string;
-  /** The same for a counter of drops, which all rules of a table or a section share. */
+  /** Returns the kernel's name for a drop counter, which all rules of a table or a section share. */
   readonly dropCounterName: (name: string) => string;
 }
 
-/** The first register; verdicts have their own. */
+/** The first data register (NFT_REG_1). Register 0 holds the verdict. */
 const first = 1;
 const verdictRegister = 0;
-/** NFT_CMP_* */
+/** The kernel's numbers for comparison operators (NFT_CMP_*). */
 const comparisons: Readonly<Record<Operator, number>> = { "==": 0, "!=": 1, "<": 2, "<=": 3, ">": 4, ">=": 5 };
-/** NFT_DYNSET_OP_* */
+/** The kernel's numbers for the ways in which a rule can change a set (NFT_DYNSET_OP_*). */
 const changes = { add: 0, update: 1, delete: 2 } as const;
 const networks = { ip: "ipv4", ip6: "ipv6" } as const;
 const transports = { icmp: "ip", icmpv6: "ip6", igmp: "ip", tcp: undefined, udp: undefined } as const;
 const ethernet = 1;
-/** NF_NAT_RANGE_* */
+/** The NAT flags NF_NAT_RANGE_PROTO_SPECIFIED and NF_NAT_RANGE_PROTO_RANDOM_FULLY. */
 const portGiven = 2;
 const fullyRandom = 16;
-const [sourceNat, destinationNat] = [0, 1];
-/** NFPROTO_* */
+const sourceNat = 0;
+const destinationNat = 1;
+/** Returns NFPROTO_IPV6 or NFPROTO_IPV4 for an address type. */
 const natFamilyOf = (addressType: TypeName) => (addressType === "ipv6_addr" ? 10 : 2);
-/** NFT_SOCKET_CGROUPV2 */
+/** The key of the `socket` expression that loads the socket's cgroup id (NFT_SOCKET_CGROUPV2). */
 const socketCgroup = 3;
 const registerBytes = 16;
-/** NFT_PAYLOAD_L4CSUM_PSEUDOHDR: the kernel corrects the checksum of TCP or UDP. */
+/** Rewrites the port at `offset`. `csumFlags` (NFT_PAYLOAD_L4CSUM_PSEUDOHDR) makes the kernel update the checksum. */
 const portAt = (offset: number) =>
   ({ name: "payload", base: headers.transport, offset, len: 2, sreg: first, csumFlags: 1 }) as const;
 const assignments = {
@@ -79,7 +80,7 @@ class RuleCompiler {
   readonly #context: RuleContext;
   /** The header types that the rule has already checked for. */
   readonly #known = new Set<string>();
-  /** The interface name that the first register still holds. */
+  /** The selector (`iifname` or `oifname`) whose value is still in the first register, if any. */
   #loadedName: Selector | undefined;
 
   constructor(context: RuleContext) {
@@ -123,11 +124,11 @@ class RuleCompiler {
       this.#mask(labelBits([statement.connectionLabel]));
       this.#put({ name: "cmp", sreg: first, op: comparisons[statement.isSet ? "!=" : "=="], data: labelBits([]) });
     } else if ("change" in statement) {
-      const { key, data, each } = statement;
+      const { key, data, each: perElement } = statement;
       // Check the headers before loading anything, because the check uses a register.
-      for (const one of [key, ...(data === undefined ? [] : [data])]) this.#requireHeaders(one);
+      for (const selection of [key, ...(data === undefined ? [] : [data])]) this.#requireHeaders(selection);
       this.#select(key);
-      // Begins a register of its own.
+      // The data starts at the first 16-byte register after the key.
       const dataAt = Math.ceil(selectedBytes(key) / 16) * 16;
       if (data !== undefined) this.#select(data, dataAt);
       this.#put({
@@ -136,7 +137,7 @@ class RuleCompiler {
         op: changes[statement.change],
         sregKey: first,
         ...(data === undefined ? {} : { sregData: registerAt(dataAt) }),
-        ...(each === undefined ? {} : { expression: plain(each, fullName) }),
+        ...(perElement === undefined ? {} : { expression: plain(perElement, fullName) }),
       });
     } else if ("masquerade" in statement) {
       const { isRandom = false, port } = statement.masquerade;
@@ -165,9 +166,9 @@ class RuleCompiler {
         this.#put(plain({ counter: dropCounter(statement.reason) }, this.#context.dropCounterName));
       if (statement.refuse === "drop")
         this.#put({ name: "immediate", dreg: verdictRegister, data: { code: verdicts.drop } });
-      // NFT_REJECT_ICMPX_UNREACH, NFT_REJECT_ICMPX_PORT_UNREACH
+      // Reject with "port unreachable" in ICMP or ICMPv6 (NFT_REJECT_ICMPX_UNREACH, NFT_REJECT_ICMPX_PORT_UNREACH).
       else if (statement.refuse === "port unreachable") this.#put({ name: "reject", type: 2, code: 1 });
-      // NFT_REJECT_TCP_RST
+      // Reject with a TCP reset (NFT_REJECT_TCP_RST).
       else this.#put({ name: "reject", type: 1, code: 0 });
     } else this.#put(plain(statement, fullName));
   }
@@ -179,7 +180,8 @@ class RuleCompiler {
   }
 
   #match(selection: Selection, operator: Operator, operand: Operand): void {
-    // The kernel copies a name for each load, and early exits compare one name several times.
+    // Reuse an interface name that is still in the register. Each load copies the name, and a rule that ends a chain
+    // early may compare the same name several times.
     const type = selection === this.#loadedName ? "ifname" : this.#select(selection);
     if (selection === "iifname" || selection === "oifname") this.#loadedName = selection;
     if (typeof operand === "object" && ("set" in operand || (Array.isArray(operand) && !types[type].isMask))) {
@@ -194,7 +196,7 @@ class RuleCompiler {
       const bits = [operand].flat() as readonly Scalar[];
       const mask = bits
         .map((bit) => bytesOf(type, bit))
-        .reduce((all, one) => all.map((byte, at) => byte | (one[at] ?? 0)));
+        .reduce((all, bitBytes) => all.map((byte, at) => byte | (bitBytes[at] ?? 0)));
       this.#mask(mask);
       compare(operator === "==" ? "!=" : "==", new Uint8Array(mask.length));
       return;
@@ -231,7 +233,7 @@ class RuleCompiler {
     this.#put({ name: "bitwise", sreg: register, dreg: register, len, mask, xor: new Uint8Array(len) });
   }
 
-  /** A packet that gets past this comparison has such a header. */
+  /** Records the header that an equality match guarantees, so that later matches need no implicit check for it. */
   #learn(selection: Selection, value: Uint8Array): void {
     const isOneOf = (type: TypeName, name: string) => Buffer.compare(bytesOf(type, name), value) === 0;
     if (selection === "meta l4proto")
@@ -245,7 +247,7 @@ class RuleCompiler {
     }
   }
 
-  /** Makes sure that the packet has this header. */
+  /** Adds the matches which ensure that the packet has this header, unless the rule has checked that already. */
   #require(header: Header): void {
     if (this.#known.has(header)) return;
     this.#known.add(header);
@@ -267,7 +269,10 @@ class RuleCompiler {
     for (const { of } of partsOf(selection)) if (of !== undefined) this.#require(of);
   }
 
-  /** Loads the selection into registers from byte `start`. Returns its type, or that of a concatenation's first part. */
+  /**
+   * Loads the selection into registers from byte `start`.
+   * Returns its type, or that of a concatenation's first part.
+   */
   #select(selection: Selection, start = 0): TypeName {
     if (typeof selection === "object" && "sequence" in selection) {
       this.#put({ name: "numgen", dreg: first, modulus: selection.sequence, type: 0, offset: 0 });
@@ -284,7 +289,7 @@ class RuleCompiler {
     return (parts[0] as Selected).type;
   }
 
-  /** Into the first register. */
+  /** Loads a constant, a packet field, or the result of a map lookup into the first register. */
   #load(type: TypeName, source: Source): void {
     if (typeof source !== "object") {
       this.#put({ name: "immediate", dreg: first, data: bytesOf(type, source) });
@@ -305,7 +310,7 @@ class RuleCompiler {
   }
 }
 
-/** Statements that need no register. */
+/** Compiles a statement that needs no register: a counter, a limit, `notrack`, or an iptables match. */
 export function plain(statement: Statement, fullName: (name: string) => string): Expression {
   if ("counter" in statement)
     return statement.counter === ""
@@ -320,18 +325,18 @@ export function plain(statement: Statement, fullName: (name: string) => string):
   throw new TypeError(`an element cannot have ${JSON.stringify(statement)}`);
 }
 
-/** Empty for a selection that reads nothing from the packet. */
+/** Returns the packet fields of a selection. Empty for `sequence`, which reads nothing from the packet. */
 function partsOf(selection: Selection): readonly Selected[] {
   if (typeof selection === "object" && "sequence" in selection) return [];
   return ([selection].flat() as readonly Selector[]).map((name) => selectors[name]);
 }
 
-/** The size of a selection in registers, with padding. */
+/** Returns the number of register bytes that a selection occupies, including padding. */
 function selectedBytes(selection: Selection): number {
   return partsOf(selection).reduce((sum, { type }) => sum + paddedBytes(type), 0);
 }
 
-/** The register at a byte offset: one of 16 bytes if the offset is aligned, else one of 4. */
+/** Returns the number of the register at a byte offset: a 16-byte register if aligned, or else a 4-byte register. */
 function registerAt(byte: number): number {
   return byte % 16 === 0 ? first + byte / 16 : 8 + byte / 4;
 }

@@ -1,15 +1,15 @@
 /**
- * The kernel's expressions (linux/netfilter/nf_tables.h) as values, in both directions. A rule is a list of them: each loads
- * something into a register, or tests a register. Names and attributes are the kernel's: NFTA_CMP_SREG is `sreg` of `cmp`.
+ * Encodes and decodes the kernel's nftables expressions (linux/netfilter/nf_tables.h). A rule is a list of expressions,
+ * which load values into registers or test them. The names are the kernel's: NFTA_CMP_SREG is `sreg` of `cmp`.
  */
 
 import type { Attributes, MessageWriter } from "../netlink/message.ts";
 import { nfta } from "./attributes.ts";
 
 export interface Verdict {
-  /** NF_* and NFT_*: see `verdicts`. */
+  /** The verdict's number (NF_* or NFT_*), one of the values in `verdicts`. */
   readonly code: number;
-  /** Where `jump` and `goto` lead. */
+  /** The target chain of `jump` and `goto`. */
   readonly chain?: string;
 }
 
@@ -38,7 +38,7 @@ interface Kinds {
   readonly expression: Expression;
 }
 
-/** Each attribute's number and kind. */
+/** For each expression, the netlink type number and the encoding of each of its attributes. */
 const formats = {
   bitwise: {
     sreg: [1, "u32"],
@@ -68,7 +68,7 @@ const formats = {
   limit: { rate: [1, "u64"], unit: [2, "u64"], burst: [3, "u32"], type: [4, "u32"], flags: [5, "u32"] },
   lookup: { set: [1, "text"], sreg: [2, "u32"], dreg: [3, "u32"], setId: [4, "u32"], flags: [5, "u32"] },
   masq: { flags: [1, "u32"], protoMin: [2, "u32"], protoMax: [3, "u32"] },
-  /** An extension of iptables; `info` is its structure. */
+  /** A match extension of iptables (xtables). `info` holds the extension's C struct. */
   match: { extension: [1, "text"], revision: [2, "u32"], info: [3, "bytes"] },
   meta: { dreg: [1, "u32"], key: [2, "u32"], sreg: [3, "u32"] },
   nat: { type: [1, "u32"], family: [2, "u32"], addrMin: [3, "u32"], addrMax: [4, "u32"], protoMin: [5, "u32"] },
@@ -87,7 +87,7 @@ const formats = {
   reject: { type: [1, "u32"], code: [2, "u8"] },
   rt: { dreg: [1, "u32"], key: [2, "u32"] },
   socket: { key: [1, "u32"], dreg: [2, "u32"], level: [3, "u32"] },
-  /** A target of iptables. */
+  /** A target extension of iptables (xtables). */
   target: { extension: [1, "text"] },
 } as const;
 
@@ -98,7 +98,7 @@ type Known = {
     readonly [Attribute in keyof Formats[Name]]?: ValueOf<Formats[Name][Attribute]>;
   };
 }[keyof Formats];
-/** `other`: one that this module does not know; `kernel` is its name. */
+/** An nftables expression. An expression that `formats` lacks has the name `other`, and its real name in `kernel`. */
 export type Expression = Known | { readonly name: "other"; readonly kernel: string };
 
 type Format = readonly [number, keyof Kinds];

@@ -1,6 +1,6 @@
 /** Changes and lists in a real kernel, beside tables that other programs made. */
 import { expect, test } from "vitest";
-import { physdevRule } from "../bridged-frames.ts";
+import { physdevRule } from "../devices/bridged-frames.ts";
 import { run } from "../run.ts";
 import { scratchNamespace } from "../testing/scratch-namespace.ts";
 import { check, commit } from "./kernel.ts";

@@ -1,4 +1,4 @@
-/** The kernel's nf_tables by netlink: transactions, and questions whose answers are lists. */
+/** Talks to the kernel's nf_tables by netlink: commits and checks transactions, and sends queries. */
 import { close } from "node:fs";
 import { loadAddon } from "../addon.ts";
 import { hostError } from "../error.ts";
@@ -14,32 +14,33 @@ import {
   NLM_F_DUMP,
   NLM_F_REQUEST,
 } from "../netlink/socket.ts";
-import { isInUserNamespace } from "../user-namespace.ts";
+import { isInUserNamespace } from "../system/user-namespace.ts";
 import { subsystem, type Transaction } from "./transaction.ts";
 
 const notFound = 2;
-/** EMSGSIZE */
+/** The errno EMSGSIZE. */
 const tooLong = 90;
 const notSupported = 95;
-/** ENOENT, EOPNOTSUPP and EAFNOSUPPORT: the answers of a kernel that lacks an option. */
+/** ENOENT, EOPNOTSUPP and EAFNOSUPPORT: the errors of a kernel that lacks a configuration option. */
 const unsupported = [notFound, notSupported, 97];
 
-/** Apart, so that no change waits for a long list. */
+/** Commits and dumps use separate sockets, so that a long dump cannot delay a commit. */
 const changes = new NetlinkSocket(NETLINK_NETFILTER, true);
 const questions = new NetlinkSocket(NETLINK_NETFILTER);
 
 /**
- * Returns when it is in force.
- * @throws HOST_NFTABLES_REFUSED: then nothing has changed
+ * Commits a transaction, and resolves when its changes are in force.
+ * @throws HOST_NFTABLES_REFUSED, in which case nothing has changed
  */
 export async function commit(transaction: Transaction, netns?: string): Promise<void> {
-  // The kernel answers only messages that change something.
+  // Do not send an empty transaction: the kernel would never acknowledge it.
   if (transaction.changes.length === 0) return;
   assertAccepted(transaction, await changes.exchange(transaction.end(), netns));
 }
 
 /**
- * Commits a transaction that creates an owned table. The table lasts until the returned function is called, or this process ends.
+ * Commits a transaction that creates a table owned by a netlink socket (NFT_TABLE_F_OWNER). The table lasts until the
+ * returned function is called, or this process ends.
  * @throws HOST_NFTABLES_REFUSED
  */
 export async function commitOwned(transaction: Transaction, netns: string): Promise<() => void> {
@@ -52,21 +53,25 @@ export async function commitOwned(transaction: Transaction, netns: string): Prom
   return release;
 }
 
-/** A socket for `commitBy`. The tables that it owns last until all copies of the descriptor are closed. @throws HOST_NFTABLES_REFUSED */
+/**
+ * Opens a netlink socket for `commitBy`, which can own nftables tables. The kernel deletes those tables when all copies
+ * of the returned descriptor are closed.
+ * @throws HOST_NFTABLES_REFUSED
+ */
 export function openOwner(netns: string): number {
   const descriptor = loadAddon().openNetlink(netns, NETLINK_NETFILTER, false);
   if (descriptor < 0) throw refusal(-descriptor, `cannot enter ${netns}`);
   return descriptor;
 }
 
-/** One call at a time for each owner. @throws HOST_NFTABLES_REFUSED */
+/** Commits through a socket from `openOwner`. Calls on one socket must not overlap. @throws HOST_NFTABLES_REFUSED */
 export async function commitBy(owner: number, transaction: Transaction): Promise<void> {
   assertAccepted(transaction, answerOf(await loadAddon().askNetlink(owner, transaction.end(), false)));
 }
 
 /**
- * Asks whether the kernel would accept it. The kernel loads the modules that it needs, and changes no rule: it does not carry out a
- * transaction without its end.
+ * Checks whether the kernel would accept a transaction. The batch is sent without its end message, so the kernel
+ * validates it and loads the modules that it needs, but changes no rule.
  * @throws HOST_NFTABLES_REFUSED
  */
 export async function check(transaction: Transaction, netns?: string): Promise<void> {
@@ -80,7 +85,7 @@ function assertAccepted(transaction: Transaction, { refusals: [first] }: Answer)
   const isWrongHook = ofMessage.length === 0 && errno === notSupported && transaction.checksReversePath;
   const ids = isWrongHook ? (["reversePath"] as const) : ofMessage;
   const options = ids.map((id) => optionText(kernelOptions[id]));
-  // The outer machine's limit for socket buffers is also the limit for a transaction.
+  // In a user namespace, the outer machine's limit for socket buffers also limits the size of a transaction.
   if (errno === tooLong && isInUserNamespace)
     throw refusal(
       errno,
@@ -97,9 +102,9 @@ function assertAccepted(transaction: Transaction, { refusals: [first] }: Answer)
 
 /** A request for a listing. `attributes` selects the table, chain or set. */
 export interface Question {
-  /** NFT_MSG_GET* */
+  /** The message type, an NFT_MSG_GET* constant. */
   readonly type: number;
-  /** NFPROTO_*; 0 for all. */
+  /** The table family as an NFPROTO_* number, or 0 for all families. */
   readonly family: number;
   readonly attributes?: (to: MessageWriter) => void;
   /** Requests one object instead of a list. */
@@ -107,7 +112,8 @@ export interface Question {
 }
 
 /**
- * Undefined: there is no such table, chain or set, or the kernel does not know the family.
+ * Sends a query, and returns the reply's messages. Returns undefined if there is no such table, chain or set, or if the
+ * kernel does not support the family.
  * @throws HOST_NFTABLES_REFUSED
  */
 export async function listed(question: Question, netns?: string): Promise<readonly Message[] | undefined> {
@@ -124,9 +130,10 @@ export async function listed(question: Question, netns?: string): Promise<readon
   throw refusal(first.errno, "cannot list nftables");
 }
 
-/** The number of the present rules, which each transaction of any program raises. @throws HOST_NFTABLES_REFUSED */
+/** Returns the ruleset's generation id, which every commit by any program increments. @throws HOST_NFTABLES_REFUSED */
 export async function generation(): Promise<number | undefined> {
-  const [getGeneration, id] = [16, 1];
+  const getGeneration = 16; // NFT_MSG_GETGEN
+  const id = 1; // NFTA_GEN_ID
   return (await listed({ type: getGeneration, family: 0, isOne: true }))?.[0]?.attributes.number(id);
 }
 
@@ -135,7 +142,10 @@ function refusal(errno: number, what: string, remedy = ""): Error {
   return hostError("HOST_NFTABLES_REFUSED", `${what}: ${text} (${name})${remedy}`, { errno: name });
 }
 
-/** Resolves when all packets that were being evaluated have left the rules; at once if the kernel cannot wait (`nohz_full`). */
+/**
+ * Resolves when every packet that was passing through the rules at the time of the call has left them. Resolves at once
+ * on a kernel that does not support this wait (`nohz_full`).
+ */
 export async function packetsGone(): Promise<void> {
   await loadAddon().packetsGone();
 }

@@ -1,6 +1,6 @@
 /**
- * Lists the contents of nftables, including other programs' tables. Unknown parts of those are skipped. All functions
- * throw HOST_NFTABLES_REFUSED if the kernel does not answer.
+ * Lists the contents of nftables, including other programs' tables. Parts of those tables that this module cannot
+ * decode are skipped. All functions throw HOST_NFTABLES_REFUSED if the kernel does not answer.
  */
 
 import type { Attributes, Message } from "../netlink/message.ts";
@@ -13,11 +13,11 @@ import { bitsOfType, families, fullNameIn, setFlags, splitFullName, type Table, 
 import { type Scalar, scalarOf, scalarsOf, type TypeName, types } from "./types.ts";
 import { neighbourOf } from "./values.ts";
 
-/** NFT_MSG_GET* */
+/** The message types of the queries (NFT_MSG_GET*). */
 const get = { table: 1, chain: 4, rule: 7, set: 10, element: 13, object: 19 } as const;
 const familyNames = new Map<number, Family>(Object.entries(families).map(([name, number]) => [number, name as Family]));
 
-/** If several types have the same number, the first one wins. */
+/** Maps nft's type numbers to type names. If several types share a number, the first in `types` is used. */
 const namesByNumber = new Map(
   Object.entries(types)
     .toReversed()
@@ -32,10 +32,10 @@ export interface Counts {
 export interface ListedChain {
   readonly table: Table;
   readonly name: string;
-  /** Only for a base chain. */
+  /** The chain's hook and policy. Absent for a regular chain. */
   readonly base?: {
     readonly type: string;
-    /** NF_INET_* */
+    /** The hook's number (NF_INET_*). */
     readonly hook: number;
     readonly priority: number;
     readonly drops: boolean;
@@ -53,24 +53,27 @@ export interface ListedSet {
   readonly name: string;
   readonly key: readonly TypeName[];
   readonly isInterval: boolean;
-  /** Only for a verdict map. */
+  /** Present only if the set is a verdict map. */
   readonly data?: "verdict";
 }
 
 export interface ListedElement {
-  /** One value for each part of the key. In a set of intervals: the first value, or with `isEnd` the one after the last. */
+  /**
+   * One value for each part of the key. In an interval set it is the interval's first value or, with `isEnd`, the value
+   * after its last.
+   */
   readonly key: readonly Scalar[];
-  /** The same as a register holds it. */
+  /** The key in its raw form, as a register holds it. */
   readonly bytes: Buffer;
   readonly isEnd: boolean;
-  /** Several: a concatenation. */
+  /** The element's value in a map. An array holds the parts of a concatenation. */
   readonly data?: Scalar | readonly Scalar[] | Data;
   readonly counts?: Counts;
   /** The time until the element expires. */
   readonly remainingMs?: number;
 }
 
-/** For a section, ask for one of its chains instead. */
+/** Whether a table exists. It ignores `table.section`; to test for a section, use `hasChain` with one of its chains. */
 export async function hasTable(table: Table, netns?: string): Promise<boolean> {
   const question = { type: get.table, family: families[table.family], isOne: true };
   return (await listed({ ...question, attributes: (to) => to.text(tableAttribute, table.name) }, netns)) !== undefined;
@@ -136,7 +139,7 @@ export async function listSets(table: Table, netns?: string): Promise<readonly L
   });
 }
 
-/** The counters of all tables, or of one. */
+/** Lists the named counters of all tables, or of the table `where`. */
 export async function listAllCounters(
   where?: Table,
   netns?: string,
@@ -151,7 +154,10 @@ export async function listAllCounters(
     }));
 }
 
-/** By name. Undefined: there is no such table, or the section has no counter. */
+/**
+ * Returns the counters of a table, or of one section (an owner's part of a shared table), by name. Undefined if the
+ * table is missing or the section has no counters.
+ */
 export async function listCounters(table: Table, netns?: string): Promise<ReadonlyMap<string, Counts> | undefined> {
   const all = await listAllCounters(table, netns);
   if (table.section !== undefined) {
@@ -159,12 +165,12 @@ export async function listCounters(table: Table, netns?: string): Promise<Readon
     const counts = own.map(({ name, packets, bytes }) => [splitFullName(name).name, { packets, bytes }] as const);
     return own.length === 0 ? undefined : new Map(counts);
   }
-  // The kernel lists nothing of a table that is not there.
+  // The kernel returns an empty list for a missing table too, so check whether the table exists.
   if (all.length === 0 && !(await hasTable(table, netns))) return undefined;
   return new Map(all.map(({ name, packets, bytes }) => [name, { packets, bytes }]));
 }
 
-/** Undefined: there is no such table or set. */
+/** Lists the elements of a set or map. Returns undefined if there is no such table or set. */
 export async function listElements(
   table: Table,
   { name, key, data }: Pick<NamedSet, "name" | "key" | "data">,
@@ -179,20 +185,25 @@ export async function listElements(
   return elements?.map((element) => elementIn(element, keys, data));
 }
 
-/** The elements of a set of intervals, each as one, in ascending order. Undefined: there is no such table or set. */
+/**
+ * Lists an interval set in ascending order, and joins the kernel's start and end elements into intervals. Returns
+ * undefined if there is no such table or set.
+ */
 export async function listIntervals(
   table: Table,
   set: Pick<NamedSet, "name" | "data"> & { readonly key: TypeName },
   netns?: string,
 ): Promise<readonly (Interval & Pick<ListedElement, "data">)[] | undefined> {
   const edges = await listElements(table, set, netns);
-  // One interval may begin where another ends.
-  const inOrder = edges?.toSorted((a, b) => Buffer.compare(a.bytes, b.bytes) || Number(b.isEnd) - Number(a.isEnd));
+  // One interval may begin where another ends, so an end sorts before a start with the same value.
+  const rankOf = ({ isEnd }: ListedElement) => (isEnd ? 0 : 1);
+  const inOrder = edges?.toSorted((a, b) => Buffer.compare(a.bytes, b.bytes) || rankOf(a) - rankOf(b));
   return inOrder?.flatMap(({ bytes, isEnd, data }, at) => {
     if (isEnd) return [];
     const next = inOrder[at + 1];
     const last = next === undefined ? Buffer.alloc(bytes.length, 255) : neighbourOf(next.bytes, -1);
-    const [from, to] = [scalarOf(set.key, bytes), scalarOf(set.key, Buffer.from(last ?? bytes))];
+    const from = scalarOf(set.key, bytes);
+    const to = scalarOf(set.key, Buffer.from(last ?? bytes));
     return [{ from, to, ...(data === undefined ? {} : { data }) }];
   });
 }
@@ -212,7 +223,7 @@ function elementIn(element: Attributes, keys: readonly TypeName[], type: NamedSe
   };
 }
 
-/** In a concatenation the last type has the lowest bits. */
+/** Decodes a set's key type number. A concatenation packs 6 bits for each part, with the last part in the lowest. */
 function keyOf(type: number): readonly TypeName[] {
   const names: TypeName[] = [];
   for (let left = type; left > 0; left = Math.floor(left / 2 ** bitsOfType)) {

@@ -1,5 +1,5 @@
 /**
- * Rules as values, in nft's own terms (nft(8)). All of it is plain data, so two rules are the same when their JSON is:
+ * nftables rules as plain data, in the terms of nft(8). Two rules are equal if their JSON is equal. An example:
  *
  *     [match("iifname", "==", "eth0"), match(["iifname", "ether saddr"], "!=", set("macs")), drop("spoofed")]
  */
@@ -11,23 +11,29 @@ import type { Scalar, TypeName } from "./types.ts";
 
 export type Rule = readonly Statement[];
 
-/** One selector, or several for a concatenation. `sequence`: a counter of packets from 0, modulo this number. */
+/**
+ * What a statement reads: one packet field, or a concatenation of fields. `{ sequence: n }` instead numbers the packets
+ * from 0, modulo n (`numgen inc`).
+ */
 export type Selection = Selector | readonly Selector[] | { readonly sequence: number };
 
-/** Both ends belong to it. */
+/** A range of values that includes both `from` and `to`. */
 export interface Interval {
   readonly from: Scalar;
   readonly to: Scalar;
 }
 
-/** A prefix such as `10.0.0.0/8` is an interval, too. */
+/** A single value or an interval. A string in prefix notation, such as `10.0.0.0/8`, is an interval too. */
 export type Value = Scalar | Interval;
 
 export interface SetReference {
   readonly set: string;
 }
 
-/** A list is a set without a name; for a type that is a mask (`ct state`) it is any of these bits. */
+/**
+ * The right side of a match.
+ * A list is an anonymous set; for a bit mask such as `ct state` it means any of the bits.
+ */
 export type Operand = Value | readonly Value[] | SetReference;
 export type Operator = "==" | "!=" | "<" | "<=" | ">" | ">=";
 
@@ -74,7 +80,7 @@ export type Statement =
   | { readonly decide: Selection; readonly map: SetReference | readonly Element[] }
   | { readonly transportAt: number; readonly bytes: readonly number[] }
   | { readonly cgroup: number; readonly level: number }
-  /** A match of iptables; `info` is its structure. */
+  /** A match extension of iptables (xtables). `info` holds the extension's C struct. */
   | { readonly extension: string; readonly info: Uint8Array }
   | { readonly counter: string }
   | { readonly limitPerSecond: Limit }
@@ -87,8 +93,9 @@ export type Statement =
       readonly change: "add" | "update" | "delete";
       readonly set: string;
       readonly key: Selection;
-      /** In a map. */
+      /** The value to store with the key, if the set is a map. */
       readonly data?: Selection;
+      /** A counter or a limit, of which each element gets its own instance. */
       readonly each?: Statement;
     }
   | { readonly masquerade: { readonly isRandom?: boolean; readonly port?: Source } }
@@ -101,39 +108,42 @@ export type Statement =
 /** A set or a map that has a name. */
 export interface NamedSet {
   readonly name: string;
-  /** Several: a concatenation. */
+  /** The type of the key. An array means a concatenation of these types. */
   readonly key: TypeName | readonly TypeName[];
-  /** Only for a map. */
+  /** The type of the values. It makes the set a map. */
   readonly data?: TypeName | readonly TypeName[] | "verdict";
-  /** `dynamic`: packets change it. `timeout`: elements may end by themselves. */
+  /** The set's flags. With `dynamic`, rules may add and remove elements. With `timeout`, elements can expire. */
   readonly flags?: readonly ("interval" | "timeout" | "dynamic")[];
-  /** Elements at most. */
+  /** The maximum number of elements. */
   readonly size?: number;
-  /** The default for elements without a timeout. */
+  /** The lifetime of elements that have no timeout of their own. */
   readonly timeoutMs?: number;
   /** Each element counts the packets that match it. */
   readonly hasCounters?: boolean;
 }
 
 export interface Element {
-  /** Several: a concatenation; in a set of intervals each part may be one. */
+  /** The element's key. An array holds the parts of a concatenation; in an interval set each part may be a range. */
   readonly key: Value | readonly Value[];
-  /** In a map. */
+  /** The element's value, if the set is a map. */
   readonly data?: Scalar | VerdictStatement;
   readonly timeoutMs?: number;
 }
 
 export const accept: VerdictStatement = { verdict: "accept" };
-/** Drops the packet, and counts it in the table's `dropCounter`, which the rule creates. */
+/** Drops the packet, and counts it in the counter `dropCounter(reason)`. Adding the rule creates that counter. */
 export const drop = (reason: DropReason): Statement => ({ refuse: "drop", reason });
 export const dropCounter = (reason: DropReason): string => `dropped_${reason}`;
-/** Hides a packet from connection tracking, in a chain that comes before it. */
+/** Exempts a packet from connection tracking. It works only in a chain that runs before conntrack. */
 export const notrack: Statement = { notrack: true };
-/** As `drop`, for a TCP segment, which it answers with a reset. */
+/** Drops and counts a TCP segment as `drop` does, and replies with a TCP reset. */
 export const resetTcp = (reason: DropReason): Statement => ({ refuse: "tcp reset", reason });
-/** As `drop`, and answers with ICMP or ICMPv6. Family `inet` only. */
+/** Drops and counts a packet as `drop` does, and replies with ICMP "port unreachable". For the family `inet` only. */
 export const refusePort = (reason: DropReason): Statement => ({ refuse: "port unreachable", reason });
-/** These two count nothing. They end weave's own messages to rules; test/drops.test.ts lists the files that may use them. */
+/**
+ * `discard` and `answerWithReset` drop a packet without counting it. They are only for packets that weave sends as
+ * signals to its own rules. test/drops.test.ts lists the files that may use them.
+ */
 export const discard: Statement = { refuse: "drop" };
 export const answerWithReset: Statement = { refuse: "tcp reset" };
 export const jump = (chain: string): VerdictStatement => ({ verdict: "jump", chain });
@@ -142,20 +152,23 @@ export const goto = (chain: string): VerdictStatement => ({ verdict: "goto", cha
 /** The set or map of this name in the rule's table. */
 export const set = (name: string): SetReference => ({ set: name });
 
-/** An interface name such as `weave-*` matches by prefix. In sets, names are taken literally. */
+/** Compares packet fields with an operand. An interface name such as `weave-*` matches by prefix, except in a set. */
 export const match = (selection: Selection, operator: Operator, operand: Operand): Match => ({
   match: selection,
   operator,
   operand,
 });
 
-/** The loopback interface has this index in every network namespace. An index is cheaper to compare than a name. */
+/** Matches the loopback interface by its index, which is 1 in every namespace and cheaper to compare than a name. */
 export const isLoopback = (field: "meta iif" | "meta oif"): Match => match(field, "==", 1);
 
-/** These bytes follow `offset` bytes after the start of the transport header (`@th`). */
+/** Matches if the packet has `bytes` at `offset` bytes from the start of its transport header (`@th`). */
 export const transportHas = (offset: number, bytes: readonly number[]): Statement => ({ transportAt: offset, bytes });
 
-/** The packet's socket is of the control group with this id, or of one below it. `level`: the group's depth (`socket cgroupv2`). */
+/**
+ * Matches if the packet's socket belongs to the cgroup with this id, or to a descendant (`socket cgroupv2`). `level` is
+ * the cgroup's depth in the hierarchy.
+ */
 export const fromCgroup = (id: number, level: number): Statement => ({ cgroup: id, level });
 
 /** Looks up the selection in a verdict map (`vmap`). Without a match the next rule follows. */
@@ -164,9 +177,9 @@ export const decide = (selection: Selection, map: SetReference | readonly Elemen
   map,
 });
 
-/** Counts in the counter of this name. */
+/** Counts the packet in the named counter `name`. */
 export const counterNamed = (name: string): Statement => ({ counter: name });
-/** Counts in the rule itself, or in an element. */
+/** Counts the packet in an anonymous counter, which belongs to the rule or to a set element. */
 export const counter: Statement = { counter: "" };
 
 export const limitPerSecond = (limit: Limit): Statement => ({ limitPerSecond: limit });
@@ -179,7 +192,10 @@ export const removeFromMark = (bits: number): Statement => ({ removeFromMark: bi
 
 /** Sets one of the 128 labels of the packet's connection (`ct label set`). */
 export const labelConnection = (label: number): Statement => ({ labelConnection: label });
-/** Matches if the packet's connection has this label (`ct label`). Neither this nor `lacksLabel` matches an untracked packet. */
+/**
+ * Matches if the packet's connection has this label (`ct label`). Neither this nor `lacksLabel` matches an untracked
+ * packet.
+ */
 export const hasLabel = (label: number): Statement => ({ connectionLabel: label, isSet: true });
 export const lacksLabel = (label: number): Statement => ({ connectionLabel: label, isSet: false });
 
@@ -190,12 +206,12 @@ export function labelBits(labels: readonly number[]): Uint8Array {
   return bits;
 }
 
-/** Adds an element or renews its timeout; `each`: a counter or a limit that each element has. */
-export const update = (name: string, key: Selection, each?: Statement): Statement => ({
+/** Adds the packet's key to a set, or renews its timeout. `perElement` is a counter or limit for each element. */
+export const update = (name: string, key: Selection, perElement?: Statement): Statement => ({
   change: "update",
   set: name,
   key,
-  ...(each === undefined ? {} : { each }),
+  ...(perElement === undefined ? {} : { each: perElement }),
 });
 /** Adds an element to a map. An existing element is not changed. */
 export const add = (name: string, key: Selection, data: Selection): Statement => ({
@@ -204,21 +220,24 @@ export const add = (name: string, key: Selection, data: Selection): Statement =>
   key,
   data,
 });
-/** As `update`, but the element expires after its first packet's timeout. */
-export const addKey = (name: string, key: Selection, each: Statement): Statement => ({
+/** Adds the packet's key to a set, as `update` does, but later packets do not renew the element's timeout. */
+export const addKey = (name: string, key: Selection, perElement: Statement): Statement => ({
   change: "add",
   set: name,
   key,
-  each,
+  each: perElement,
 });
 export const remove = (name: string, key: Selection): Statement => ({ change: "delete", set: name, key });
 
 export const masquerade = (how: { readonly isRandom?: boolean; readonly port?: Source } = {}): Statement => ({
   masquerade: how,
 });
-/** Destination NAT to an address of either family. Without `port` the port stays. */
+/** Destination NAT to an IPv4 or IPv6 address. Without `port`, the destination port is unchanged. */
 export const translateTo = (address: string, port?: number): Statement => ({ translateTo: address, port });
-/** Source NAT to the same address, so that no later chain masquerades the connection. */
+/**
+ * Source NAT to the packet's own source address. It changes nothing, but a connection gets source NAT only once, so no
+ * later chain can masquerade it.
+ */
 export const keepSource = (family: IpFamily): Statement => ({
   takeSource: family === "IPv4" ? "ip saddr" : "ip6 saddr",
 });
@@ -226,5 +245,5 @@ export const keepSource = (family: IpFamily): Statement => ({
 export const hairpin = (family: IpFamily): Statement => ({
   takeSource: family === "IPv4" ? "ct original ip daddr" : "ct original ip6 daddr",
 });
-/** Sends it out of the interface with this index. Family `netdev` only. */
+/** Sends the packet out of the interface with this index (`fwd`). For the family `netdev` only. */
 export const forwardTo = (interfaceIndex: number): Statement => ({ forwardTo: interfaceIndex });

@@ -1,4 +1,6 @@
-/** The packet fields that a rule can match, by nft's names (nft(8), "primary expressions" and "payload expressions"). */
+/**
+ * The packet fields that a rule can match, by nft's names (nft(8), "primary expressions" and "payload expressions").
+ */
 import type { Expression } from "./expressions.ts";
 import type { Scalar, TypeName } from "./types.ts";
 
@@ -8,13 +10,13 @@ export type Header = "ethernet" | "ip" | "ip6" | "arp" | "icmp" | "icmpv6" | "ig
 export interface Selected {
   readonly type: TypeName;
   readonly of?: Header;
-  /** The loading expression, without its destination register. */
+  /** The expression that loads the field. The compiler adds its destination register. */
   readonly load: Expression;
   /** Only these bits are selected. */
   readonly mask?: Scalar;
 }
 
-/** NFT_META_* */
+/** The keys of the `meta` expression (NFT_META_*). */
 export const metaKeys = {
   protocol: 1,
   priority: 2,
@@ -30,7 +32,7 @@ export const metaKeys = {
   l4proto: 16,
   pkttype: 19,
 } as const;
-/** NFT_CT_* */
+/** The keys of the `ct` expression, which reads connection tracking state (NFT_CT_*). */
 export const trackedKeys = {
   state: 0,
   direction: 1,
@@ -45,7 +47,7 @@ export const trackedKeys = {
   ip6: 21,
   ip6Destination: 22,
 } as const;
-/** NFT_PAYLOAD_*_HEADER */
+/** The headers from which the `payload` expression counts its offset (NFT_PAYLOAD_*_HEADER). */
 export const headers = { link: 0, network: 1, transport: 2 } as const;
 
 const original = 0;
@@ -81,7 +83,7 @@ const table = {
   "meta l4proto": meta("inet_proto", "l4proto"),
   "meta pkttype": meta("pkt_type", "pkttype"),
   "meta mark": meta("mark", "mark"),
-  /** Matches the bits of its mask. */
+  /** The packet mark as a bit mask: `==` matches if the mark has any of the operand's bits. */
   "meta mark &": meta("mark_bits", "mark"),
   "meta priority": meta("classid", "priority"),
   "meta skuid": meta("uid", "skuid"),
@@ -100,9 +102,9 @@ const table = {
   "ct original proto-dst": tracked("inet_service", "protoDst", original),
   "ct original zone": tracked("zone", "zone", original),
   "ct reply proto-src": tracked("inet_service", "protoSrc", reply),
-  /** NFT_RT_NEXTHOP4 */
+  /** The IPv4 next hop of the packet's route (NFT_RT_NEXTHOP4). */
   "rt ip nexthop": { type: "ipv4_addr", of: "ip", load: { name: "rt", key: 1 } },
-  /** Matches the bits of its mask: 0xfff8 are the offset. */
+  /** The offset and flags of an IPv6 fragment header, matched as a bit mask. The bits 0xfff8 are the offset. */
   "frag frag-off": { type: "fragment_bits", of: "ip6", load: { name: "exthdr", type: 44, offset: 2, len: 2 } },
   "ether daddr": payload("ether_addr", "ethernet", "link", 0, 6),
   "ether saddr": payload("ether_addr", "ethernet", "link", 6, 6),
@@ -110,7 +112,7 @@ const table = {
   "arp saddr ether": payload("ether_addr", "arp", "network", 8, 6),
   "arp saddr ip": payload("ipv4_addr", "arp", "network", 14, 4),
   "arp daddr ip": payload("ipv4_addr", "arp", "network", 24, 4),
-  /** Matches the bits of its mask: 0x1fff are the offset. */
+  /** The flags and fragment offset of an IPv4 header, matched as a bit mask. The bits 0x1fff are the offset. */
   "ip frag-off": payload("fragment_bits", "ip", "network", 6, 2),
   "ip saddr": payload("ipv4_addr", "ip", "network", 12, 4),
   "ip daddr": payload("ipv4_addr", "ip", "network", 16, 4),
@@ -118,7 +120,7 @@ const table = {
   "ip6 hoplimit": payload("hop_limit", "ip6", "network", 7, 1),
   "ip6 saddr": payload("ipv6_addr", "ip6", "network", 8, 16),
   "ip6 daddr": payload("ipv6_addr", "ip6", "network", 24, 16),
-  /** nft writes `ip saddr & 0.0.0.255` and `ip6 saddr & ::ff`. */
+  /** The last byte of the source address. nft prints these as `ip saddr & 0.0.0.255` and `ip6 saddr & ::ff`. */
   "ip saddr & last byte": { ...payload("ipv4_addr", "ip", "network", 12, 4), mask: "0.0.0.255" },
   "ip6 saddr & last byte": { ...payload("ipv6_addr", "ip6", "network", 8, 16), mask: "::ff" },
   "icmp type": payload("icmp_type", "icmp", "transport", 0, 1),
@@ -128,23 +130,29 @@ const table = {
   "tcp flags": payload("tcp_flag", "tcp", "transport", 13, 1),
   "udp sport": payload("inet_service", "udp", "transport", 0, 2),
   "udp dport": payload("inet_service", "udp", "transport", 2, 2),
-  /** Ports of whichever protocol it is: TCP, UDP and SCTP have them at the same place. */
+  /** The ports of any transport protocol. TCP, UDP and SCTP have them at the same offsets. */
   "th sport": payload("inet_service", undefined, "transport", 0, 2),
   "th dport": payload("inet_service", undefined, "transport", 2, 2),
-  /** Raw bytes: header, first bit, number of bits. The target of an ICMPv6 neighbour solicitation or advertisement. */
+  /**
+   * The target address of an ICMPv6 neighbour solicitation or advertisement. The name is nft's raw payload syntax:
+   * header, offset in bits, length in bits.
+   */
   "@th,64,128": payload("ipv6_addr", undefined, "transport", 8, 16),
-  /** The destination of the packet that an ICMP error is about, and the same in ICMPv6. */
+  /** The destination address of the packet that an ICMP error quotes. The next selector is the same for ICMPv6. */
   "@th,192,32": payload("ipv4_addr", undefined, "transport", 24, 4),
   "@th,256,128": payload("ipv6_addr", undefined, "transport", 32, 16),
-  /** The session index in a datagram of the sleeve. */
+  /** The session index in a datagram of the sleeve, weave's UDP tunnel. */
   "@th,96,32": payload("session_index", undefined, "transport", 12, 4),
   "@ll,112,32": payload("mark", undefined, "link", 14, 4),
-  /** The type of the address, according to the routes. NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR */
+  /** The source address's type by the routing tables, such as `local` (NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR). */
   "fib saddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 1 } },
   "fib daddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 2 } },
-  /** `local` only for an address of the interface by which the packet came. */
+  /** The destination address's type. It is `local` only if the address belongs to the packet's input interface. */
   "fib daddr . iif type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 2 | 8 } },
-  /** 0 (`missing`) unless a route leads back to it by the interface it came by. NFT_FIB_RESULT_OIF, NFTA_FIB_F_IIF and _PRESENT */
+  /**
+   * The reverse path check: 0 (`missing`) unless a route to the source address leads through the packet's input
+   * interface (NFT_FIB_RESULT_OIF, with NFTA_FIB_F_IIF and NFTA_FIB_F_PRESENT).
+   */
   "fib saddr . iif oif": { type: "ifindex", load: { name: "fib", result: 1, flags: 1 | 8 | 32 } },
 } as const satisfies Record<string, Selected>;
 

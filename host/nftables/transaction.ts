@@ -1,4 +1,4 @@
-/** Changes of one table that take effect together or not at all, in the order in which they are added. */
+/** Builds an nftables transaction: changes to one table that the kernel applies in order, and all or not at all. */
 
 import type { OptionId } from "../kernel/options.ts";
 import { MessageWriter } from "../netlink/message.ts";
@@ -13,7 +13,7 @@ import { type Bounds, boundsOf, neighbourOf } from "./values.ts";
 export interface Table {
   readonly family: Family;
   readonly name: string;
-  /** A part of a table that several owners share. The names of its chains, sets and counters begin with this name and a dot. */
+  /** Selects one owner's part of a shared table. Its chains, sets and counters have the name prefix `SECTION.`. */
   readonly section?: string | undefined;
 }
 
@@ -28,26 +28,26 @@ export function splitFullName(fullName: string): { readonly section: string | un
   return { section: dot > 0 ? fullName.slice(0, dot) : undefined, name: fullName.slice(dot + 1) };
 }
 
-/** Where the kernel calls a chain. */
+/** The netfilter hook to which a base chain is attached. */
 export interface Hook {
   readonly type: "filter" | "nat" | "route";
   readonly hook: keyof typeof hooks;
   readonly priority: number;
-  /** Default: `accept`. */
+  /** The verdict for packets that reach the end of the chain. Default: `accept`. */
   readonly policy?: "accept" | "drop";
-  /** Only for the hooks `ingress` and `egress`. */
+  /** The interface to attach the chain to. Only for the hooks `ingress` and `egress`. */
   readonly device?: string;
 }
 
-/** NFPROTO_* */
+/** The kernel's numbers for table families (NFPROTO_*). */
 export const families = { inet: 1, ip: 2, arp: 3, netdev: 5, bridge: 7, ip6: 10 } as const;
-/** NF_INET_*, NF_BR_* and NF_NETDEV_* */
+/** The kernel's numbers for hooks (NF_INET_*, NF_BR_* and NF_NETDEV_*). */
 export const hooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4, ingress: 0, egress: 1 } as const;
 
 export const gateTableName = "weave_gate";
 
 export const subsystem = 10;
-/** NFT_MSG_*, and the attribute that names the object. */
+/** For each kind of object, the message types that add and delete it (NFT_MSG_*), and the attribute with its name. */
 const messages = {
   table: { add: 0, delete: 2, name: tableAttribute },
   chain: { add: 3, delete: 5, name: nfta.chain.name },
@@ -58,15 +58,15 @@ const messages = {
 } as const;
 const batchBegin = 16;
 const batchEnd = 17;
-/** NFNL_BATCH_GENID */
+/** NFNL_BATCH_GENID: the attribute with the ruleset generation that a transaction expects. */
 const batchGeneration = 1;
-/** NLM_F_* */
+/** The netlink flags NLM_F_REQUEST and NLM_F_ACK. */
 const request = 1;
 const acknowledge = 4;
 /** NLM_F_CREATE and NLM_F_APPEND: an existing object is not an error. */
 const create = 0x400 | 0x800;
 
-/** NFT_SET_* */
+/** The kernel's flags for sets (NFT_SET_*). */
 export const setFlags = {
   anonymous: 1,
   constant: 2,
@@ -78,7 +78,7 @@ export const setFlags = {
 } as const;
 export const verdictType = 0xffffff00;
 export const bitsOfType = 6;
-/** The elements of a message are one attribute, whose length has 16 bits. */
+/** The most set elements in one message. They are nested in a single attribute, whose length field has 16 bits. */
 const elementsAMessage = 400;
 
 interface SetToMake extends Omit<NamedSet, "flags"> {
@@ -87,7 +87,7 @@ interface SetToMake extends Omit<NamedSet, "flags"> {
 }
 
 interface ElementParts {
-  /** For a concatenation of intervals: the last value of each part. */
+  /** The upper bound of the key, in a set of concatenated intervals: the last value of each part. */
   readonly last?: Uint8Array | undefined;
   readonly data?: Data | undefined;
   readonly timeoutMs?: number | undefined;
@@ -107,7 +107,7 @@ export class Transaction {
   #anonymous = 0;
   #bytes: Buffer | undefined;
 
-  /** With `generation` the kernel refuses it if any rule has changed since then. */
+  /** If `generation` is given, the kernel refuses the transaction unless the ruleset still has that generation id. */
   constructor(table: Table, generation?: number) {
     this.table = { family: table.family, name: table.name };
     this.#scope = table;
@@ -122,20 +122,21 @@ export class Transaction {
   }
 
   /**
-   * Whether it creates a set of intervals, named or not. On some kernels (seen with 6.18) packets match its elements
-   * only some microseconds after the transaction took effect, so direct packets to it in a later transaction.
+   * Whether the transaction creates an interval set, named or anonymous. On some kernels (seen with 6.18) packets match
+   * the elements of a new interval set only some microseconds after the commit. So send packets to such a set only with
+   * a later transaction.
    */
   get makesIntervals(): boolean {
     return this.#makesIntervals;
   }
 
-  /** For errors: the table, and the section that the changes are for. */
+  /** Names the table and the section that the transaction changes, for error messages. */
   get target(): string {
     const { family, name } = this.table;
     return `${family} ${name}${this.#section === undefined ? "" : `, section ${this.#section}`}`;
   }
 
-  /** The names in the changes that `add` adds belong to this section of the table. */
+  /** Runs `add`, and prefixes the names in all changes that it makes with this section's name. */
   within(section: Table, add: () => void): void {
     const outer = this.#scope;
     this.#scope = section;
@@ -144,17 +145,19 @@ export class Transaction {
     this.#scope = outer;
   }
 
-  /** `isOwned`: the kernel deletes the table when the socket that created it closes. It needs Linux 5.12. */
+  /** Creates the table unless it exists. With `isOwned` (Linux 5.12), it is deleted when the creating socket closes. */
   addTable(isOwned = false): void {
     this.#message("table", "add", this.table.name);
-    // NFT_TABLE_F_OWNER. 0 wakes a table that another program made dormant.
+    // 2 is NFT_TABLE_F_OWNER. Writing 0 also reactivates a table that another program has made dormant.
     this.#to.u32(nfta.table.flags, isOwned ? 2 : 0);
     this.#needs(isOwned ? ["ownedTables"] : optionsOfTable(this.table.family));
   }
 
   /**
-   * Creates the gate's tables, empty, unless they exist. Call it before `addTable` for each table that protects containers: a flush
-   * deletes tables one after the other, the oldest first, and the gate must shut before other rules go (kernel/gate-keeper.ts).
+   * Creates the tables of the gate, which blocks containers' packets while weave's rules are missing
+   * (kernel/gate-keeper.ts). New tables are empty, and existing tables are unchanged. Call it before `addTable` for
+   * each table that protects containers. A flush deletes the oldest table first, so the gate then shuts before the
+   * protecting rules disappear.
    */
   addGateTables(): void {
     for (const family of ["bridge", "inet"] as const)
@@ -167,13 +170,13 @@ export class Transaction {
     this.#message("table", "delete", this.table.name);
   }
 
-  /** Empty afterwards. */
+  /** Replaces the table with an empty table. */
   replaceTable(): void {
     this.deleteTable();
     this.addTable();
   }
 
-  /** With a hook: a base chain. */
+  /** Creates a chain unless it exists. With `hook` it is a base chain. */
   addChain(name: string, hook?: Hook): void {
     this.#message("chain", "add", name);
     if (hook === undefined) return;
@@ -205,7 +208,8 @@ export class Transaction {
       dropCounterName: (name) => fullNameIn(this.#scope, name),
       anonymous: (key, data, elements) => this.#addAnonymousSet(key, data, elements, fullName),
     };
-    for (const one of rule) if ("refuse" in one && one.reason !== undefined) this.addCounter(dropCounter(one.reason));
+    for (const statement of rule)
+      if ("refuse" in statement && statement.reason !== undefined) this.addCounter(dropCounter(statement.reason));
     const expressions = compile(rule, context);
     this.#message("rule", "add", chain);
     this.#needs(optionsOfRule(expressions));
@@ -233,17 +237,17 @@ export class Transaction {
     this.#message("element", "delete", name);
   }
 
-  /** `prefix` is added to the names of the chains in verdicts. Existing elements are not changed. */
+  /** Adds elements to a set, and leaves existing elements unchanged. `prefix` is added to chain names in verdicts. */
   addElements(set: NamedSet, elements: readonly Element[], prefix = ""): void {
     this.#changeElements("add", set, elements, (name) => fullNameIn(this.#scope, prefix + name));
   }
 
-  /** The kernel refuses to delete a missing element. */
+  /** Deletes elements from a set. The kernel refuses the transaction if one of the elements is missing. */
   deleteElements(set: NamedSet, elements: readonly Element[]): void {
     this.#changeElements("delete", set, elements, String);
   }
 
-  /** An existing counter keeps its value. */
+  /** Creates a named counter. If it exists already, it keeps its value. */
   addCounter(name: string): void {
     this.#message("counter", "add", name);
     this.#to.u32(nfta.obj.type, counterObject);
@@ -255,7 +259,7 @@ export class Transaction {
     this.#to.u32(nfta.obj.type, counterObject);
   }
 
-  /** The whole of it as the kernel reads it: the same changes are the same bytes. Nothing is added after this. */
+  /** Finishes the transaction, and returns its netlink messages. Equal changes give equal bytes. Add nothing later. */
   end(): Buffer {
     if (this.#bytes === undefined) {
       this.#to.flag(acknowledge);
@@ -265,18 +269,21 @@ export class Transaction {
     return this.#bytes;
   }
 
-  /** `sequence`: of the message that the kernel refused. */
+  /** Describes the change in the message with this sequence number, for the error if the kernel refused it. */
   subjectOf(sequence: number): string {
-    // The first one begins the transaction.
+    // Sequence numbers start at 1, and message 1 only begins the batch.
     return this.#changes[sequence - 2] ?? "transaction";
   }
 
-  /** The kernel options that this message needs. */
+  /** Returns the kernel options that the message with this sequence number needs. */
   optionsOf(sequence: number): readonly OptionId[] {
     return this.#options.get(sequence - 2) ?? [];
   }
 
-  /** The kernel checks whether a rule suits a hook only when a base chain jumps to it, and then blames the jump. */
+  /**
+   * Whether a rule in the transaction has a reverse path check. The kernel validates such a rule against its hook only
+   * when a base chain jumps to it, and then reports the error for the jump and not for the rule.
+   */
   get checksReversePath(): boolean {
     return [...this.#options.values()].some((options) => options.includes("reversePath"));
   }
@@ -290,9 +297,10 @@ export class Transaction {
     const { family, name: table } = of;
     const isAnonymous = ownName.startsWith("__");
     const name = what === "table" || isAnonymous ? ownName : fullNameIn(this.#scope, ownName);
-    this.#changes.push(
-      `${how} ${what === "rule" ? "rules of chain" : what === "element" ? "elements of set" : what} ${name}`,
-    );
+    let subject: string = what;
+    if (what === "rule") subject = "rules of chain";
+    else if (what === "element") subject = "elements of set";
+    this.#changes.push(`${how} ${subject} ${name}`);
     this.#to.begin((subsystem << 8) | messages[what][how], request | (how === "add" ? create : 0), families[family]);
     this.#to.text(tableAttribute, table);
     if (what !== "table") this.#to.text(messages[what].name, name);
@@ -305,9 +313,9 @@ export class Transaction {
     fullName: (name: string) => string,
   ): { readonly set: string; readonly setId: number } {
     const id = ++this.#anonymous;
-    // The kernel puts a number in.
+    // The kernel replaces %d with a free number.
     const name = data === undefined ? "__set%d" : "__map%d";
-    const isInterval = elements.some(({ key: one }) => boundsOf(key, one as Scalar).to !== undefined);
+    const isInterval = elements.some((element) => boundsOf(key, element.key as Scalar).to !== undefined);
     const flags = setFlags.anonymous | setFlags.constant | (isInterval ? setFlags.interval : 0);
     const set = { name, key, id, flags, ...(data === undefined ? {} : { data }) };
     this.#addSet(set);
@@ -338,7 +346,7 @@ export class Transaction {
         // The kernel compares concatenated intervals field by field.
         if (isConcatenated)
           to.nest(nfta.setDesc.concat, () => {
-            for (const one of keys) to.nest(nfta.list.elem, () => to.u32(nfta.setField.len, types[one].bytes));
+            for (const type of keys) to.nest(nfta.list.elem, () => to.u32(nfta.setField.len, types[type].bytes));
           });
       });
     to.u32(nfta.set.id, id);
@@ -364,12 +372,9 @@ export class Transaction {
         for (const element of elements.slice(start, start + elementsAMessage)) {
           const { from, to: last = from } = boundsTogether(keys, element.key, isInterval);
           const value = element.data;
-          const held =
-            value === undefined || data === undefined
-              ? undefined
-              : typeof value === "object"
-                ? verdictOf(value, fullName)
-                : bytesOf(data as TypeName, value);
+          let held: Data | undefined;
+          if (value !== undefined && data !== undefined)
+            held = typeof value === "object" ? verdictOf(value, fullName) : bytesOf(data as TypeName, value);
           const isConcatenated = isInterval && keys.length > 1;
           this.#element(from, 0, { data: held, timeoutMs: element.timeoutMs, last: isConcatenated ? last : undefined });
           const end = isInterval && !isConcatenated ? neighbourOf(last, 1) : undefined;
@@ -393,15 +398,15 @@ export class Transaction {
 
 /** nft's number for a type, or for a concatenation. */
 function typeNumber(parts: readonly TypeName[]): number {
-  return parts.reduce((all, one) => (all << bitsOfType) | types[one].number, 0);
+  return parts.reduce((all, type) => (all << bitsOfType) | types[type].number, 0);
 }
 
 function bytesTogether(parts: readonly TypeName[]): number {
   const [only] = parts;
-  return parts.length === 1 ? types[only as TypeName].bytes : parts.reduce((sum, one) => sum + paddedBytes(one), 0);
+  return parts.length === 1 ? types[only as TypeName].bytes : parts.reduce((sum, type) => sum + paddedBytes(type), 0);
 }
 
-/** `key`: a value, or one for each part of a concatenation. */
+/** Encodes an element's key as its lower and upper bound. `key` has one value for each of the types in `parts`. */
 function boundsTogether(parts: readonly TypeName[], key: Element["key"], isInterval: boolean): Bounds {
   const boundsOfPart = (type: TypeName, value: Value): Bounds =>
     isInterval ? boundsOf(type, value) : { from: bytesOf(type, value as Scalar) };
@@ -419,18 +424,16 @@ function boundsTogether(parts: readonly TypeName[], key: Element["key"], isInter
 }
 
 /**
- * The user data that nft needs to print a set (NFTNL_UDATA_SET_*): the byte order of keys (0) and of data (1), each as
- * type, length and a number. Nothing else: nft 1.0.6 crashes on the key expression that 1.1 also stores.
+ * Encodes the user data that nft needs to print a set (NFTNL_UDATA_SET_*): the byte order of the keys (type 0) and of
+ * the data (type 1), each as type, length and value. The key expression that nft 1.1 also stores is left out, because
+ * nft 1.0.6 crashes on it.
  */
 function remarksOf([key]: readonly TypeName[], data: NamedSet["data"]): Uint8Array {
-  const remark = (type: number, of: TypeName | "verdict" | undefined) => [
-    type,
-    4,
-    of === undefined || of === "verdict" ? 0 : types[of].order === "big" ? 2 : 1,
-    0,
-    0,
-    0,
-  ];
+  const byteOrderOf = (of: TypeName | "verdict" | undefined) => {
+    if (of === undefined || of === "verdict") return 0;
+    return types[of].order === "big" ? 2 : 1;
+  };
+  const remark = (type: number, of: TypeName | "verdict" | undefined) => [type, 4, byteOrderOf(of), 0, 0, 0];
   return Uint8Array.from([
     ...remark(0, key),
     ...(data === undefined ? [] : remark(1, [data].flat()[0] as TypeName | "verdict")),

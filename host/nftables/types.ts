@@ -5,16 +5,16 @@
 import { ipBytes, ipFromBytes, parseIp } from "../../base/ip.ts";
 import { hostError } from "../error.ts";
 
-/** An address as text, an interface's name, a port or another number, or a name that the type has for a number (`tcp`). */
+/** A single value: an address as text, an interface name, a number, or a symbolic name for a number, such as `tcp`. */
 export type Scalar = string | number;
 
 interface Type {
   readonly number: number;
   readonly bytes: number;
-  /** The order in which a register holds numbers. */
+  /** The byte order of the type's numbers in a register. */
   readonly order: "big" | "host";
   readonly names?: Readonly<Record<string, number>>;
-  /** Several values at once are a mask. */
+  /** The values are bit flags, so a list of values is combined into a mask and not into a set. */
   readonly isMask?: boolean;
 }
 
@@ -40,9 +40,9 @@ const table = {
   },
   ether_addr: { number: 9, bytes: 6, order: "big" },
   ether_type: { number: 10, bytes: 2, order: "big", names: networks },
-  /** The offset and flags of a fragment header. nft has no name for it. */
+  /** The offset and flags of a fragment. nft has no such type, and treats it as an integer. */
   fragment_bits: { number: 4, bytes: 2, order: "big", isMask: true },
-  /** nft sees an integer. */
+  /** The hop limit of IPv6. nft has no such type, and treats it as an integer. */
   hop_limit: { number: 4, bytes: 1, order: "big" },
   icmp_type: {
     number: 14,
@@ -98,11 +98,11 @@ const table = {
   mark_bits: { number: 19, bytes: 4, order: "host", isMask: true },
   nf_proto: { number: 2, bytes: 1, order: "host", names: { ipv4: 2, ipv6: 10 } },
   pkt_type: { number: 31, bytes: 1, order: "host", names: { host: 0, broadcast: 1, multicast: 2, other: 3 } },
-  /** The session index of the sleeve's datagrams. nft sees an integer. */
+  /** The session index in the datagrams of the sleeve, weave's UDP tunnel. nft treats it as an integer. */
   session_index: { number: 4, bytes: 4, order: "big" },
   tcp_flag: { number: 15, bytes: 1, order: "big", isMask: true, names: { syn: 2, rst: 4, ack: 16 } },
   uid: { number: 24, bytes: 4, order: "host" },
-  /** A conntrack zone. nft has no name for it. */
+  /** A conntrack zone. nft has no such type, and treats it as an integer. */
   zone: { number: 4, bytes: 2, order: "host" },
 } as const satisfies Record<string, Type>;
 
@@ -135,12 +135,12 @@ function parse(type: TypeName, text: string): Uint8Array | undefined {
   if (type === "ether_addr")
     return /^([0-9a-f]{2}(:|$)){6}$/i.test(text) ? Buffer.from(text.replaceAll(":", ""), "hex") : undefined;
   if (type !== "ifname") return undefined;
-  // A name ends with a zero, and zeros fill the rest.
+  // An interface name is padded with NUL bytes, and must end with at least one.
   const name = Buffer.from(text.padEnd(types.ifname.bytes, "\0"));
   return name.at(-1) === 0 ? name : undefined;
 }
 
-/** The inverse; numbers where `bytesOf` takes numbers or their names. */
+/** Decodes a register's bytes, the inverse of `bytesOf`. It returns numbers, and never their symbolic names. */
 export function scalarOf(type: TypeName, bytes: Buffer): Scalar {
   if (type === "ipv4_addr" || type === "ipv6_addr") return ipFromBytes(bytes);
   if (type === "ether_addr") return (bytes.toString("hex").match(/../g) ?? []).join(":");
@@ -149,7 +149,7 @@ export function scalarOf(type: TypeName, bytes: Buffer): Scalar {
   return order === "big" ? bytes.readUIntBE(0, length) : bytes.readUIntLE(0, length);
 }
 
-/** The parts of a concatenation, or the one value. */
+/** Decodes the bytes of a concatenation into one value for each type in `parts`. */
 export function scalarsOf(parts: readonly TypeName[], bytes: Buffer): readonly Scalar[] {
   let at = 0;
   return parts.map((type) => {
@@ -159,7 +159,7 @@ export function scalarsOf(parts: readonly TypeName[], bytes: Buffer): readonly S
   });
 }
 
-/** Parts of a concatenation begin at multiples of 4 bytes. */
+/** Returns a type's size within a concatenation, where each part is padded to a multiple of 4 bytes. */
 export function paddedBytes(type: TypeName): number {
   return (types[type].bytes + 3) & ~3;
 }

@@ -1,13 +1,13 @@
-/** Values of rules and elements as bytes: single ones, intervals and prefixes. */
+/** Encodes the values of rules and set elements as bytes: single values, intervals and prefixes. */
 import { hostError } from "../error.ts";
 import type { Value } from "./rules.ts";
 import { bytesOf, type TypeName, types } from "./types.ts";
 
 export interface Bounds {
   readonly from: Uint8Array;
-  /** Inclusive; undefined for a single value. */
+  /** The inclusive upper bound. Undefined for a single value. */
   readonly to?: Uint8Array;
-  /** Set if the interval is a prefix. */
+  /** The netmask, if the interval was given as a prefix. */
   readonly prefixMask?: Uint8Array;
 }
 
@@ -29,7 +29,7 @@ export function boundsOf(type: TypeName, value: Value): Bounds {
   };
 }
 
-/** The next one, or the one before; undefined where there is none. */
+/** Adds 1 or -1 to a big-endian number. Returns undefined if the result would overflow or underflow. */
 export function neighbourOf(value: Uint8Array, step: 1 | -1): Uint8Array | undefined {
   const result = Uint8Array.from(value);
   const wrapped = step === 1 ? 0 : 255;

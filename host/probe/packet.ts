@@ -1,4 +1,4 @@
-/** The bytes of a test packet: a TCP SYN, a UDP datagram or an ICMP echo request, in IPv4 or IPv6. Pure. */
+/** Builds test packets: a TCP SYN, a UDP datagram or an ICMP echo request, in IPv4 or IPv6. */
 import { familyOf } from "../../base/ip.ts";
 import { encodeIp, encodeMac } from "../netlink/rtnetlink.ts";
 
@@ -6,16 +6,16 @@ export interface Packet {
   readonly protocol: "tcp" | "udp" | "icmp";
   readonly from: string;
   readonly to: string;
-  /** ICMP ignores both ports. */
+  /** The destination port. It is ignored for ICMP, and so is `sourcePort`. */
   readonly port: number;
   readonly sourcePort: number;
-  /** Four bytes that identify the packet. TCP has them as its acknowledgement number, which a SYN does not use. */
+  /** Four bytes that identify the packet. TCP carries them in the acknowledgement number, which a SYN does not use. */
   readonly token: Buffer;
-  /** Only for UDP. It replaces the token. */
+  /** For UDP only: the datagram's payload, which is sent instead of the token. */
   readonly payload?: Buffer | undefined;
 }
 
-/** From the start of the transport header, in all three protocols. */
+/** The token's offset in bytes from the start of the transport header. It is the same for TCP, UDP and ICMP. */
 export const tokenOffset = 8;
 
 const hopLimit = 64;
@@ -26,7 +26,7 @@ export function protocolNumber({ protocol, to }: Packet): number {
   return { tcp: 6, udp: 17, icmp: familyOf(to) === "IPv4" ? 1 : 58 }[protocol];
 }
 
-/** The ICMP types of an echo, by the family of an address. */
+/** Returns the types of echo request and echo reply in ICMP or ICMPv6, depending on the address's family. */
 export function echoTypes(address: string): { readonly request: number; readonly reply: number } {
   return familyOf(address) === "IPv4" ? { request: 8, reply: 0 } : { request: 128, reply: 129 };
 }
@@ -50,16 +50,18 @@ export function ethernetFrame(packet: Packet, fromMac: string, toMac: string): B
   return Buffer.concat([encodeMac(toMac), encodeMac(fromMac), etherType, ipPacket(packet)]);
 }
 
-/** Without its checksum. */
+/** Builds the transport header and the payload, with a checksum of zero. */
 function segmentOf({ protocol, to, port, sourcePort, token, payload = token }: Packet): readonly number[] {
   if (protocol === "icmp") return [echoTypes(to).request, 0, 0, 0, ...token, ...token];
   const ports = [...u16(sourcePort), ...u16(port)];
   if (protocol === "udp") return [...ports, ...u16(8 + payload.length), 0, 0, ...payload];
-  const [fiveWords, syn, window] = [0x50, 0x02, 0xffff];
+  const fiveWords = 0x50; // The data offset of a TCP header without options.
+  const syn = 0x02;
+  const window = 0xffff;
   return [...ports, ...token, ...token, fiveWords, syn, ...u16(window), 0, 0, 0, 0];
 }
 
-/** RFC 1071. Never 0, which UDP reserves. */
+/** Computes the Internet checksum (RFC 1071). The result is never 0, which in UDP means "no checksum". */
 function checksum(bytes: readonly number[]): number {
   return 0xffff - (bytes.reduce((sum, byte, at) => sum + (at % 2 === 0 ? byte << 8 : byte), 0) % 0xffff);
 }

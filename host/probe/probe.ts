@@ -1,9 +1,12 @@
 /**
- * Sends real packets through this host's kernel, and reports which rule drops them (decision 0083).
+ * Sends real packets through this host's kernel, and reports which rule drops them (docs/design/diagnostics.md#doctor).
  *
- * Temporary tables switch tracing on for the probes before all other chains, and discard them after all other chains. The tables and
- * the TAP device for arriving packets belong to descriptors, so the kernel removes them when this process ends. Before
- * Linux 5.12 tables have no owner, and the next probes remove those of a killed process.
+ * Temporary tables add chains for the probe packets. One runs before all other chains and switches tracing on; another
+ * runs after all other chains and discards the packets.
+ *
+ * The tables and the TAP device for arriving packets belong to descriptors, so the kernel removes them when this
+ * process ends. Before Linux 5.12 a table cannot belong to a socket, so the next run removes the tables that a killed
+ * process left behind.
  */
 import { randomBytes, randomInt } from "node:crypto";
 import { close, writeSync } from "node:fs";
@@ -11,8 +14,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { familyOf } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../addon.ts";
-import { openInjector } from "../bpf.ts";
 import { hostError } from "../error.ts";
+import { openInjector } from "../filter/bpf.ts";
 import { missingOptions } from "../kernel/missing-options.ts";
 import { removeTable } from "../kernel/tables.ts";
 import { getLink } from "../netlink/link.ts";
@@ -25,13 +28,16 @@ import { echoTypes, ethernetFrame, ipPacket, type Packet, protocolNumber, tokenO
 import { type RulePlace, type TraceStep, takeSteps } from "./trace.ts";
 
 export interface Probe extends Pick<Packet, "protocol" | "from" | "to" | "port"> {
-  /** By default the host sends the packet. With `netns`, the container with this network namespace does. */
+  /**
+   * Where the packet starts: on the host (the default), in the network namespace `netns`, or as a frame that arrives at
+   * an interface.
+   */
   readonly origin?: { readonly netns: string } | Arrival;
-  /** By default an unused one, so that the packet begins a new connection. Not with `isDelivered`. */
+  /** Default: an unused port, so that the packet begins a new connection. Do not set it together with `isDelivered`. */
   readonly sourcePort?: number | undefined;
-  /** The packet goes on to its receiver, and the answer is traced and discarded instead. */
+  /** If true, the probe is not discarded and reaches its receiver. The reply is traced and discarded instead. */
   readonly isDelivered?: boolean;
-  /** Only for UDP with `isDelivered`. */
+  /** The datagram's payload. Only for UDP probes with `isDelivered`. */
   readonly payload?: Buffer;
 }
 
@@ -39,32 +45,33 @@ export interface Probe extends Pick<Packet, "protocol" | "from" | "to" | "port">
 interface Arrival {
   readonly device: string;
   readonly fromMac?: string;
-  /** By default the interface's own. */
+  /** The frame's destination MAC. Default: the MAC of `device`. */
   readonly toMac?: string;
 }
 
 type HookName = "prerouting" | "input" | "forward" | "output" | "postrouting";
 
 export type Fate =
-  /** No rule of this host drops it. */
+  /** No rule of this host dropped the packet. */
   | { readonly kind: "passed" }
   | { readonly kind: "dropped"; readonly by: RulePlace }
   /**
-   * It vanished without a verdict of nftables. At a hook, iptables-legacy dropped it. `routing`: the kernel had no route or port for
-   * it, or refused its source. `start`: it reached no rule of this host.
+   * The packet vanished without a drop verdict of nftables. If `at` is a hook, iptables-legacy dropped it there.
+   * `routing` means that the kernel had no route or bridge port for the packet, or refused its source address.
+   * `start` means that the packet reached no rule of this host.
    */
   | { readonly kind: "lost"; readonly at: HookName | "routing" | "start" };
 
 export interface ProbeResult {
   readonly fate: Fate;
-  /** Undefined: this host saw no answer. A TCP reset is an answer too. */
+  /** What happened to the reply, which may be a TCP reset. Undefined if this host saw no reply. */
   readonly answer?: Fate | undefined;
 }
 
-/** Bytes at an offset from the start of the transport header. */
+/** Identifies a packet by the bytes that it has at given offsets from the start of its transport header. */
 type Signature = readonly (readonly [offset: number, bytes: readonly number[]])[];
 
-/** A probe or its answer, and the kernel's reports about it. */
+/** A probe or its reply, with the rule that selects it for tracing, and the trace steps that the kernel reported. */
 interface Watched {
   readonly signature: Signature;
   readonly rule: Rule;
@@ -72,27 +79,27 @@ interface Watched {
   readonly steps: TraceStep[];
 }
 
-/** Locally administered. */
+/** The default source MAC of injected frames. It is a locally administered address. */
 export const probeMac = "02:00:00:00:67:83";
-/** Above the ports that Linux gives to clients. */
+/** The source ports of probes. They lie above Linux's range of ephemeral ports. */
 const sourcePorts = { first: 61_000, count: 4_500 };
-/** `last` comes before connection tracking stores a connection. */
+/** The hook priorities before and after all other chains. `last` still runs before conntrack confirms a connection. */
 const priorities = { first: -0x7fff_fff0, last: 0x7fff_fff0 };
-/** Not `weave_`: the router manages those tables. */
+/** The name prefix of the temporary tables. It is not `weave_`, because the router manages tables with that prefix. */
 const tablePrefix = "probe_of_weave_";
-/** A table's name has the time of its creation. No probe lasts this long. */
+/** The age at which a temporary table counts as abandoned and is removed. Its name contains its creation time. */
 const abandonedAfterMs = 60_000;
 const pollMs = 10;
 
 /**
- * Sends the probes in order, and returns each with its result. It waits for `patienceMs` only if a packet is lost or unanswered.
- * It needs root.
+ * Sends the probes in order, and returns each with its result. It waits the full `patienceMs` only if a packet is lost
+ * or unanswered. It requires root.
  * @throws HOST_REQUIREMENT_MISSING, HOST_NFTABLES_REFUSED
  */
-export async function sendProbes<One extends Probe>(
-  probes: readonly One[],
+export async function sendProbes<Given extends Probe>(
+  probes: readonly Given[],
   patienceMs: Millis = 1_000,
-): Promise<readonly (One & ProbeResult)[]> {
+): Promise<readonly (Given & ProbeResult)[]> {
   if (probes.length === 0) return [];
   const start = randomInt(sourcePorts.count);
   const flights = probes.map((probe, at) => flightOf(probe, sourcePorts.first + ((start + at) % sourcePorts.count)));
@@ -105,7 +112,7 @@ export async function sendProbes<One extends Probe>(
   let injector: number | undefined;
   for (const { probe, packet } of flights) {
     const { origin = { netns: "" } } = probe;
-    // The trace shows a failure to send, and has the better reason.
+    // The result of `sendPacket` is ignored: the trace shows a failure too, and with a more precise reason.
     if ("netns" in origin) loadAddon().sendPacket(origin.netns, ipPacket(packet));
     else {
       injector ??= hold(held, openInjector(), "create a TAP device with a BPF program for test packets");
@@ -126,14 +133,14 @@ function hold(held: AsyncDisposableStack, descriptor: number, purpose: string): 
   throw hostError("HOST_REQUIREMENT_MISSING", `cannot ${purpose}: ${text}`, { errno: name });
 }
 
-interface Flight<One extends Probe = Probe> {
-  readonly probe: One;
+interface Flight<Given extends Probe = Probe> {
+  readonly probe: Given;
   readonly packet: Packet;
   readonly sent: Watched;
   readonly answer?: Watched;
 }
 
-function flightOf<One extends Probe>(probe: One, freePort: number): Flight<One> {
+function flightOf<Given extends Probe>(probe: Given, freePort: number): Flight<Given> {
   const packet: Packet = { ...probe, sourcePort: probe.sourcePort ?? freePort, token: randomBytes(4) };
   const watch = (signature: Signature, isDiscarded: boolean, ...more: Rule): Watched => {
     const fields = signature.map(([offset, bytes]) => transportHas(offset, bytes));
@@ -152,7 +159,7 @@ function flightOf<One extends Probe>(probe: One, freePort: number): Flight<One> 
   return { probe, packet, sent, answer: watch([[2, port]], true, fromReceiver) };
 }
 
-/** Returns a function that removes the table. */
+/** Creates the temporary table that traces the probes. Returns a function that removes the table. */
 async function startTracing(
   family: "inet" | "bridge",
   name: string,
@@ -171,7 +178,7 @@ async function startTracing(
   return () => removeTable({ family, name });
 }
 
-/** An empty chain shows in the trace how far a packet came. */
+/** Builds the temporary table. It has a base chain at every hook, so the trace shows how far a packet got. */
 function tracing(family: "inet" | "bridge", table: string, watched: readonly Watched[], isOwned: boolean): Transaction {
   const to = new Transaction({ family, name: table });
   to.addTable(isOwned);
@@ -189,7 +196,7 @@ function tracing(family: "inet" | "bridge", table: string, watched: readonly Wat
   for (const hook of ["input", "forward", "postrouting"] as const) chain(hook, hook, priorities.first);
   chain("routing", "prerouting", priorities.last);
   chain("end_out", "postrouting", priorities.last, "discard");
-  // After the input of a bridge, the rules for IP follow.
+  // Only `inet` discards at input, because a frame that has passed a bridge's input hook still has the IP rules ahead.
   if (family === "inet") chain("end_in", "input", priorities.last, "discard");
   return to;
 }
@@ -203,7 +210,10 @@ async function inject(injector: number, packet: Packet, { device, fromMac, toMac
   writeSync(injector, Buffer.concat([frame, index]));
 }
 
-/** Returns a function that adds the waiting steps to their packets. Other programs may trace packets too. */
+/**
+ * Returns a function that reads the pending trace steps and adds each to its watched packet. It ignores the steps of
+ * packets that other programs trace.
+ */
 function collector(socket: number, watched: readonly Watched[]): () => void {
   const byId = new Map<number, Watched | undefined>();
   const find = (transport: Buffer) =>
@@ -227,7 +237,8 @@ function resultOf({ sent, answer }: Flight, table: string): ProbeResult {
 function fateOf(steps: readonly TraceStep[], ownTable: string): Fate {
   const isOwn = ({ table }: TraceStep) => table.name === ownTable;
   const isEnd = (step: TraceStep) => isOwn(step) && step.chain.startsWith("end_");
-  // A bridge may send copies to several ports, and one that passes is enough. After other ends a delivered packet meets more rules.
+  // A bridge may flood copies to several ports, so the packet has passed if any copy reaches the bridge's last chain.
+  // For `inet`, drops are checked first, because a delivered packet can meet more rules after the last chain.
   if (steps.some((step) => isEnd(step) && step.table.family === "bridge")) return { kind: "passed" };
   const dropping = steps.findLast((step) => step.drops && !isOwn(step));
   if (dropping !== undefined) {

@@ -1,4 +1,6 @@
-/** Reads the messages that nftables sends for each verdict on a packet with `meta nftrace`, as `nft monitor trace` does. */
+/**
+ * Reads the messages that nftables sends for each verdict on a packet with `meta nftrace`, as `nft monitor trace` does.
+ */
 import { readSync } from "node:fs";
 import { messagesIn } from "../netlink/message.ts";
 import { nfta } from "../nftables/attributes.ts";
@@ -10,24 +12,24 @@ import type { Table } from "../nftables/transaction.ts";
 export interface RulePlace {
   readonly table: Table;
   readonly chain: string;
-  /** As in `nft -a list ruleset`; undefined for the policy. */
+  /** The rule's handle, as `nft -a list ruleset` shows it. Undefined for the chain's policy. */
   readonly handle: number | undefined;
 }
 
 export interface TraceStep extends RulePlace {
-  /** The same for a packet's steps within one base chain. Later packets may get it too. */
+  /** The trace id, which all steps of a packet within one base chain share. A later packet may reuse the id. */
   readonly id: number;
-  /** The first 20 bytes from the transport header on. Only the first step within a base chain has them. */
+  /** The first 20 bytes from the start of the transport header. Only a packet's first step in a base chain has them. */
   readonly transport: Buffer | undefined;
   readonly drops: boolean;
 }
 
 const NFTA_TRACE = { CHAIN: 2, RULE_HANDLE: 3, VERDICT: 5, ID: 6, TRANSPORT_HEADER: 9, POLICY: 16 };
-/** The other bits of a drop may hold an errno. */
+/** Selects the verdict from a verdict code. The upper bits of a drop verdict may hold an errno. */
 const NF_VERDICT_MASK = 0xff;
 const received = Buffer.alloc(8_192);
 
-/** The steps that wait in a socket of `openTrace`. @throws the system's error; ENOBUFS if steps were lost */
+/** Reads the pending steps from a socket of `openTrace`. @throws the system's error; ENOBUFS if steps were lost */
 export function* takeSteps(socket: number): Generator<TraceStep> {
   for (let bytes = receive(socket); bytes !== undefined; bytes = receive(socket))
     for (const message of messagesIn(bytes)) {

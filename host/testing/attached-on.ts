@@ -1,7 +1,7 @@
 /** Attaches containers to a scratch host, and keeps the list that a router would have in its table. */
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
-import { type AttachRequest, attachContainer } from "../attach.ts";
-import type { Attachment } from "../attachment.ts";
+import { type AttachRequest, attachContainer } from "../containers/attach.ts";
+import type { Attachment } from "../containers/attachment.ts";
 import type { ScratchNamespace } from "./scratch-namespace.ts";
 
 const lists = new WeakMap<ScratchNamespace, readonly Attachment[]>();

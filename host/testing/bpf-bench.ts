@@ -1,4 +1,7 @@
-/** Judges a compiled BPF object by single frames in a real kernel (decision 0154). bpf-bench.py loads it with the product's loader. */
+/**
+ * Judges a compiled BPF object by single frames in a real kernel (docs/design/access-tests.md#bpf-trials). bpf-bench.py
+ * loads it with the product's loader.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";

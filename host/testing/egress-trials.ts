@@ -1,9 +1,9 @@
 /** Trials for the rules of Docker's bridge for egress interfaces, and for held ports (egress-rules.ts). */
 import { isDeepStrictEqual } from "node:util";
-import { type EgressPorts, egressFrames, egressPackets, heldPortsTable } from "../egress-rules.ts";
-import { egressBridge } from "../network-devices.ts";
+import { egressBridge } from "../devices/network-devices.ts";
 import type { Element } from "../nftables/rules.ts";
-import { spoofTables } from "../spoof-rules.ts";
+import { type EgressPorts, egressFrames, egressPackets, heldPortsTable } from "../spoofing/egress-rules.ts";
+import { spoofTables } from "../spoofing/spoof-rules.ts";
 import {
   droppedWith,
   everyOf,

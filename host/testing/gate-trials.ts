@@ -1,5 +1,5 @@
 /** Trials of the programs in native/gate.bpf.c and native/checksum-guard.bpf.c. */
-import { acceptedMark } from "../bridge.ts";
+import { acceptedMark } from "../devices/bridge.ts";
 import { type BpfTrial, bpfTrials } from "./bpf-bench.ts";
 import { ethernetHeader, etherTypes, ipv4Header, ipv6Headers, protocols, zeros } from "./bpf-frames.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Judges a host's rules by single packets in a real kernel (decision 0141). The host is a namespace whose links all end at one program
- * (packet-bench.py), which sends a packet and reports where it comes out. A trial takes about a millisecond, and waits for no timer.
+ * Judges a host's rules by single packets in a real kernel (docs/design/access-tests.md#rule-trials). The host is a
+ * namespace whose links all end at one program (packet-bench.py), which sends a packet and reports where it comes out.
+ * A trial takes about a millisecond, and waits for no timer.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

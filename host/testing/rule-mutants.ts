@@ -1,6 +1,7 @@
 /**
- * Tests the tests of rules (decision 0141). A *mutant* is a chain without one of its rules, or with one statement of a rule left out. It is
- * written into the kernel, and *survives* if every trial still has its fate. Then a trial is missing, or the statement is not needed.
+ * Tests the tests of rules (docs/design/access-tests.md#rule-trials). A *mutant* is a chain without one of its rules,
+ * or with one statement of a rule left out. It is written into the kernel, and *survives* if every trial still has its
+ * fate. Then a trial is missing, or the statement is not needed.
  */
 import { writeTable } from "../kernel/tables.ts";
 import type { Rule, Statement } from "../nftables/rules.ts";

@@ -1,12 +1,18 @@
 /** Trials for the source check (source-rules.ts). */
 import { isDeepStrictEqual } from "node:util";
 import { parseAddressWithPrefix } from "../../base/address.ts";
-import { priorityFor, sleeveMark } from "../bridge.ts";
+import { priorityFor, sleeveMark } from "../devices/bridge.ts";
 import { kernelOf } from "../kernel/reconciler.ts";
 import type { Rule } from "../nftables/rules.ts";
-import { containerCopyRules, hostCopyRule, type Sources, sourceFrames, sourcePackets } from "../source-rules.ts";
-import { allowPort, guardSources } from "../spoof.ts";
-import { spoofTables } from "../spoof-rules.ts";
+import {
+  containerCopyRules,
+  hostCopyRule,
+  type Sources,
+  sourceFrames,
+  sourcePackets,
+} from "../spoofing/source-rules.ts";
+import { allowPort, guardSources } from "../spoofing/spoof.ts";
+import { spoofTables } from "../spoofing/spoof-rules.ts";
 import { everyOf, type Layout, type Packet, packetBench, replyTo, type SetUp, trials } from "./packet-bench.ts";
 
 const [tap, web, lan] = ["weave-tap", "vethweplweb", "lan0"];

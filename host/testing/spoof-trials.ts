@@ -1,10 +1,10 @@
 /** Trials for the anti-spoofing rules (spoof-rules.ts). source-trials.ts has those of the source check in the same tables. */
 import { parseAddressWithPrefix } from "../../base/address.ts";
-import { linkLocalAddress, priorityFor, sleeveMark, uTurnPriority } from "../bridge.ts";
+import { linkLocalAddress, priorityFor, sleeveMark, uTurnPriority } from "../devices/bridge.ts";
+import { egressBridge } from "../devices/network-devices.ts";
 import { kernelOf } from "../kernel/reconciler.ts";
-import { egressBridge } from "../network-devices.ts";
-import { allowPort, guardSources } from "../spoof.ts";
-import { spoofTables } from "../spoof-rules.ts";
+import { allowPort, guardSources } from "../spoofing/spoof.ts";
+import { spoofTables } from "../spoofing/spoof-rules.ts";
 import { droppedWith, everyOf, type Layout, type Packet, packetBench, type SetUp, trials } from "./packet-bench.ts";
 import { isSourceRule } from "./source-trials.ts";
 

@@ -1,39 +1,53 @@
-/** `weave kube-controller`. */
+/** The command `weave kube-controller`: checks its options, handles signals, and runs the controller. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { invalidSetting } from "../../api/config-file.ts";
 import { parseIp } from "../../base/ip.ts";
-import { openLog } from "../../router/log.ts";
+import type { EventOutput } from "../../base/machine.ts";
+import { openLog } from "../../router/process/log.ts";
 import { ApiServer } from "../api-server.ts";
 import { accessOfPod, namespaceOfPod } from "../service-account.ts";
 import { Controller } from "./controller.ts";
 import { readSecret } from "./secret.ts";
+import { markNodesForUninstall } from "./uninstall.ts";
 
 export interface KubeControllerOptions {
   readonly server?: string;
   readonly secretFile: string;
-  /** Seconds, as given. */
+  /** How long a Node must be gone before its router is ejected, in seconds. The text is not parsed yet. */
   readonly reclaimAfter: string;
   readonly routers?: string;
-  /** `NODE=ADDRESS,...` */
+  /** The public addresses of nodes, as `NODE=ADDRESS,...`. */
   readonly sites?: string;
+  readonly k3s?: boolean;
+  readonly uninstall?: boolean;
 }
 
-/** Runs until SIGTERM or SIGINT. @throws CONFIG_INVALID, KUBE_CONFIG_INVALID */
+/**
+ * Runs the controller until SIGTERM or SIGINT. With `uninstall`, it only marks the Nodes' network as unavailable, and
+ * returns.
+ * @throws CONFIG_INVALID, KUBE_CONFIG_INVALID
+ */
 export async function kubeController(options: KubeControllerOptions): Promise<void> {
   const { server, secretFile, reclaimAfter, routers, sites } = options;
   if (!/^\d{1,7}$/.test(reclaimAfter))
     throw invalidSetting("--reclaim-after", `${JSON.stringify(reclaimAfter)} is not a number of seconds`);
   const log = openLog({ file: undefined, level: "info", echo: true });
+  const common = {
+    server: new ApiServer(accessOfPod(process.env, server)),
+    now: () => performance.now(),
+    report: (event: EventOutput) => log.event(performance.now(), event),
+  };
+  if (options.uninstall) return markNodesForUninstall({ ...common, sleep });
   const controller = new Controller({
+    ...common,
+    isK3s: options.k3s,
     secret: () => readSecret(secretFile),
     router: new WeaveClient(),
-    server: new ApiServer(accessOfPod(process.env, server)),
     namespace: namespaceOfPod() ?? "weave",
     reclaimAfterMs: 1_000 * Number(reclaimAfter),
     routers,
     sites: sites === undefined ? undefined : new Map(sites.split(",").map(parseSite)),
-    now: () => performance.now(),
-    report: (event) => log.event(performance.now(), event),
   });
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => controller.end());
   await controller.run();

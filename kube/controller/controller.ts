@@ -1,4 +1,7 @@
-/** The controller: it follows the Nodes, holds the Lease, gives routers their token, and has Nodes admitted and ejected. */
+/**
+ * The controller. It watches the Nodes, holds the Lease, publishes the routers' token, and gets the routers of Nodes
+ * admitted to the mesh and ejected from it.
+ */
 
 import { setTimeout as sleepFor } from "node:timers/promises";
 import { WeaveError } from "../../base/error.ts";
@@ -10,20 +13,27 @@ import { follow } from "../collection.ts";
 import { Nodes } from "../nodes.ts";
 import type { Node } from "../objects.ts";
 import { Admissions, type AdmissionsOptions } from "./admissions.ts";
+import { K3sAddons } from "./k3s-addons.ts";
 import { ControllerLease } from "./lease.ts";
 import { MeshConfig } from "./mesh-config.ts";
 import { NodeKeeper, type NodeKeeperOptions } from "./node-keeper.ts";
 import type { Secret } from "./secret.ts";
 
 export interface ControllerOptions extends AdmissionsOptions, NodeKeeperOptions {
-  /** Called again and again, so that a restored Secret needs no restart. @throws KUBE_CONFIG_INVALID */
+  /** Reads the Secret. Each round calls it, so that a restored Secret needs no restart. @throws KUBE_CONFIG_INVALID */
   readonly secret: () => Secret;
+  /** Whether the cluster runs k3s. The controller then adapts k3s's CoreDNS and metrics-server. */
+  readonly isK3s?: boolean | undefined;
 }
 
 const nodesPath = "/api/v1/nodes";
 const reconcileEveryMs: Millis = 1_000;
-/** While nothing is awaited and no Node changes. Each round reads all keys that the mesh ever had. */
+/**
+ * The interval between rounds while the controller waits for nothing and no Node changes. It is long because each round
+ * reads all keys that the mesh ever had.
+ */
 const idleMs: Millis = 10_000;
+const addonsEveryMs: Millis = 15_000;
 const renewEveryMs: Millis = 2_000;
 
 export class Controller {
@@ -32,7 +42,7 @@ export class Controller {
   readonly #lease: ControllerLease;
   readonly #ended = new AbortController();
   #idleUntil: Millis = 0;
-  /** The last event of `#say`, as JSON. */
+  /** The state that was logged last, as JSON. It suppresses repeated log lines. */
   #said = "";
 
   constructor(options: ControllerOptions) {
@@ -43,7 +53,7 @@ export class Controller {
     });
   }
 
-  /** Runs until `end`. */
+  /** Runs the controller until `end` is called, then releases the Lease. */
   async run(): Promise<void> {
     const { server, router } = this.#options;
     const { signal } = this.#ended;
@@ -56,6 +66,7 @@ export class Controller {
     });
     await Promise.all([
       keeper.run(),
+      this.#adaptAddons(),
       follow(server, { path: nodesPath, keep: (node: Node) => node }, this.#nodes, surroundings, signal),
       this.#govern().finally(() => this.end()),
       this.#keepLease().finally(() => this.end()),
@@ -74,6 +85,15 @@ export class Controller {
     }
   }
 
+  async #adaptAddons(): Promise<void> {
+    const { server, report, isK3s } = this.#options;
+    const addons = new K3sAddons(server, report);
+    while (isK3s && !this.#ended.signal.aborted) {
+      if (this.#lease.term) await addons.reconcile().catch(this.#failed);
+      await this.#sleep(this.#lease.term ? addonsEveryMs : reconcileEveryMs);
+    }
+  }
+
   async #govern(): Promise<void> {
     while (!this.#ended.signal.aborted) {
       const { term } = this.#lease;
@@ -83,7 +103,7 @@ export class Controller {
     }
   }
 
-  /** Returns when the controller ends or loses the Lease. */
+  /** Reconciles the mesh's members with the Nodes, until the controller ends or loses the Lease. */
   async #serve(mayAct: () => boolean): Promise<void> {
     const { server, namespace, secret, now, report } = this.#options;
     const config = new MeshConfig(server, namespace);
@@ -98,7 +118,7 @@ export class Controller {
         this.#say(awaited ? event("info", "waiting", { for: awaited }) : event("info", "all-nodes-admitted"));
         if (awaited) this.#idleUntil = 0;
       } catch (error) {
-        // The admin may be off for days, and each attempt to eject lists all Nodes.
+        // Retry at once, unless the admin is unreachable: it may be off for days, and each attempt lists all Nodes.
         if ((error as WeaveError).code !== "ADMIN_UNREACHABLE") this.#idleUntil = 0;
         this.#say(failureOf(error));
       }
@@ -117,7 +137,7 @@ export class Controller {
   readonly #failed = (error: unknown): void => this.#options.report(failureOf(error));
 }
 
-/** The controller retries after each error that it expects, and throws all others. */
+/** Returns the log event for a `WeaveError`, after which the controller retries. Rethrows any other error. */
 function failureOf(error: unknown): EventOutput {
   if (!(error instanceof WeaveError)) throw error;
   const { code, message: reason } = error;

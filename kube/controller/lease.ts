@@ -1,6 +1,7 @@
 /**
- * The Lease that lets one controller act at a time. A Deployment does not ensure this: a container outlives its kubelet. Two
- * controllers have one identity, and would give the same addresses to different nodes.
+ * The Lease that lets one controller act at a time. A Deployment does not ensure this, because a container keeps
+ * running when its kubelet fails. Two controllers would share one identity, and would give the same addresses to
+ * different nodes.
  *
  * Each controller measures time with its own monotonic clock, so the clocks of nodes need not agree.
  */
@@ -10,9 +11,9 @@ import type { Millis } from "../../base/time.ts";
 import type { ApiServer } from "../api-server.ts";
 import type { Lease } from "../objects.ts";
 
-/** A controller takes a Lease that was unchanged for this time. */
+/** A controller takes over the Lease after it has seen it unchanged for this long. */
 const expiresMs: Millis = 30_000;
-/** The holder acts for this time after it sent a renewal. The rest until `expiresMs` is its time to stop. */
+/** How long the holder may act after it sent a renewal. The margin up to `expiresMs` gives it time to stop. */
 const heldMs: Millis = 20_000;
 
 export class ControllerLease {
@@ -29,7 +30,10 @@ export class ControllerLease {
     this.#now = now;
   }
 
-  /** The same object as long as this controller holds the Lease without a gap; undefined: it must not act. */
+  /**
+   * Identifies the current period of leadership: the same object for as long as this controller holds the Lease without
+   * a gap. Undefined if the controller does not hold the Lease, and so must not act.
+   */
   get term(): object | undefined {
     return this.#term && this.#now() < this.#term.until ? this.#term : undefined;
   }
@@ -37,7 +41,9 @@ export class ControllerLease {
   /** Renews the Lease, or takes it if it is free or expired. @throws the errors of `ApiServer` */
   async claim(): Promise<void> {
     const lease = await this.#server.call<Lease>("GET", this.#path);
-    const [now, version, holder] = [this.#now(), lease.metadata.resourceVersion, lease.spec?.holderIdentity];
+    const now = this.#now();
+    const version = lease.metadata.resourceVersion;
+    const holder = lease.spec?.holderIdentity;
     if (!this.#seen || this.#seen.version !== version) this.#seen = { version, at: now };
     if (holder !== this.#self) this.#term = undefined;
     if (holder && holder !== this.#self && now - this.#seen.at < expiresMs) return;
@@ -48,7 +54,7 @@ export class ControllerLease {
     this.#term = Object.assign(this.term ?? {}, { until: now + heldMs });
   }
 
-  /** Lets the next controller start at once. @throws the errors of `ApiServer` */
+  /** Gives up the Lease, so that the next controller need not wait for its expiry. @throws the errors of `ApiServer` */
   async release(): Promise<void> {
     if (!this.term) return;
     this.#term = undefined;

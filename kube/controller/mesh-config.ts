@@ -1,4 +1,7 @@
-/** The ConfigMap `weave-mesh`: the routers' token, and the key with which the cluster began. */
+/**
+ * The ConfigMap `weave-mesh`. It stores the routers' token, the key of the cluster's first router, and the router keys
+ * that have appeared on Nodes.
+ */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { ApiServer } from "../api-server.ts";
 import { meshIdOf } from "../enrolment.ts";
@@ -17,7 +20,7 @@ export class MeshConfig {
     this.#path = `/api/v1/namespaces/${namespace}/configmaps/weave-mesh`;
   }
 
-  /** The key of the router that founded the mesh, or that joined it first; undefined: unknown. */
+  /** The key of the cluster's router that founded the mesh, or that joined it first. Undefined if none is stored. */
   get first(): string | undefined {
     return this.#data?.["first"];
   }
@@ -27,10 +30,23 @@ export class MeshConfig {
     await this.#write({ first: key });
   }
 
+  /** The shortened router keys that have appeared on Nodes (see `namedKeys`). Undefined in a new installation. */
+  get named(): readonly string[] | undefined {
+    return this.#data?.["named"]?.split(" ").filter((key) => key !== "");
+  }
+
+  /** Stores the shortened router keys, unless they are unchanged. @throws the errors of `ApiServer` */
+  async setNamed(keys: readonly string[]): Promise<void> {
+    const named = keys.join(" ");
+    if (named !== this.#data?.["named"]) await this.#write({ named });
+  }
+
   /**
-   * Writes the routers' token, also after `kubectl replace` emptied the ConfigMap. A router's pod does not start without the
-   * key. So while the Secret is lost, an empty token lets routers return to the mesh that they have on disk.
-   * @throws KUBE_CONFIG_INVALID if Nodes are in another mesh than the Secret's; the errors of `secret` and `ApiServer`
+   * Writes the routers' token to the entry `join`, also after `kubectl replace` emptied the ConfigMap. A router's pod
+   * does not start without that entry. So while the Secret is lost, an empty token is written, which lets routers
+   * return to the mesh that they have on disk.
+   * @throws KUBE_CONFIG_INVALID if Nodes are in a different mesh than the Secret names; the errors of `secret` and
+   * `ApiServer`
    */
   async publish(secret: () => Secret, nodes: readonly NodeFacts[]): Promise<Secret> {
     this.#data = (await this.#server.call<ConfigMap>("GET", this.#path)).data;

@@ -1,8 +1,9 @@
 /**
  * The addresses of a Node in a cluster across sites, where the controller takes the place of a cloud provider. Pure.
- * See docs/decisions/0050-nodes-in-several-sites.md.
+ * See docs/design/kubernetes.md#nodes-in-several-sites.
  */
 import { familyOf } from "../../base/ip.ts";
+import { areSameItems } from "../../base/lists.ts";
 import { factsOf, nodeIpsAnnotation, nodeIpsOf, siteAddresses } from "../nodes.ts";
 import type { Node, Pod } from "../objects.ts";
 
@@ -14,13 +15,16 @@ export interface NodeChange {
   readonly patch: { readonly metadata?: object; readonly spec?: object; readonly status?: object };
 }
 
-/** The first address on the mesh that the agent reports in each of the node's families. */
+/** Returns, for each IP family of the node, the first address on the mesh that the node's agent reports. */
 export function claimedAddresses(node: Node): readonly string[] {
   const { mesh } = factsOf(node);
-  return siteAddresses(node).flatMap((site) => mesh.find((one) => familyOf(one) === familyOf(site)) ?? []);
+  return siteAddresses(node).flatMap((site) => mesh.find((address) => familyOf(address) === familyOf(site)) ?? []);
 }
 
-/** Undefined: nothing is to be changed now. The taint goes last, so that pods start with the address on the mesh. */
+/**
+ * Returns the next patch for the Node, or undefined if none is needed now. The taint `uninitialized` is removed last,
+ * so that pods start only when the Node has its address on the mesh.
+ */
 export function addressChange(
   node: Node,
   mesh: readonly string[],
@@ -32,10 +36,11 @@ export function addressChange(
     ...(publicAddress === undefined ? [] : [{ type: "ExternalIP", address: publicAddress }]),
     ...present.filter(({ type }) => type !== "InternalIP" && type !== "ExternalIP"),
   ];
-  const textOf = (list: typeof present) => list.map(({ type, address }) => `${type} ${address}`).join();
-  if (textOf(addresses) !== textOf(present) || mesh.join() !== nodeIpsOf(node).join()) {
+  const isSameEntry = (a: (typeof present)[number], b: (typeof present)[number]) =>
+    a.type === b.type && a.address === b.address;
+  if (!areSameItems(addresses, present, isSameEntry) || !areSameItems(mesh, nodeIpsOf(node))) {
     const metadata = { annotations: { [nodeIpsAnnotation]: mesh.join() || null } };
-    // Without the directive the API server merges addresses by their type.
+    // Without the `$patch` directive, the API server would merge the old and new addresses by their type.
     const status = { addresses: [...addresses, { $patch: "replace" }] };
     return { subresource: "/status", patch: { metadata, status } };
   }
@@ -45,8 +50,9 @@ export function addressChange(
 }
 
 /**
- * Whether a pod in its node's network must be replaced. Kubelet updates its `hostIP`, but keeps the `podIP` with which it
- * started, and Services use that one. The policy weave-stale-pods has the same conditions.
+ * Whether a pod with `hostNetwork` has an outdated address and must be replaced. Kubelet updates the pod's `hostIP`,
+ * but keeps the `podIP` with which the pod started, and Services use the `podIP`. The chart's admission policy
+ * `weave-stale-pods` checks the same conditions.
  */
 export function isStale({ metadata, status }: Pod): boolean {
   const isReplaced = metadata.ownerReferences?.some(({ kind }) => /^(Daemon|Replica|Stateful)Set$/.test(kind));

@@ -1,8 +1,11 @@
-/** The controller's writes to Nodes. They need the Lease but not the mesh, whose routers may wait for them. */
+/**
+ * The controller's writes to Nodes. They require the Lease, but not a working mesh, because routers may be waiting for
+ * these writes.
+ */
 import type { ExplainView } from "../../api/diagnosis.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { abridged } from "../../base/lists.ts";
+import { abridged, areSameItems } from "../../base/lists.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { ApiServer } from "../api-server.ts";
@@ -17,9 +20,12 @@ import { UnreadyRouters } from "./unready-routers.ts";
 export interface NodeKeeperOptions {
   readonly server: ApiServer;
   readonly namespace: string;
-  /** The label selector of the routers' pods. Undefined: another plugin is the pod network, and owns the Nodes' condition. */
+  /**
+   * The label selector of the routers' pods. Undefined if another plugin is the pod network, and so owns the condition
+   * `NetworkUnavailable` of the Nodes.
+   */
   readonly routers?: string | undefined;
-  /** Public addresses by the node's name. Undefined: the cluster is in one site, and its Nodes keep their addresses. */
+  /** Public addresses by node name. Undefined if the cluster is in one site, where Nodes keep their addresses. */
   readonly sites?: ReadonlyMap<string, string> | undefined;
   /** A monotonic clock. */
   readonly now: () => Millis;
@@ -28,7 +34,7 @@ export interface NodeKeeperOptions {
 
 export interface NodeKeeperDeps extends Surroundings {
   readonly mayAct: () => boolean;
-  /** `GET /v1/ipam/explain` of a router. */
+  /** Asks a router who owns an address, or which peer has a key (`GET /v1/ipam/explain`). */
   readonly explain: (about: string) => Promise<ExplainView>;
   readonly signal: AbortSignal;
 }
@@ -61,7 +67,7 @@ export class NodeKeeper {
       const pods = this.#follow<Pod>({ path: "/api/v1/pods", query: { fieldSelector: "spec.hostNetwork=true" } });
       jobs.push(() => this.#writeAddresses(nodes(), sites).then(() => this.#deleteStale(pods() ?? [])));
     }
-    // Apart, because the addresses may wait for a router that hangs.
+    // Each job has its own loop, because the job that writes addresses may be blocked by a router that hangs.
     await Promise.all(
       jobs.map(async (job) => {
         while (!this.#deps.signal.aborted) await job().then(() => this.#deps.sleep(reconcileEveryMs));
@@ -69,7 +75,10 @@ export class NodeKeeper {
     );
   }
 
-  /** Kubernetes turns the condition into a taint, which evicts no pod. The node's agent resets it when it runs again. */
+  /**
+   * Sets `NetworkUnavailable` on Nodes whose router is not ready. Kubernetes turns the condition into a taint, which
+   * evicts no pod. The node's agent resets the condition when it runs again.
+   */
   async #markUnready(nodes: readonly Node[], routers: readonly Pod[] | undefined): Promise<void> {
     if (routers === undefined) return;
     for (const node of this.#unready.update(this.#options.now(), nodes, routers)) {
@@ -92,8 +101,9 @@ export class NodeKeeper {
         warnings.push(`start the kubelet of ${name} with --cloud-provider=external and --node-ip`);
         continue;
       }
-      const [present, claimed] = [nodeIpsOf(node), claimedAddresses(node)];
-      const isNew = key !== undefined && claimed.length > 0 && claimed.join() !== present.join();
+      const present = nodeIpsOf(node);
+      const claimed = claimedAddresses(node);
+      const isNew = key !== undefined && claimed.length > 0 && !areSameItems(claimed, present);
       const doubt = isNew ? await this.#doubt(key, claimed, byKey.get(key) ?? []) : "";
       if (doubt !== "") warnings.push(`${name} waits for its address: ${doubt}`);
       const change = addressChange(node, isNew && doubt === "" ? claimed : present, sites.get(name));
@@ -104,7 +114,10 @@ export class NodeKeeper {
     this.#warnings = warnings;
   }
 
-  /** Why the addresses may not be those of the node with this key; empty: they are. A node can write any key and any address. */
+  /**
+   * Verifies that the router with this key owns the addresses, because a node can write any key and any address on its
+   * Node. Returns the reason for doubt, or "" if the addresses are verified.
+   */
   async #doubt(key: PeerKey, addresses: readonly string[], withKey: readonly NodeFacts[]): Promise<string> {
     const names = withKey.map(({ name }) => name);
     if (names.length > 1) return `the Nodes ${names.join(", ")} name the same router. Delete the false one`;
@@ -122,7 +135,10 @@ export class NodeKeeper {
     }
   }
 
-  /** Weave's own pods stay: a new datapath pod would interrupt the node's traffic, and no Service leads to them. */
+  /**
+   * Deletes the pods that have an outdated address. Weave's own pods are spared: replacing a datapath pod would
+   * interrupt the node's traffic, and their addresses do not matter, because no Service leads to them.
+   */
   async #deleteStale(pods: readonly Pod[]): Promise<void> {
     for (const { namespace, name, uid } of pods.filter(isStale).map(({ metadata }) => metadata)) {
       if (namespace === this.#options.namespace) continue;
@@ -131,13 +147,13 @@ export class NodeKeeper {
     }
   }
 
-  /** The API server refuses the patch if the Node has changed since it was read. */
+  /** Patches the Node and logs the event `what`. The API server refuses if the Node has changed since it was read. */
   async #patch({ metadata: { name, resourceVersion } }: Node, change: NodeChange, what: string): Promise<void> {
     const body = { ...change.patch, metadata: { ...change.patch.metadata, resourceVersion } };
     await this.#write("PATCH", `/api/v1/nodes/${name}${change.subresource}`, body, event("info", what, { node: name }));
   }
 
-  /** A failure concerns only this object, and the next round tries again. */
+  /** Sends one write, if this controller holds the Lease. An API error is not thrown: the next round tries again. */
   async #write(method: "PATCH" | "DELETE", path: string, body: object, done: EventOutput): Promise<void> {
     if (!this.#deps.mayAct()) return;
     try {
@@ -149,7 +165,7 @@ export class NodeKeeper {
     }
   }
 
-  /** Returns the function that gives the current objects; undefined before the first list. */
+  /** Starts a watch. Returns a function that gives the current objects, or undefined before the first list. */
   #follow<T extends KubeObject>(collection: Omit<Collection<T, T>, "keep">): () => readonly T[] | undefined {
     const objects = new Mirror<T>();
     const keep = (object: T) => ({ name: object.metadata.uid ?? object.metadata.name, object });

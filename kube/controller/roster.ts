@@ -1,8 +1,8 @@
 /**
  * Compares the mesh's members with the cluster's Nodes: which keys to admit, and which to eject.
  *
- * A node can write any key on its Node. So a key stays as long as any Node names it: a node that names the key of another one
- * for a while cannot have it ejected.
+ * A node can write any key on its Node. So a key stays a member as long as any Node has it. Otherwise a node could get
+ * another node ejected by claiming that node's key for a while.
  */
 import type { MemberView } from "../../api/members.ts";
 import type { Millis } from "../../base/time.ts";
@@ -12,10 +12,16 @@ import type { NodeFacts } from "../nodes.ts";
 type Claim = Pick<NodeFacts, "name" | "key">;
 type Host = Pick<MemberView, "key" | "name" | "state" | "cluster">;
 
-/** A node with this many former keys gets no new one until they are ejected. All hosts store each key that was admitted. */
+/**
+ * A node that has this many former keys in the mesh gets no new key admitted until they are ejected. The limit exists
+ * because all hosts store every key that was ever admitted.
+ */
 const formerKeysMax = 2;
 
-/** Keys on Nodes that were never admitted or ejected. `hosts`: of the whole mesh. */
+/**
+ * Returns the keys on Nodes that the mesh does not know, neither as members nor as ejected hosts. `hosts` lists the
+ * hosts of the whole mesh.
+ */
 export function newcomers(
   nodes: readonly Claim[],
   hosts: readonly Host[],
@@ -27,13 +33,14 @@ export function newcomers(
   const others = hosts.filter((host) => host.cluster !== cluster && host.state !== "ejected");
   const taken = new Set(others.map(({ name }) => name.toLowerCase()));
   return nodes.flatMap((node) => {
-    // As the admin chooses it, because the node's former keys have that name.
-    const name = freeName(node.name, (one) => taken.has(one));
+    // Compute the name in the same way as the admin, because the node's former keys are listed under that name.
+    const name = freeName(node.name, (candidate) => taken.has(candidate));
     const hasRoom = (former.get(name)?.length ?? 0) < formerKeysMax;
     return node.key !== undefined && !known.has(node.key) && hasRoom ? [{ key: node.key, name }] : [];
   });
 }
 
+/** Tracks the members that no longer have a Node, and decides when each is due for ejection. */
 export class Departures {
   readonly #afterMs: Millis;
   #since: ReadonlyMap<string, Millis> = new Map();
@@ -44,16 +51,16 @@ export class Departures {
   }
 
   /**
-   * Members whose Node was gone, or named another key, at every call for `afterMs`. It returns at most one whose router
-   * may still run, the one that waited longest: many of them mean that Nodes were deleted by mistake, or that etcd was
-   * restored. `hosts`: the cluster's own.
+   * Returns the members to eject: those whose Node was gone, or had another key, at every call for `afterMs`. Of the
+   * members whose router may still run, only the one that has waited longest is returned. If there are many, Nodes were
+   * probably deleted by mistake, or etcd was restored. `hosts` lists only the cluster's own members.
    */
-  update<One extends Host>(
+  update<Member extends Host>(
     now: Millis,
     nodes: readonly Claim[],
-    hosts: readonly One[],
-    mayRun: (host: One) => boolean = () => false,
-  ): readonly One[] {
+    hosts: readonly Member[],
+    mayRun: (host: Member) => boolean = () => false,
+  ): readonly Member[] {
     const departed = unclaimed(nodes, hosts).map((host) => ({ host, since: this.#since.get(host.key) ?? now }));
     this.#since = new Map(departed.map(({ host, since }) => [host.key, since]));
     const due = departed
@@ -69,14 +76,17 @@ export class Departures {
     return this.#since.size > 0;
   }
 
-  /** A router that may still run was ejected. The next one waits for `afterMs`. */
+  /** Call it after ejecting a router that may still run. The next ejection of a running router waits for `afterMs`. */
   brake(now: Millis): void {
     this.#brakedUntil = now + this.#afterMs;
   }
 }
 
-/** A Node without a key keeps its members: it was created again, and its agent has not written yet. */
-function unclaimed<One extends Host>(nodes: readonly Claim[], hosts: readonly One[]): readonly One[] {
+/**
+ * Returns the members whose key is on no Node. A member is spared if the Node with its name has no key: that Node was
+ * created again, and its agent has not written the key yet.
+ */
+function unclaimed<Member extends Host>(nodes: readonly Claim[], hosts: readonly Member[]): readonly Member[] {
   const claimed = new Set<string | undefined>(nodes.map(({ key }) => key));
   const silent = new Set(nodes.filter(({ key }) => key === undefined).map(nameOf));
   return hosts.filter(({ key, name, state }) => state !== "ejected" && !claimed.has(key) && !silent.has(name));

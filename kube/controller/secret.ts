@@ -9,14 +9,14 @@ import { kubeError } from "../error.ts";
 export interface Secret {
   readonly text: string;
   readonly recoveryKey: PeerKey;
-  /** The id of the token's invitation. Undefined: the text is the recovery phrase. */
+  /** The id of the token's invitation. Undefined if `text` is the recovery phrase. */
   readonly invitation: string | undefined;
-  /** The routers' value of `--join`. It names the mesh and its addresses, and admits no host. */
+  /** The routers' value of `--join`: a token without its secret. It identifies the mesh, but cannot admit a host. */
   readonly forRouters: string;
 }
 
 export const newTokenAdvice =
-  "run `weave invite --cluster NAME` on an admin host, and `helm upgrade` with the value join that it prints";
+  "run `weave invite --cluster NAME` on an admin host, and give the cluster its token: by `helm upgrade` with the value join, or by `weave cluster k3s --token TOKEN`";
 
 export const lostSecretAdvice = `Restore the Secret from your backup. To replace it: if the cluster joined its mesh, ${newTokenAdvice}. If it founded the mesh, run \`weave recover --new\` in the controller's pod, run the command that it prints on all other hosts, and move the new recovery phrase from its file into the Secret`;
 
@@ -30,11 +30,19 @@ export function readSecret(file: string): Secret {
       `cannot read the Secret (${(error as Error).message}). For a new mesh, create it: kubectl -n weave create secret generic weave-admin --from-literal=secret="$(head -c 32 /dev/urandom | base64)". Was it deleted? ${lostSecretAdvice}`,
     );
   }
-  // A token that was pasted with quotes or `join=` must not found a mesh.
-  return text.includes(tokenPrefix) ? tokenIn(text) : phraseIn(text);
+  return isMeantAsToken(text) ? tokenIn(text) : phraseIn(text);
 }
 
-function tokenIn(text: string): Secret {
+/**
+ * Whether the text contains a token, even one pasted with quotes or `join=`. Such a text must not be taken for a
+ * recovery phrase, which would found a new mesh.
+ */
+export function isMeantAsToken(text: string): boolean {
+  return text.includes(tokenPrefix);
+}
+
+/** @throws KUBE_CONFIG_INVALID */
+export function tokenIn(text: string): Secret {
   const token = parseToken(text);
   if (!token?.range || token.secret.length === 0)
     throw invalid(`the token is damaged, or is not for a cluster: ${newTokenAdvice}`);

@@ -1,12 +1,18 @@
-/** Finds the nodes that must get no new pods, because their router crashes, hangs or is missing and cannot report that. Pure. */
+/**
+ * Finds the nodes that must get no new pods, because their router crashes, hangs or is missing. Such a router cannot
+ * report the problem itself. This file does no I/O.
+ */
 import type { Millis } from "../../base/time.ts";
 import { networkReasons } from "../network-condition.ts";
 import { factsOf } from "../nodes.ts";
 import type { Node, Pod } from "../objects.ts";
 
-/** A rolling update replaces a router within this time. Kubelet's probe needs up to 15 s more to notice one that hangs. */
+/**
+ * How long a router must be unready before its Node is marked. A rolling update replaces a router within this time.
+ * Kubelet's probe needs up to 15 s more to notice a router that hangs.
+ */
 export const unreadyAfterMs: Millis = 30_000;
-/** A router that crashes again and again may be ready in between. Only after this time has it recovered. */
+/** How long a router must stay ready to count as recovered. A router in a crash loop may be ready between crashes. */
 const recoveredAfterMs: Millis = 15_000;
 
 /** When a node was first and last seen without a ready router. */
@@ -16,23 +22,26 @@ interface Outage {
 }
 
 export class UnreadyRouters {
-  /** By the node's name. */
+  /** The current outage of each node's router, by node name. */
   readonly #outages = new Map<string, Outage>();
 
-  /** Returns the Nodes that still take pods although their router is not ready, and has not recovered for `unreadyAfterMs`. */
+  /**
+   * Returns the Nodes that still accept pods, although their router has been unready for `unreadyAfterMs` without a
+   * lasting recovery.
+   */
   update(now: Millis, nodes: readonly Node[], routers: readonly Pod[]): readonly Node[] {
     const podsOn = Map.groupBy(routers, ({ spec }) => spec.nodeName);
     const unready = nodes.filter((node) => {
       const { name, isReady, network } = factsOf(node);
       const pods = podsOn.get(name);
-      // The chart's nodeSelector may leave a node to another network.
+      // A node may legitimately have no router: the chart's nodeSelector may leave it to another pod network.
       const needsRouter = pods !== undefined || network?.reason === networkReasons.works;
-      // From here on the node's agent decides when the router has recovered.
+      // The Node is already marked. From now on its agent decides when the router has recovered.
       if (network?.status === "True" && network.reason === networkReasons.routerNotReady) {
         this.#outages.delete(name);
         return false;
       }
-      // Without its kubelet a node gets no pods anyway, and all its pods count as not ready.
+      // Ignore a Node that is not ready: it gets no pods anyway, and all its pods count as not ready.
       return isReady && needsRouter && !pods?.some(isPodReady);
     });
     for (const { name } of unready.map(({ metadata }) => metadata))

@@ -1,22 +1,23 @@
 /**
- * Chooses which control connections a host needs (docs/decisions/0010). While it knows no more peers than its
- * connection limit allows, it needs all of them. Beyond that it needs its neighbours in a few random cycles through all
- * reachable peers (random-cycles.ts), so that two routers with the same view agree whether they need each other.
+ * Chooses which control connections a host needs (docs/decisions/0010). While the host knows no more peers than its
+ * connection limit allows, it needs a connection to each. Beyond that the mesh is sparse, and the host needs only its
+ * neighbours in a few random cycles through all reachable peers (random-cycles.ts). So two routers with the same view
+ * agree on whether they need each other.
  *
- * A peer that cannot be connected to is replaced by the next one in the same direction, and is still tried. The
- * neighbours in the cycles through all known peers are tried as well, reachable or not: they join the parts of a mesh
- * that was cut. A peer's links matter only for its reachability. Cost in a sparse mesh: O(cycles x peers) for the first choice after
- * a peer came or went, and O(cycles) for other choices.
+ * A peer that cannot be connected to is replaced by the next peer in the same direction of the cycle, but is still
+ * dialled. The host also dials its neighbours in the cycles through all known peers, reachable or not, because these
+ * connections rejoin a partitioned mesh. A peer's links matter only for its reachability. Cost in a sparse mesh:
+ * O(cycles x peers) for the first choice after a peer joined or left, and O(cycles) for other choices.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Windows, windowsOf } from "./random-cycles.ts";
 
-/** More cycles make no better graph. */
+/** The upper bound of the number of random cycles. More cycles would not improve the connectivity of the mesh. */
 const cyclesMax = 64;
 
 /**
- * How many cycles a limit allows: two connections each. An eighth of the limit is left for connections that others choose: new
- * peers, and peers that need us as a replacement.
+ * Returns how many cycles a connection limit allows; each cycle takes two connections. An eighth of the limit is
+ * reserved for connections that other hosts choose: new peers, and peers that need this host as a replacement.
  */
 export function cyclesFor(limit: number): number {
   const spare = limit <= 4 ? 0 : Math.ceil(limit / 8);
@@ -31,7 +32,10 @@ export function headroomFor(limit: number): number {
 export interface Choice {
   /** The peers that we should be connected to. */
   readonly needed: ReadonlySet<PeerKey>;
-  /** The peers to dial: those that are needed, those that were replaced, and those that are not reachable. */
+  /**
+   * The peers to dial: the needed peers, the unavailable peers that they replace, and some unreachable peers, to rejoin
+   * a partitioned mesh.
+   */
   readonly tried: ReadonlySet<PeerKey>;
 }
 
@@ -40,24 +44,31 @@ export class ConnectionChoice {
   readonly #self: PeerKey;
   readonly #known = new Set<PeerKey>();
   #reached: ReadonlySet<PeerKey> = new Set();
-  /** The cycles through the reachable peers, and through all known ones. Undefined after either set changed. */
+  /**
+   * This host's possible neighbours in the random cycles through the reachable peers, and in those through all known
+   * peers. Undefined after either set changed.
+   */
   #windows: { readonly ofReached: Windows; readonly ofKnown: Windows } | undefined;
   #isSparse = false;
 
-  /** `limit`: connections at most, 2 or more. */
+  /** `limit` is the maximum number of control connections, 2 or more. */
   constructor(self: PeerKey, limit: number) {
     this.#limit = limit;
     this.#self = self;
   }
 
-  /** More peers are known than the limit allows. Ends a tenth below the limit, so that one host that comes and goes changes nothing. */
+  /**
+   * Whether more peers are known than the connection limit allows. It becomes false again only when their number falls
+   * to 90% of the limit, so that a single host that joins and leaves does not toggle it.
+   */
   get isSparse(): boolean {
     return this.#isSparse;
   }
 
-  /** Takes the known peers, without ourselves, and which of them are reachable. True when either changed. */
+  /** Stores the known peers and which of them are reachable. Returns true if the size of either set changed. */
   update(known: ReadonlySet<PeerKey>, isReached: (peer: PeerKey) => boolean): boolean {
-    const [knownBefore, reachedBefore] = [new Set(this.#known), this.#reached];
+    const knownBefore = new Set(this.#known);
+    const reachedBefore = this.#reached;
     for (const peer of this.#known) if (!known.has(peer)) this.#known.delete(peer);
     for (const peer of known) if (peer !== this.#self) this.#known.add(peer);
     this.#reached = new Set([...this.#known].filter(isReached));
@@ -66,7 +77,7 @@ export class ConnectionChoice {
     return this.#reached.size !== reachedBefore.size || this.#known.size !== knownBefore.size;
   }
 
-  /** `isUnavailable`: the peer cannot be connected to for now. */
+  /** Selects the peers to connect to. `isUnavailable` tells whether a peer cannot be connected to at present. */
   choose(isUnavailable: (peer: PeerKey) => boolean): Choice {
     if (!this.#isSparse) return { needed: this.#known, tried: this.#known };
     this.#windows ??= this.#findWindows();

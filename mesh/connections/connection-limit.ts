@@ -3,12 +3,12 @@
  * which peers we need, reports to neighbours how much we need their connection (`Need`), closes the least needed ones
  * beyond the limit, and decides which new peers to accept at the limit.
  *
- * Each end knows the other one's need, so both agree: the end that is beyond its limit closes a connection that neither
- * needs, and neither dials it again. Below the limit nothing is closed, so a mesh that grows past it loses one
- * connection a host at a time. Against flapping, a connection is closed only `dropAgeMs` after it came up, a few every
- * `dropEveryMs`, and never if it is the only way to the peer.
+ * Each end of a connection knows the other end's need, so both agree: the end that is above its limit closes a
+ * connection that neither needs, and neither dials it again. Below the limit nothing is closed, so in a mesh that grows
+ * past the limit each host loses one connection at a time. To prevent flapping, a connection is closed no sooner than
+ * `dropAgeMs` after it came up, only a few are closed every `dropEveryMs`, and the only path to a peer is never closed.
  *
- * Without a limit, or when only the user's targets are dialled, only the limit itself applies.
+ * Without a limit, or when discovery is off, no peers are chosen, and only the limit itself (if any) is enforced.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -21,22 +21,28 @@ import { affinity } from "./random-cycles.ts";
 
 const dropAgeMs: Millis = 2_000;
 const dropEveryMs: Millis = 500;
-/** So few that no host loses many neighbours, even when others close connections at the same moment. */
+/**
+ * The most connections closed at once. It is low, so that no peer loses many neighbours when several hosts close
+ * connections at the same time.
+ */
 const dropsAtOnceMax = 4;
-/** Which connections are closed first, by their peers' need. */
+/** The order in which excess connections are closed, by the need that the peer reported for them. */
 const dropOrder: readonly Need[] = ["none", "named", "wanted"];
-/** With this many neighbours a host is well connected, and dials a peer only after it was needed for `patienceMs`. */
+/**
+ * A host with this many neighbours is well connected. It dials a further peer only after it has needed that peer for
+ * `patienceMs`.
+ */
 const connectedFrom = 3;
 const patienceMs: Millis = 1_000;
 /**
- * Each host that comes or goes changes the choice of others. While they keep coming, a well connected host chooses again only
- * after `settleMaxMs`, or when none came for `calmMs`.
+ * Each host that joins or leaves changes which peers the others need. While such changes continue, a well connected
+ * host chooses its peers again only after `settleMaxMs`, or when there was no change for `calmMs`.
  */
 const settleMaxMs: Millis = 20_000;
 const calmMs: Millis = 1_000;
-/** Wait after a change of neighbours, because many come together. */
+/** The delay between a change of neighbours and the next choice of peers, because such changes come in bursts. */
 const spacingMs: Millis = 250;
-/** How often to choose without any change: a peer that was replaced may be available now. */
+/** How often the peers are chosen again without any change, because a replaced peer may have become available. */
 const chooseEachMs: Millis = 5_000;
 
 export interface ConnectionLimitDeps {
@@ -86,7 +92,7 @@ export class ConnectionLimit {
     if (this.#chooser) this.#chooseAt = Math.min(this.#chooseAt, now + spacingMs);
   }
 
-  /** `changed`: known or reachable peers may have changed. */
+  /** Chooses the peers again if that is due. `changed` is true if the known or reachable peers may have changed. */
   wake(now: Millis, changed: boolean): void {
     const { maker, known } = this.#deps;
     if (!changed && this.#chooseAt > now) return;
@@ -111,7 +117,7 @@ export class ConnectionLimit {
     this.#dropExcess(now);
   }
 
-  /** Whether there is no room for the authenticated `peer`, which dialled us. */
+  /** Returns true if the connection limit leaves no room for the inbound connection of the authenticated `peer`. */
   isFullFor(connection: Connection, peer: PeerKey): boolean {
     const { connectionLimit } = this.#options;
     const { neighbours, maker, known } = this.#deps;
@@ -119,7 +125,9 @@ export class ConnectionLimit {
     const others = neighbours.acceptedPeersBut(peer);
     if (others < connectionLimit || this.#choice.tried.has(peer) || maker.isTarget(peer)) return false;
     const most = connectionLimit + headroomFor(connectionLimit);
-    // This host never closes a connection to a target. If those counted here, hosts that all name each other would lock a new host out.
+    // A peer to which this host has no route may be new to the mesh. For such a peer, connections to targets (peers
+    // that the user named) do not count towards the limit, because they are never closed. Otherwise hosts that all have
+    // each other as targets would lock a new host out.
     if (!known.reaches(peer)) return others - this.#connectedTargets() >= most;
     if (others >= most) return true;
     let idle = 0;
@@ -128,7 +136,7 @@ export class ConnectionLimit {
     return others - idle >= connectionLimit;
   }
 
-  /** How many more peers may be dialled. Targets do not count. */
+  /** How many more peers may be dialled. Connections to targets (peers that the user named) do not count. */
   room(): number {
     const { connectionLimit } = this.#options;
     if (connectionLimit === 0) return Number.POSITIVE_INFINITY;
@@ -142,20 +150,21 @@ export class ConnectionLimit {
     return targets;
   }
 
-  /** The choice is kept until this time, even if peers join or leave. */
+  /** Returns the time until which the current choice of peers is kept, even if peers join or leave. */
   #restsUntil(): Millis {
     if (!this.#isWellConnected) return 0;
     return Math.min(this.#membersChangedAt + calmMs, this.#chosenAt + settleMaxMs);
   }
 
-  /** The mesh is sparse, and we have enough neighbours to be a part of it. */
+  /** Whether the mesh has more peers than the connection limit, and this host already has enough neighbours in it. */
   get #isWellConnected(): boolean {
     return this.isSparse && this.#deps.neighbours.active.size >= Math.min(connectedFrom, this.#options.connectionLimit);
   }
 
   /**
-   * A new host joins a large mesh by a few connections, and makes the others later. Peers that are tried without being needed
-   * may be the only way to another part of the mesh, so they are always included.
+   * Returns the peers to dial now. A new host joins a large mesh with a few connections, and makes the others later.
+   * Peers that the choice lists as `tried` but not as `needed` may be the only path to another partition, so they are
+   * always included.
    */
   #triedNow(): ReadonlySet<PeerKey> {
     const { tried, needed } = this.#choice;
@@ -165,7 +174,7 @@ export class ConnectionLimit {
     return new Set([...tried].filter((peer) => !later.has(peer)));
   }
 
-  /** When many hosts start at once, the needed peers change from one moment to the next. */
+  /** Returns how long to wait before dialling a newly needed peer. The choice changes fast while many hosts start. */
   #patience(): Millis {
     return this.#isWellConnected ? patienceMs : 0;
   }
@@ -196,7 +205,8 @@ export class ConnectionLimit {
     let left = Math.min(excess, dropsAtOnceMax);
     for (const { peer, connection, rank } of candidates) {
       if (left === 0) return;
-      // Checked for each: of two peers that reach the mesh only through each other and us, one must stay.
+      // This is checked before each close: if two peers reach the mesh only through each other and this host, one of
+      // the two connections must stay.
       if (!known.reachesWithout(peer)) continue;
       connection.close(now, rank === 0 ? "not-needed" : "connection-limit");
       this.#dropNotBefore = now + dropEveryMs;

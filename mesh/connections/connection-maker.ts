@@ -1,15 +1,17 @@
 /**
- * Decides which peers to dial, and when. A destination is a target (a name or address of the user's, until it is
- * forgotten), a peer of the topology, a referral or a spare address. A destination whose peer is connected, by whatever connection,
- * rests. A failed one is tried again after a back-off (destination.ts).
+ * Decides which peers to dial, and when. A destination is a target (a name or address that the user gave and has not
+ * removed), a peer of the topology, an address to which a peer at its connection limit referred this host, or a spare
+ * address (spare-addresses.ts). A destination is not dialled while its peer has any connection to this host. After a
+ * failure it is tried again with back-off (destination.ts).
  *
  * Names are resolved again at each attempt. If two peers discover each other, the one with the lower key dials first.
  * At most `dialsMax` dials are under way, and only targets are dialled beyond the connection limit. A member can invent
  * peers, so dials to peers that never answered have a limit of their own (unknown-peer-dials.ts).
  *
- * A peer that returns answers at whichever address has its turn. But the kernel's paths follow the connection, and may be allowed in one
- * IP family only. So after an answer in the other family, the first address is dialled once more, and that connection wins. The first
- * address is the peer's first target, or else that of the last connection.
+ * A peer that comes back answers at whichever of its addresses is being dialled just then. But the kernel's data paths
+ * use the address of the control connection, and may be allowed in one IP family only. So after an answer in the other
+ * family, the peer's first address is dialled once more (the "second try"), and that connection wins. The first address
+ * is the peer's first target, or else the address of the last connection.
  */
 import type { Endpoint } from "../../base/address.ts";
 import { formatEndpoint } from "../../base/address.ts";
@@ -39,13 +41,16 @@ import { UnknownPeerDials } from "./unknown-peer-dials.ts";
 export const dialsMax = 16;
 const endpointsPerTargetMax = 8;
 const resolveMs = 10_000;
-/** A peer that answers at none of its addresses for this time is replaced by another one until it answers. */
+/** A peer that answers at none of its addresses for this long is replaced by another neighbour until it answers. */
 const unavailableAfterMs = 8_000;
-/** A connection that lasted this long does not count as a failure. */
+/** If a connection ends after it lasted this long, its end does not count as a failure for the back-off. */
 const steadyMs = 10_000;
 /** How long the peer with the higher key waits for the other one to dial. */
 const deferenceMs = 1_000;
-/** How often a token's resting target checks whether its host is still reached. */
+/**
+ * How often a suspended target is checked. A failing address from a join token is suspended while its host is reached
+ * at another address, and is dialled again once that host is lost.
+ */
 const restMs = 2_000;
 
 export type MakerOutput =
@@ -60,9 +65,9 @@ export type MakerOutput =
 export interface PeerLocator {
   /** The endpoints at which the peer listens, according to the topology. */
   locate(peer: PeerKey): readonly Endpoint[];
-  /** The peer is, or was at our last launch, a neighbour. */
+  /** Whether the peer is a neighbour, or was one before this router restarted. */
   wasLinked(peer: PeerKey): boolean;
-  /** A route leads to the peer. */
+  /** Whether the topology has a route to the peer. */
   reaches(peer: PeerKey): boolean;
 }
 
@@ -78,9 +83,15 @@ export class ConnectionMaker {
   readonly #discovered = new Map<PeerKey, Destination>();
   readonly #referrals: Referrals;
   readonly #dials = new Map<ConnectionId, Destination>();
-  /** Where each neighbour can be dialled again. It may report this before its destinations exist. */
+  /**
+   * The endpoints at which each neighbour can be redialled. A neighbour may be listed here before it has a
+   * `Destination`.
+   */
   readonly #connected = new Map<PeerKey, readonly Endpoint[]>();
-  /** The first addresses of peers that were met in the other IP family. Each is dialled once, beyond `dialsMax`. */
+  /**
+   * Pending dials to the preferred address of peers that connected in the other IP family.
+   * Each is made once, and regardless of `dialsMax`.
+   */
   readonly #secondTries: Destination[] = [];
   readonly #spares = new SpareAddresses();
   readonly #history = new DialHistory();
@@ -118,39 +129,47 @@ export class ConnectionMaker {
     return [...this.#targets.values(), ...this.#referrals.destinations, ...this.#discovered.values()];
   }
 
-  /** Where each neighbour by TCP can be dialled again, best first. */
+  /** For each neighbour with a TCP connection, the endpoints at which it can be redialled, best first. */
   get neighbours(): ReadonlyMap<PeerKey, readonly Endpoint[]> {
     return this.#connected;
   }
 
-  /** A host without neighbours may depend on a shared `tls://` address, so its user must see why that fails. */
+  /**
+   * The failing `tls://` addresses that other members shared; empty while this host has a neighbour.
+   * A host without neighbours may depend on such an address, so its user must see why the dials fail.
+   */
   get failingFronts(): readonly Destination[] {
     if (this.#connected.size > 0) return [];
     return this.#spares.destinations.filter(({ target = "", lastEnd }) => lastEnd && parseTarget(target, 1)?.tls);
   }
 
-  /** How many dials the limit for unknown peers delayed. */
+  /** The number of dials that were delayed by the rate limit for peers that never answered. */
   get unknownPeersDelayed(): number {
     return this.#unknownPeerDials.delayed;
   }
 
-  /** Whether the peer answered at a target. */
+  /** Whether the peer has answered at one of the addresses that the user gave (the targets). */
   isTarget(peer: PeerKey): boolean {
     for (const target of this.#targets.values()) if (target.peer === peer) return true;
     return false;
   }
 
-  /** Whether the peer is tried, and cannot be connected to for now. */
+  /**
+   * Whether dialling the discovered peer is in vain: it is at its connection limit, or has not answered for some time.
+   */
   isUnavailable(now: Millis, peer: PeerKey): boolean {
-    const at = this.#discovered.get(peer);
-    if (!at || this.#connected.has(peer)) return false;
-    return isPeerFull(at.lastEnd) || (at.failures >= 2 && now - at.eagerSince >= unavailableAfterMs);
+    const destination = this.#discovered.get(peer);
+    if (!destination || this.#connected.has(peer)) return false;
+    return (
+      isPeerFull(destination.lastEnd) ||
+      (destination.failures >= 2 && now - destination.eagerSince >= unavailableAfterMs)
+    );
   }
 
   /** Whether the last dial to the peer failed. */
   hasFailed(peer: PeerKey): boolean {
-    const at = this.#discovered.get(peer);
-    return at !== undefined && at.state !== "connected" && at.failures > 0;
+    const destination = this.#discovered.get(peer);
+    return destination !== undefined && destination.state !== "connected" && destination.failures > 0;
   }
 
   /** The destination for which the connection was dialled. */
@@ -158,7 +177,10 @@ export class ConnectionMaker {
     return this.#dials.get(connection);
   }
 
-  /** True for a new target. A known one is tried at once. */
+  /**
+   * Adds a target and returns true. Returns false if the target is invalid, exceeds `targetsMax`, or is already known.
+   * A known target that is in back-off is dialled at once.
+   */
   addTarget(now: Millis, target: string): boolean {
     const known = this.#targets.get(target);
     if (known) {
@@ -175,18 +197,19 @@ export class ConnectionMaker {
   }
 
   #needsSpare({ peer }: SpareAddress): boolean {
-    // This host has the address of a peer, so the peer may have ours.
+    // An address without a peer is a former address of this host. Dial it if an earlier dial has led back to this host.
+    // This host then has an address that a peer used to have, so the peer may have received this host's old one.
     if (peer === undefined) return this.#connected.size === 0 && this.#history.hasLedToUs;
-    const at = this.#discovered.get(peer);
-    return at ? this.hasFailed(peer) && !isPeerFull(at.lastEnd) : !this.#known.reaches(peer);
+    const destination = this.#discovered.get(peer);
+    return destination ? this.hasFailed(peer) && !isPeerFull(destination.lastEnd) : !this.#known.reaches(peer);
   }
 
-  /** Does not end the target's connection. */
+  /** Removes a target, but leaves its connection open. Returns false if the target is unknown. */
   forget(target: string): boolean {
     return this.#targets.delete(target);
   }
 
-  /** `peers` are the ones to try from now on, without ourselves. New ones are not dialled within `patienceMs`. */
+  /** Sets the discovered peers to dial, which must not include this host. New peers are dialled after `patienceMs`. */
   discover(now: Millis, peers: ReadonlySet<PeerKey>, patienceMs: Millis = 0): void {
     for (const peer of this.#discovered.keys()) if (!peers.has(peer)) this.#discovered.delete(peer);
     for (const peer of peers) {
@@ -202,14 +225,24 @@ export class ConnectionMaker {
     for (const peer of this.#discovered.keys()) if (!isMember(peer)) this.#discovered.delete(peer);
   }
 
-  /** Ends the long pause of a destination when no other peer leads to it any more. */
+  /**
+   * Makes destinations due at once that had a long back-off because their peer was reachable through other peers, if
+   * that peer is now unreachable.
+   */
   tryUnreached(now: Millis): void {
-    for (const at of [...this.destinations, ...this.#spares.destinations])
-      if (restsWhileReached(now, at) && at.peer !== undefined && !this.#known.reaches(at.peer))
-        Object.assign(at, { dueAt: now, failures: 0, eagerSince: now, lastEnd: undefined });
+    for (const destination of [...this.destinations, ...this.#spares.destinations])
+      if (
+        restsWhileReached(now, destination) &&
+        destination.peer !== undefined &&
+        !this.#known.reaches(destination.peer)
+      )
+        Object.assign(destination, { dueAt: now, failures: 0, eagerSince: now, lastEnd: undefined });
   }
 
-  /** Ends the pause of each destination that did not answer, and the wait for each name. A refusal would only be repeated. */
+  /**
+   * Restarts at once each destination that did not answer or whose name is being resolved.
+   * Destinations that refused this host keep their back-off, because they would only refuse again.
+   */
   redial(now: Millis): void {
     for (const destination of [...this.destinations, ...this.#spares.destinations]) {
       const isRefused = destination.userErrors > 0 || isPeerFull(destination.lastEnd);
@@ -220,9 +253,12 @@ export class ConnectionMaker {
   }
 
   resolved(now: Millis, target: string, endpoints: readonly DialTarget[]): void {
-    const resolving = [this.#targets.get(target), this.#spares.get(target)].find((at) => at?.state === "resolving");
+    const resolving = [this.#targets.get(target), this.#spares.get(target)].find(
+      (destination) => destination?.state === "resolving",
+    );
     if (!resolving) return;
-    // The status shows the last failure, so no other address may follow a tunnel.
+    // If a candidate leads through a proxy or a front (a reverse proxy), the peer's earlier addresses are not appended.
+    // The status shows only the last failure, which must be that of the proxy or front.
     const ways = endpoints.slice(0, endpointsPerTargetMax);
     resolving.candidates = ways.some(isTunnel) ? ways : distinct([...ways, ...resolving.metAt]);
     resolving.ownCandidates = ways.length;
@@ -235,12 +271,12 @@ export class ConnectionMaker {
     resolving.dueAt = now;
   }
 
-  /** `connection` was opened for a `dial` output. */
+  /** Records the id of the connection that was opened for a `dial` output. */
   dialing(connection: ConnectionId, dialed: Destination): void {
     this.#dials.set(connection, dialed);
   }
 
-  /** `peer` proved its key and the mesh's secret on `connection`. */
+  /** Records that `peer` proved its key and the mesh's secret on `connection`. */
   authenticated(connection: ConnectionId, peer: PeerKey): void {
     const dialed = this.#dials.get(connection);
     if (dialed?.target !== undefined) dialed.peer = peer;
@@ -248,27 +284,31 @@ export class ConnectionMaker {
     if (dialed?.dialing) this.#history.answered(dialed.dialing, peer);
   }
 
-  /** The peer is a neighbour now, by whatever connection; `metAt` is where it can be dialled again, best first. */
+  /** Records that the peer is a neighbour now, whoever dialled. `metAt` lists where it can be redialled, best first. */
   connected(now: Millis, peer: PeerKey, metAt: readonly Endpoint[]): void {
     this.#connected.set(peer, metAt);
     this.#referrals.clear();
     this.#returnToFirstAddress(now, peer, metAt[0]);
-    for (const at of this.#destinationsOf(peer)) {
-      at.state = "connected";
-      at.connectedAt = now;
-      at.hasAnswered = true;
-      at.lastEnd = undefined;
-      at.dialing = undefined;
+    for (const destination of this.#destinationsOf(peer)) {
+      destination.state = "connected";
+      destination.connectedAt = now;
+      destination.hasAnswered = true;
+      destination.lastEnd = undefined;
+      destination.dialing = undefined;
     }
   }
 
-  /** Only while we dial the peer, so that a second try, ours or the peer's, never causes another one. */
+  /**
+   * Schedules a second try at the peer's first address if the peer connected in the other IP family. This happens only
+   * while a regular dial to the peer is under way, so that a second try by either host never causes another.
+   */
   #returnToFirstAddress(now: Millis, peer: PeerKey, met: Endpoint | undefined): void {
     const all = [...this.#destinationsOf(peer)];
     const dialed = all.find(({ dialing }) => dialing !== undefined && !isTunnel(dialing));
     if (dialed === undefined || met === undefined) return;
-    const { target, candidates } = all.find((at) => at.target !== undefined && this.#targets.has(at.target)) ?? dialed;
-    // A target that waits has no candidates.
+    const { target, candidates } =
+      all.find((destination) => destination.target !== undefined && this.#targets.has(destination.target)) ?? dialed;
+    // A target in back-off has no candidate addresses, so its text is parsed instead.
     const first = candidates[0] ?? parseTarget(target ?? "", this.#defaultPort);
     if (!first || isTunnel(first) || !isLiteral(first.host) || familyOf(first.host) === familyOf(met.host)) return;
     this.#secondTries.push({
@@ -283,25 +323,32 @@ export class ConnectionMaker {
     if (this.#connected.has(peer)) this.#connected.set(peer, endpoints);
   }
 
-  /** Does nothing for a peer that had no TCP connection. */
+  /** Schedules the redial of a lost neighbour. Does nothing for a peer that had no TCP connection. */
   disconnected(now: Millis, peer: PeerKey, end: ConnectionEnd): void {
     const metAt = this.#connected.get(peer);
     if (!metAt) return;
     this.#connected.delete(peer);
-    for (const at of this.#destinationsOf(peer)) {
-      at.metAt = metAt;
-      if (now - at.connectedAt < steadyMs || isPeerFull(end)) {
-        this.#failed(now, at, end);
+    for (const destination of this.#destinationsOf(peer)) {
+      destination.metAt = metAt;
+      if (now - destination.connectedAt < steadyMs || isPeerFull(end)) {
+        this.#failed(now, destination, end);
         continue;
       }
       const dueAt = now + this.#deference(peer) * 0.5;
-      Object.assign(at, { state: "waiting", failures: 0, dueAt, eagerSince: now, lastEnd: end, nextCandidate: 0 });
-      at.userErrors = 0;
-      at.lastEndAt = now;
+      Object.assign(destination, {
+        state: "waiting",
+        failures: 0,
+        dueAt,
+        eagerSince: now,
+        lastEnd: end,
+        nextCandidate: 0,
+      });
+      destination.userErrors = 0;
+      destination.lastEndAt = now;
     }
   }
 
-  /** A connection that we dialled ended, or could not be opened. */
+  /** Handles the end of a connection that this host dialled, including a dial that failed. */
   ended(now: Millis, connection: ConnectionId, end: ConnectionEnd): void {
     const dialed = this.#dials.get(connection);
     if (!dialed) return;
@@ -316,16 +363,16 @@ export class ConnectionMaker {
     } else if (dialed.state === "dialing") this.#tryNext(now, dialed, end);
   }
 
-  /** `room`: how many more connections there may be to peers that are not targets. */
+  /** Returns the dials and name lookups that are due. `room` is how many more non-target connections are allowed. */
   wake(now: Millis, room: number): readonly MakerOutput[] {
-    const outputs: MakerOutput[] = this.#secondTries.splice(0).map((at) => ({
+    const outputs: MakerOutput[] = this.#secondTries.splice(0).map((destination) => ({
       kind: "dial",
-      endpoint: at.dialing as DialTarget,
-      destination: at,
-      isLearned: !this.#isNamed(at),
+      endpoint: destination.dialing as DialTarget,
+      destination,
+      isLearned: !this.#isNamed(destination),
     }));
     let free = dialsMax - this.#dialsUnderWay();
-    let unknown = this.#dialsUnderWay((at) => this.#isUnknown(at));
+    let unknown = this.#dialsUnderWay((destination) => this.#isUnknown(destination));
     let left = room;
     for (const due of [...this.destinations, ...this.#spares.due(now, (spare) => this.#needsSpare(spare))]) {
       if (due.dueAt > now || due.state === "connected" || due.state === "dialing") continue;
@@ -388,18 +435,21 @@ export class ConnectionMaker {
     return { kind: "dial", endpoint, destination: due, isLearned };
   }
 
-  /** Whether this host's user named the destination. */
+  /** Whether the destination is a target that this host's user gave. The only address of a join token counts too. */
   #isNamed({ target }: Destination): boolean {
     return target !== undefined && this.#targets.has(target) && !this.tokenTargets.isOneOfSeveral(target);
   }
 
-  /** The host is a neighbour, or it answered at a target and needs no connection to us. */
+  /**
+   * Whether `host` is a neighbour. Also true if this host has a route to it, and `host` refused a dial to a target
+   * because it is at its connection limit or does not need the connection.
+   */
   #isReachedAtAll(host: PeerKey): boolean {
     const isFull = ({ peer, lastEnd }: Destination) => peer === host && isPeerFull(lastEnd);
     return this.#connected.has(host) || ([...this.#targets.values()].some(isFull) && this.#known.reaches(host));
   }
 
-  /** False when a name must be resolved first. */
+  /** Fills in the addresses to dial for a destination. Returns false if its name must be resolved first. */
   #locateCandidates(now: Millis, due: Destination): boolean {
     if (due.target !== undefined) {
       if (due.candidates.length > 0) return true;
@@ -411,14 +461,14 @@ export class ConnectionMaker {
     }
     if (due.peer === undefined) return true; // a referral has its address
     const located = this.#known.locate(due.peer);
-    due.candidates = distinct([...due.metAt.slice(0, 1), ...located, ...due.metAt.slice(1)]).filter((at) => {
-      const endpoint = formatEndpoint(at);
+    due.candidates = distinct([...due.metAt.slice(0, 1), ...located, ...due.metAt.slice(1)]).filter((candidate) => {
+      const endpoint = formatEndpoint(candidate);
       return !this.#history.isOurs(now, endpoint) && !this.#isAnothers(endpoint, due.peer);
     });
     return true;
   }
 
-  /** Another neighbour answered there: a new connection would only be its duplicate. */
+  /** Whether a neighbour other than `wanted` answered at the endpoint. Dialling it would duplicate that connection. */
   #isAnothers(endpoint: string, wanted: PeerKey | undefined): boolean {
     const peer = this.#history.peerAt(endpoint);
     return peer !== undefined && peer !== wanted && this.#connected.has(peer);
@@ -428,9 +478,9 @@ export class ConnectionMaker {
     dialed.lastEnd = end;
     dialed.lastEndAt = now;
     dialed.dialing = undefined;
-    // A full peer is full at its other addresses as well.
+    // A peer at its connection limit would refuse at its other addresses as well, so they are skipped.
     const isFull = isPeerFull(end) && dialed.hasAnswered;
-    // A router that refused us would do the same through the proxy.
+    // Skip a next candidate that leads through a proxy: a router that refused this host would refuse it there too.
     const isRefused = needsUserAction(end) && dialed.candidates[dialed.nextCandidate]?.proxied;
     if (isFull || isRefused || dialed.nextCandidate >= dialed.candidates.length) {
       this.#failed(now, dialed, end);
@@ -440,30 +490,33 @@ export class ConnectionMaker {
     dialed.dueAt = now;
   }
 
-  #failed(now: Millis, at: Destination, end: ConnectionEnd): void {
-    if (at.target === undefined && at.peer === undefined) this.#referrals.forget(at);
-    this.tokenTargets.failed(at);
-    at.state = "waiting";
-    at.failures++;
-    at.lastEnd = end;
-    at.lastEndAt = now;
-    at.dialing = undefined;
-    at.nextCandidate = 0;
-    if (at.target !== undefined) at.candidates = [];
-    at.refusals = isPeerFull(end) && this.#connected.size > 0 ? at.refusals + 1 : 0;
-    at.userErrors = needsUserAction(end) ? at.userErrors + 1 : 0;
-    const peer = { isUnknown: this.#isUnknown(at), isReached: at.peer !== undefined && this.#known.reaches(at.peer) };
-    at.dueAt = now + retryDelayMs(now, at, peer, randomFraction(this.#random));
+  #failed(now: Millis, destination: Destination, end: ConnectionEnd): void {
+    if (destination.target === undefined && destination.peer === undefined) this.#referrals.forget(destination);
+    this.tokenTargets.failed(destination);
+    destination.state = "waiting";
+    destination.failures++;
+    destination.lastEnd = end;
+    destination.lastEndAt = now;
+    destination.dialing = undefined;
+    destination.nextCandidate = 0;
+    if (destination.target !== undefined) destination.candidates = [];
+    destination.refusals = isPeerFull(end) && this.#connected.size > 0 ? destination.refusals + 1 : 0;
+    destination.userErrors = needsUserAction(end) ? destination.userErrors + 1 : 0;
+    const peer = {
+      isUnknown: this.#isUnknown(destination),
+      isReached: destination.peer !== undefined && this.#known.reaches(destination.peer),
+    };
+    destination.dueAt = now + retryDelayMs(now, destination, peer, randomFraction(this.#random));
   }
 
-  /** A peer of the topology that never answered here, and was never a neighbour. */
+  /** Whether the destination is a peer of the topology that never answered this host and was never its neighbour. */
   #isUnknown({ target, peer, hasAnswered }: Destination): boolean {
     return target === undefined && peer !== undefined && !hasAnswered && !this.#known.wasLinked(peer);
   }
 
-  #dialsUnderWay(counts: (at: Destination) => boolean = () => true): number {
+  #dialsUnderWay(counts: (destination: Destination) => boolean = () => true): number {
     let count = 0;
-    for (const at of this.#dials.values()) if (at.state === "dialing" && counts(at)) count++;
+    for (const destination of this.#dials.values()) if (destination.state === "dialing" && counts(destination)) count++;
     return count;
   }
 
@@ -480,5 +533,5 @@ export class ConnectionMaker {
 }
 
 function distinct(endpoints: readonly Endpoint[]): readonly Endpoint[] {
-  return [...new Map(endpoints.map((at) => [formatEndpoint(at), at])).values()];
+  return [...new Map(endpoints.map((candidate) => [formatEndpoint(candidate), candidate])).values()];
 }

@@ -1,15 +1,15 @@
 /**
- * One connection to another router, from dial or accept to its end: framing, the proofs of the mesh's secret, heartbeats,
- * deadlines, and a reason for the end that both sides can show. The shell does TLS; by datagrams, the
- * datapath's session takes its place (datagram-transport.ts).
+ * One connection to another router, from dial or accept to its end: framing, the proofs of the mesh's secret,
+ * heartbeats, deadlines, and a reason for the end that both sides can show. The socket layer (tcp.ts) does TLS. For a
+ * connection over datagrams, the datapath's session takes the place of TLS (datagram-transport.ts).
  *
  *   connecting -> handshaking -> authenticated -> (both sides accept) -> active -> ended
  *
- * The handshake is TLS, then both ends' proofs, then their hellos. introductions.ts decides when our hello is sent, and whether the
- * peer's is good.
- * Between `authenticated` and `active` the mesh decides whether it wants the connection; gossip flows only when it is active.
- * Then heartbeat.ts decides when silence ends it. When our own wake-up is late the mesh extends the
- * deadlines by as much, so that a host without processor time does not blame its neighbours.
+ * The handshake is TLS, then both ends' proofs, then their hellos. introductions.ts decides when our hello is sent, and
+ * whether the peer's hello is acceptable. Between `authenticated` and `active` the mesh decides whether it wants the
+ * connection. Gossip flows only on an active connection, and heartbeat.ts decides when silence ends it. When this
+ * router wakes up late, the mesh extends the deadlines by the delay, so that a host that is starved of CPU time does
+ * not blame its neighbours.
  */
 import type { Endpoint } from "../../base/address.ts";
 import { secretsEqual } from "../../base/bytes.ts";
@@ -41,7 +41,7 @@ import { FrameReader, frame } from "./framing.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { secretProofOf } from "./secret-proof.ts";
 
-/** A refusal, or a failure that is not sent to the other side. */
+/** Why a connection ended: a refusal that both ends know, or a failure that this end observed. */
 export type EndCode = RefusalCode | TunnelCode | "lost" | "unreachable" | "slow";
 
 /** The optional parts of a `close`, beside its code and text. */
@@ -65,26 +65,38 @@ export interface RemoteIdentity {
   readonly id: HostId;
 }
 
-/** A message that is in its order, and that the connection does not settle alone. `batch`: the announced datagrams. */
+/**
+ * A message that passed the check of the protocol's order and that the connection hands to its owner.
+ * A `batch` holds the datapath's datagrams that the preceding `datagrams` message announced.
+ */
 export type Received =
   | Exclude<Control, { readonly kind: "close" | "receipt" | "datagrams" }>
   | { readonly kind: "batch"; readonly bytes: Uint8Array };
 
 /**
- * For each of the handshake's two stages: until the peer's proof, and from there until both ends accept. The measured round trip
- * extends it, but never for a caller that is not authenticated.
+ * The time limit of each of the handshake's two stages: until the peer's proof, and from there until both ends accept.
+ * The measured round-trip time extends the limit, but never for an inbound connection that is not yet authenticated.
  */
 const handshakeMs = 10_000;
 const backlogBytesMax = 32 * 1_048_576;
-/** How long bytes may wait for the kernel. */
+/** How long written bytes may wait for room in the kernel's send buffer before the connection is closed as `slow`. */
 const backlogMs = 30_000;
 
-/** tunnel.ts limits each step, and reports which one failed. */
+/**
+ * The overall time limit of a dial through a proxy or a front (a reverse proxy). tunnel.ts limits each step and reports
+ * which step failed.
+ */
 const tunnelDialMs = 60_000;
-/** For a peer without a usable address (RFC 7600). It never answers, so the datapath takes the TCP fallback. */
+/**
+ * The IPv4 dummy address (RFC 7600), which stands in for a peer without a usable address.
+ * Nothing answers at this address, so the datapath uses the TCP fallback.
+ */
 export const dummyAddress = "192.0.0.8";
 
-/** The only reasons that a peer can give without the mesh's secret. Any host can answer at an address, so its text is not shown. */
+/**
+ * The only close reasons that are believed from a peer that has not proved the mesh's secret.
+ * Any host can answer at an address, so the message text of such a peer is never shown.
+ */
 const codesOfStrangers: readonly RefusalCode[] = ["wrong-password", "no-common-version", "timeout", "stopping"];
 
 export type ConnectionState = "connecting" | "handshaking" | "authenticated" | "active" | "ended";
@@ -94,7 +106,7 @@ export interface ConnectionDeps {
   /** The secrets of this host's mesh. */
   readonly secrets: () => readonly Uint8Array[];
   readonly launchProof: () => LaunchProof;
-  /** This host's wall clock at a monotonic time, in seconds; undefined: unknown. */
+  /** Converts a monotonic time to this host's Unix time in seconds. Returns undefined if the wall clock is unknown. */
   readonly unixTime: (at: Millis) => number | undefined;
   /** The addresses of this host's interfaces. */
   readonly ownAddresses: () => readonly string[];
@@ -102,7 +114,7 @@ export interface ConnectionDeps {
   readonly slowestMs: () => Millis;
   write(connection: Connection, bytes: Uint8Array): void;
   received(now: Millis, connection: Connection, message: Received): void;
-  /** The socket must be closed, unless it is already. */
+  /** Reports that the connection has ended. The callee must close the socket if it is still open. */
   ended(now: Millis, connection: Connection, end: ConnectionEnd): void;
 }
 
@@ -113,21 +125,24 @@ export class Connection {
   readonly outbound: boolean;
   /** The nonce of our hello. */
   readonly ownNonce: Uint8Array;
-  /** Where we dialled, or from where we were dialled. */
+  /** The endpoint that this host dialled, or the source endpoint of an inbound connection. */
   remoteEndpoint: Endpoint;
   localEndpoint: Endpoint | undefined;
-  /** The target, if we dialled it through a proxy or a front. `remoteEndpoint` is then that machine. */
+  /**
+   * The dialled target, if the connection leads through a proxy or a front (a reverse proxy). `remoteEndpoint` is then
+   * the address of the proxy or front.
+   */
   readonly tunnel: DialTarget | undefined;
-  /** The peer in whose datapath session the connection runs; undefined: it runs over TCP. */
+  /** The peer whose datapath session carries this connection. Undefined if the connection runs over TCP. */
   readonly sessionPeer: PeerKey | undefined;
-  /** The client's address, if a front forwarded the connection to us (fronts.ts). */
+  /** The client's address, if a front (a reverse proxy) forwarded the connection to this host (fronts.ts). */
   forwardedFor: string | undefined;
   readonly heartbeat: Heartbeat;
   state: ConnectionState = "connecting";
   remote: RemoteIdentity | undefined;
   hello: Hello | undefined;
   hasSentHello = false;
-  /** Until when the verdict on the peer's hello is put off. */
+  /** The time until which the decision on the peer's hello is postponed, while the peer awaits its admission. */
   waitsUntil: Millis = never;
   bytesOut = 0;
   activeSince: Millis = never;
@@ -137,14 +152,20 @@ export class Connection {
   ourNeed: Need = "wanted";
   theirNeed: Need = "wanted";
   theirAddresses: readonly string[] = [];
-  /** The end that was dialled cannot dial the other one (reachability-check.ts). */
+  /**
+   * `weCannotDial`: this host accepted the connection, but fails to dial the peer back (reachability-check.ts).
+   * `theyCannotDial`: the peer reports the same about this host.
+   */
   weCannotDial = false;
   theyCannotDial = false;
   /** The round trip of the peer's slowest connection, as the peer reports it. */
   theirSlowestMs: Millis = 0;
 
   readonly #deps: ConnectionDeps;
-  /** The reading, not the difference: a correction of our own clock must count before the next ping. */
+  /**
+   * The peer's last reported Unix time in seconds, and our monotonic time at that moment. The reading is stored instead
+   * of the offset, so that a correction of our own clock takes effect before the next ping.
+   */
   #theirClock: { readonly unixTime: number | undefined; readonly at: Millis } | undefined;
   /** Set when TLS is finished. */
   #channel: SecureChannel | undefined;
@@ -155,9 +176,9 @@ export class Connection {
   #stageSince: Millis;
   #deadline: Millis;
   #backlog = { bytes: 0, since: never };
-  /** Most connections never carry datagrams. */
+  /** The batches of datagrams in flight. Created on first use, because most connections never carry datagrams. */
   #datagrams: DatagramsInFlight | undefined;
-  /** Describes the next frame, if that is a batch of datagrams. */
+  /** The last `datagrams` message, while the next frame is expected to be the batch that it announced. */
   #announced: Announcement | undefined;
 
   constructor(
@@ -182,12 +203,13 @@ export class Connection {
 
   /** How far the other end's wall clock is ahead of ours; undefined when either is unknown. */
   get clockAheadMs(): number | undefined {
-    const { unixTime: theirs, at = 0 } = this.#theirClock ?? {};
+    const theirs = this.#theirClock?.unixTime;
+    const at = this.#theirClock?.at ?? 0;
     const ours = this.#deps.unixTime(at);
     return ours === undefined || theirs === undefined ? undefined : 1_000 * (theirs - ours);
   }
 
-  /** The mesh has found nothing against the peer, and the connection has not ended. */
+  /** Whether the peer's hello was accepted and the connection has not ended. */
   get isAdmitted(): boolean {
     return this.state === "authenticated" || this.state === "active";
   }
@@ -203,20 +225,23 @@ export class Connection {
       : this.hello?.tunnelled === true || this.forwardedFor !== undefined;
   }
 
-  /** The peer's address. Through a tunnel it is a guess: the front that we reached directly, or else the peer's own report. */
+  /**
+   * The peer's IP address. Through a proxy or a front (a reverse proxy) it is a guess: the address of the front if this
+   * host dialled the front directly, or else the address that the peer reported in its hello.
+   */
   get peerHost(): string {
     if (!this.isTunnelled) return this.remoteEndpoint.host;
     const guess = parseIp((this.tunnel && !this.tunnel.proxied ? this.remoteEndpoint.host : this.hello?.address) ?? "");
     return guess === undefined || isLoopback(unmapped(guess)) ? dummyAddress : unmapped(guess);
   }
 
-  /** The other end, for display. */
+  /** The address of the other end, formatted for display. */
   get address(): string {
     if (!this.isTcp) return datagramLink(formatTarget(this.remoteEndpoint));
     return this.forwardedFor ?? formatTarget(this.tunnel ?? this.remoteEndpoint);
   }
 
-  /** The other end, for our record in the topology. */
+  /** The address of the other end, in the form in which this host's topology record lists the link. */
   get link(): string {
     if (!this.isTcp) return datagramLink(this.peerHost);
     if (this.isTunnelled) return tunnelLink(this.peerHost);
@@ -229,26 +254,34 @@ export class Connection {
     return [this.peerHost, ...this.theirAddresses].map((host) => ({ host, port }));
   }
 
-  /** The socket is open. */
+  /** Starts the handshake stage, once the socket is open. */
   opened(now: Millis, local?: Endpoint): void {
     this.localEndpoint = local;
     this.state = "handshaking";
     this.#nextStage(now);
   }
 
-  /** TLS is finished. The dialer proves its secrets first, so a stranger that dials gets nothing to test passwords against. */
+  /**
+   * Call it when the TLS handshake has finished. The dialer proves the mesh's secrets first, so a stranger that dials
+   * this host gets nothing to test passwords against.
+   */
   secured(channel: SecureChannel): void {
     this.#channel = channel;
     if (this.outbound) this.sendProof(false);
   }
 
-  /** `helloFollows`: see `Proof`. */
+  /**
+   * Sends our proof of the mesh's secrets. `helloFollows` tells the dialer that this host sends its hello without
+   * waiting for the dialer's.
+   */
   sendProof(helloFollows: boolean): void {
-    const secrets = (this.#secret ? [this.#secret] : this.#deps.secrets()).map((one) => this.#proofOf(one, "ours"));
+    const secrets = (this.#secret ? [this.#secret] : this.#deps.secrets()).map((secret) =>
+      this.#proofOf(secret, "ours"),
+    );
     this.send({ kind: "proof", versionMin: protocolVersion, versionMax: protocolVersion, secrets, helloFollows });
   }
 
-  /** `ofHost`: the fields that are the same on all connections. */
+  /** Sends our hello. `ofHost` holds the fields that are the same on all connections of this host. */
   sendHello(ofHost: Omit<Hello, "connectionNonce">): void {
     this.hasSentHello = true;
     const [address] = this.#deps.ownAddresses();
@@ -256,7 +289,7 @@ export class Connection {
     this.send({ kind: "hello", hello });
   }
 
-  /** Any frame may end the connection, and the later ones are not read then. */
+  /** Processes bytes from the socket. If a frame ends the connection, the frames after it are not read. */
   received(now: Millis, bytes: Uint8Array): void {
     this.#reader.push(bytes);
     while (this.state !== "ended") {
@@ -267,7 +300,7 @@ export class Connection {
     }
   }
 
-  /** The socket is gone. */
+  /** Ends the connection because its socket was closed or its dial failed. */
   socketClosed(now: Millis, reason: string, tunnelCode?: TunnelCode): void {
     const code = tunnelCode ?? (this.state === "connecting" ? "unreachable" : "lost");
     if (this.tunnel && this.state === "handshaking" && !this.#channel)
@@ -275,7 +308,10 @@ export class Connection {
     else this.#end(now, { code, message: printable(reason, reasonBytesMax), byRemote: false });
   }
 
-  /** The shell ended the TLS handshake, and the socket is gone. A dialer learns of `wrong-password` from the listener's alert. */
+  /**
+   * Ends the connection because the socket layer aborted the TLS handshake and closed the socket.
+   * A dialer learns of `wrong-password` from the listener's TLS alert.
+   */
   handshakeRefused(now: Millis, code: HandshakeRefusal, reason: string): void {
     const message = code === "wrong-password" ? refusalMeanings[code] : reason;
     this.#end(now, { code, message, byRemote: this.outbound });
@@ -285,7 +321,7 @@ export class Connection {
     this.#write(encodeControl(control));
   }
 
-  /** Sends the reason to the other end, and ends. */
+  /** Ends the connection. The reason is sent to the other end if the secure channel is already established. */
   close(now: Millis, code: EndCode, text: string = meaningOf(code), details: CloseDetails = {}): void {
     if (this.state === "ended") return;
     const message = printable(text, reasonBytesMax);
@@ -304,7 +340,7 @@ export class Connection {
     if (addresses.length > 0) this.send({ kind: "addresses", addresses });
   }
 
-  /** Call it at `wakeAt`. True: the peer is late with its answer to a check. */
+  /** Handles due deadlines; call it at `wakeAt`. Returns true if the peer's answer to a liveness check is overdue. */
   wake(now: Millis): boolean {
     const { bytes, since } = this.#backlog;
     if (this.state === "connecting") this.close(now, "unreachable", "no answer to the dial");
@@ -327,7 +363,7 @@ export class Connection {
       : Math.min(this.heartbeat.wakeAt(), this.#backlog.since + backlogMs);
   }
 
-  /** The answer repeats the number, which is `heartbeat.number` from now on. */
+  /** Sends a ping with a new sequence number, which `heartbeat.number` holds afterwards and the pong repeats. */
   ping(now: Millis, asks: { readonly rollCallHops?: number; readonly wantsLaunch?: boolean } = {}): void {
     this.send({
       kind: "ping",
@@ -342,17 +378,20 @@ export class Connection {
     return this.heartbeat.roundTrip.latestMs || undefined;
   }
 
-  /** 0: unknown. */
+  /** The smoothed round-trip time, or 0 if it has not been measured. */
   get expectedRttMs(): Millis {
     return this.heartbeat.roundTrip.expectedMs;
   }
 
-  /** `bytes`: how many the kernel has not taken yet. */
+  /** Records how many written bytes still wait for room in the kernel's send buffer. */
   backlog(now: Millis, bytes: number): void {
     this.#backlog = { bytes, since: bytes === 0 ? never : Math.min(now, this.#backlog.since) };
   }
 
-  /** Drops the datagrams and returns false while the connection is busy: gossip must not wait behind them. Only TCP takes any. */
+  /**
+   * Sends a batch of the datapath's datagrams (the TCP fallback). Drops the batch and returns false if the connection
+   * is not TCP, or if it is busy, because gossip must not queue behind datagrams.
+   */
   sendDatagrams(now: Millis, bytes: Uint8Array): boolean {
     if (!this.isTcp) return false;
     this.#datagrams ??= new DatagramsInFlight();
@@ -361,14 +400,17 @@ export class Connection {
     return admitted !== undefined;
   }
 
-  /** Our own wake-up was late by this much. */
+  /** Postpones the deadlines by the time that this router woke up late, so that the peer is not blamed for it. */
   extendDeadline(byMs: number): void {
     this.#deadline += byMs;
     this.#stageSince += byMs;
     this.heartbeat.extend(byMs);
   }
 
-  /** The dial takes one round trip, and TLS with the proofs one or two. An accepted socket has no dial. */
+  /**
+   * Starts the next stage of the handshake, and takes the duration of the last stage as a round-trip sample. The dial
+   * takes one round trip, and TLS with the proofs takes one or two. An accepted socket has no dial stage.
+   */
   #nextStage(now: Millis): void {
     if (now > this.#stageSince) this.heartbeat.roundTrip.sample(now - this.#stageSince);
     this.#stageSince = now;
@@ -383,7 +425,7 @@ export class Connection {
     if (problem !== undefined) this.close(now, "malformed", problem);
   }
 
-  /** The order of the handshake: proof, hello, then all other messages. */
+  /** Whether a message of this kind is allowed now. The order is: proof, hello, then all other messages. */
   #expects(kind: Control["kind"]): boolean {
     if (kind === "close") return true;
     if (!this.remote) return kind === "proof";
@@ -391,10 +433,11 @@ export class Connection {
     return this.hasSentHello && kind !== "proof" && kind !== "hello";
   }
 
-  /** Returns why the proof is refused. */
+  /** Verifies the peer's proof and records its identity. Returns the refusal code, or undefined on success. */
   #proofReceived(now: Millis, proof: Proof): RefusalCode | undefined {
     if (protocolVersion < proof.versionMin || protocolVersion > proof.versionMax) return "no-common-version";
-    // By datagrams the peer can choose the same exporter again, so it may have many attempts.
+    // The comparison must take constant time. The expected proof depends on the channel's exporter value, and over
+    // datagrams the peer can choose the same value again. So it can make many attempts against the same proof.
     this.#secret = this.#deps.secrets().find((secret) => {
       const expected = this.#proofOf(secret, "theirs");
       return proof.secrets.some((shown) => secretsEqual(shown, expected));
@@ -413,7 +456,8 @@ export class Connection {
 
   #endIn(close: Extract<Control, { kind: "close" }>): ConnectionEnd {
     const code = refusalCodeOf(close.code);
-    // This end finds out itself that an address leads back to it. Otherwise any host there could make it avoid the address.
+    // A peer's code `self` is never believed, because this end detects by itself that an address leads back to it.
+    // Otherwise any host at the address could make this host stop dialling there.
     const isBelieved = this.remote ? code !== "self" : codesOfStrangers.includes(code);
     const shown = isBelieved ? code : "malformed";
     if (!this.remote || !isBelieved) return { code: shown, message: refusalMeanings[shown], byRemote: true };
@@ -422,7 +466,7 @@ export class Connection {
     return { code, message, byRemote: true, ...details };
   }
 
-  /** Returns why the frame is malformed. */
+  /** Handles a batch of datagrams. Returns why the frame is malformed, or undefined if it is valid. */
   #batch(now: Millis, { length, wantsReceipt }: Announcement, bytes: Uint8Array): string | undefined {
     if (bytes.length !== length) return "datagrams do not have the announced length";
     if (wantsReceipt) this.send({ kind: "receipt", clock: now });
@@ -430,7 +474,7 @@ export class Connection {
     return undefined;
   }
 
-  /** Returns why the frame is malformed. */
+  /** Handles a control message. Returns why the frame is malformed, or undefined if it is valid. */
   #control(now: Millis, bytes: Uint8Array): string | undefined {
     const decoded = decodeControl(bytes);
     if (!decoded.ok) return decoded.error;
@@ -470,7 +514,7 @@ export class Connection {
       this.#theirClock = { unixTime: beat.unixTime, at: now - (this.rttMs ?? 0) / 2 };
   }
 
-  /** Both ends accepted: from now on silence ends the connection. */
+  /** Marks the connection active after both ends accepted it. From now on, silence of the peer ends the connection. */
   becomeActive(now: Millis): void {
     this.state = "active";
     this.activeSince = now;

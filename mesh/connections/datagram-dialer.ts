@@ -1,9 +1,11 @@
 /**
- * Decides which peers to connect to by datagrams (decision 0122): those whose datapath answers ours directly, and to which no chain
- * of TCP connections leads, or whose link by datagrams is stale. A neighbour that is late with an answer does not count for a chain, so
- * the connection is up seconds before a dead neighbour is dropped. Only the end that opened a connection closes it, after a chain was there for `keepMs`.
+ * Decides which peers get a control connection over datagrams (docs/design/paths.md#gossip-without-tcp). A peer
+ * qualifies if its datapath answers ours directly, and either no chain of TCP connections leads to it or its link over
+ * datagrams is stale (still listed in the topology, although the connection was lost). A neighbour that is late with an
+ * answer does not count as part of a chain, so the new connection is up seconds before a dead neighbour is dropped.
+ * Only the end that opened a connection closes it, once a TCP chain has existed for `keepMs`.
  *
- * Cost: one search of the topology for each change, while a datapath answers whose host has no TCP connection to us.
+ * Cost: one search of the topology for each change, as long as a host without a TCP connection to us answers over UDP.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Random, randomFraction } from "../../base/random.ts";
@@ -14,21 +16,27 @@ import { dialsMax } from "./connection-maker.ts";
 import { backoffMs } from "./destination.ts";
 import type { Neighbours } from "./neighbours.ts";
 
-/** A chain that lasts this long is no short return of a failing host. */
+/**
+ * How long a chain of TCP connections must exist before the connection over datagrams is closed. The wait avoids
+ * relying on a chain through a failing host that has returned only briefly.
+ */
 const keepMs: Millis = 20_000;
-/** The time for a TCP connection that was lost, or is of our last launch, to come back. */
+/** How long a lost TCP connection, or one from before our restart, may take to return before datagrams are used. */
 const tcpFirstMs: Millis = 2_000;
-/** The peer with the higher key waits this long, so that usually one end opens. */
+/** The peer with the higher key waits this long, so that usually only one of the two ends opens a connection. */
 const deferenceMs: Millis = 300;
-/** A peer that does not answer opens the connection itself when its router is back. */
+/** The back-off between attempts. It may grow long, because the peer opens the connection when its router is back. */
 const retry = { firstMs: 1_000, maxMs: 30_000 };
-/** A late answer causes no event, so chains are searched this often while a connection is wanted or kept. */
+/**
+ * How often the topology is searched for TCP chains while a connection over datagrams is wanted or open.
+ * Polling is needed because a neighbour that is late with an answer causes no event here.
+ */
 const searchEveryMs: Millis = 1_000;
 
 export interface DatagramDialerDeps {
   readonly self: PeerKey;
   readonly random: Random;
-  /** 0: none. */
+  /** The maximum number of control connections, or 0 for no limit. */
   readonly connectionLimit: number;
   readonly neighbours: Neighbours;
   readonly known: {
@@ -42,7 +50,7 @@ export interface DatagramDialerDeps {
 
 export class DatagramDialer {
   readonly #deps: DatagramDialerDeps;
-  /** The peers that need a connection. */
+  /** The peers that need a connection over datagrams, with the time and count of the attempts to open it. */
   readonly #wanted = new Map<PeerKey, { dueAt: Millis; attempts: number }>();
   /** When each connection that we opened was last needed. */
   readonly #neededAt = new WeakMap<Connection, Millis>();
@@ -56,7 +64,7 @@ export class DatagramDialer {
     return this.#wakeAt;
   }
 
-  /** Neighbours, routes or answering datapaths changed. */
+  /** Schedules a new search. Call it when the neighbours, the routes or the set of answering datapaths changed. */
   changed(now: Millis): void {
     this.#wakeAt = Math.min(this.#wakeAt, now);
   }
@@ -87,7 +95,11 @@ export class DatagramDialer {
     }
   }
 
-  /** At the connection limit, a chain with datagrams in it is good enough. */
+  /**
+   * Whether another connection may be opened. The connection limit may be exceeded by a small headroom, but only for a
+   * peer that is unreachable. For any other peer the existing route is good enough, even if it has links over
+   * datagrams.
+   */
   #hasRoomFor(peer: PeerKey): boolean {
     const { connectionLimit, neighbours, known } = this.#deps;
     const opening = [...neighbours.connections].filter(({ isTcp, state }) => !isTcp && state !== "active").length;
@@ -98,7 +110,7 @@ export class DatagramDialer {
   #keepOrClose(now: Millis, connection: Connection, isNeeded: boolean): void {
     if (isNeeded || !this.#neededAt.has(connection)) this.#neededAt.set(connection, now);
     if (now - (this.#neededAt.get(connection) as Millis) >= keepMs) connection.close(now, "not-needed");
-    // The back-off ends with a connection that lasts.
+    // A connection that has lasted for `keepMs` resets the back-off.
     if (now - connection.activeSince >= keepMs) this.#wanted.delete(connection.sessionPeer as PeerKey);
   }
 }

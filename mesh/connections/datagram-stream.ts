@@ -1,46 +1,53 @@
 /**
  * One end of a reliable byte stream over datagrams that may be lost, repeated or reordered. Without I/O.
  *
- * It follows TCP: selective acknowledgements (RFC 2018), round trips from an echoed clock (RFC 7323), a retransmission timer
- * (RFC 6298), and a congestion window that a loss halves (RFC 5681). An idle stream sends nothing. It never gives up: the control
- * connection above it has the time limits, and limits `backlogBytes`. Each end buffers at most `windowSegments` segments.
+ * It follows TCP: selective acknowledgements (RFC 2018), round trips from an echoed clock (RFC 7323), a retransmission
+ * timer (RFC 6298), and a congestion window that a loss halves (RFC 5681). An idle stream sends nothing. The stream
+ * never gives up: the control connection above it enforces the time limits and bounds `backlogBytes`. Each end buffers
+ * at most `windowSegments` segments.
  */
 import { concatBytes } from "../../base/bytes.ts";
 import { RoundTrip } from "../../base/round-trip.ts";
 import { type Millis, never } from "../../base/time.ts";
 import { type StreamSegment, segmentDataBytesMax } from "./segment.ts";
 
-/** As many as an acknowledgement has bits. */
+/** The maximum window in segments. It equals the number of bits in the bitmap of a selective acknowledgement. */
 export const windowSegments = 64;
 const congestionWindow = { first: 10, least: 2 };
-/** A segment is lost when one that was sent this many later has arrived. */
+/** A segment counts as lost once the peer has acknowledged one that was sent this many transmissions after it. */
 const reorderingMax = 3;
-/** `backedOff` is short, because the connection ends after a few seconds of silence. */
+/**
+ * Retransmission timeouts. `backedOff` caps the exponential back-off. It is low, so that a segment is retried before a
+ * few seconds of silence end the control connection.
+ */
 const timeoutMs = { first: 500, least: 200, backedOff: 1_000 };
-/** An echo that seems older is not one of our clock. */
+/** The longest plausible round-trip sample. An echoed timestamp that seems older did not come from our clock. */
 const roundTripMsMax: Millis = 60_000;
 
 interface Unacknowledged {
   readonly data: Uint8Array;
   sentAt: Millis;
-  /** Counts all transmissions. Undefined: the segment must be sent, for the first time or again. */
+  /**
+   * The position of this segment's latest transmission among all transmissions of the stream.
+   * Undefined if the segment must be sent, for the first time or again.
+   */
   transmission: number | undefined;
 }
 
 export class DatagramStream {
   readonly #unsent: Uint8Array[] = [];
   #unsentBytes = 0;
-  /** By number, ascending. */
+  /** The segments that the peer has not acknowledged, by segment number in ascending order. */
   readonly #unacknowledged = new Map<number, Unacknowledged>();
   #nextNumber = 0;
   #transmissions = 0;
   readonly #roundTrip = new RoundTrip();
   #isMeasured = false;
   #timeoutsInRow = 0;
-  /** In segments. */
+  /** The congestion window, in segments. */
   #window = congestionWindow.first;
   #slowStartUntil = windowSegments;
-  /** Losses up to this transmission have shrunk the window already. */
+  /** The transmission count when the window last shrank. Losses of earlier transmissions do not shrink it again. */
   #shrunkAt = 0;
 
   #expected = 0;
@@ -49,12 +56,12 @@ export class DatagramStream {
   #echo = 0;
   #owesAcknowledgement = false;
 
-  /** Written, and not sent yet. */
+  /** The number of bytes that were written but not yet put into segments. */
   get backlogBytes(): number {
     return this.#unsentBytes;
   }
 
-  /** The peer has all that was written. */
+  /** Whether the peer has acknowledged every byte that was written. */
   get isDelivered(): boolean {
     return this.#unsentBytes === 0 && this.#unacknowledged.size === 0;
   }
@@ -64,7 +71,7 @@ export class DatagramStream {
     this.#unsentBytes += bytes.length;
   }
 
-  /** Returns the next bytes of the peer's stream; often none. */
+  /** Processes a segment, and returns the bytes of the peer's stream that are now in order. The result may be empty. */
   receive(now: Millis, segment: StreamSegment): Uint8Array {
     this.#takeAcknowledgement(now, segment);
     const { number, data, clock } = segment;
@@ -107,7 +114,7 @@ export class DatagramStream {
     return [...this.#unacknowledged.values()].filter(({ transmission }) => transmission !== undefined);
   }
 
-  /** Makes up to `count` new segments, as far as the peer's buffer takes them. */
+  /** Cuts up to `count` new segments from the unsent bytes, as far as they fit into the peer's receive window. */
   #cutSegments(count: number): void {
     const [oldest = this.#nextNumber] = this.#unacknowledged.keys();
     const end = Math.min(this.#nextNumber + count, oldest + windowSegments);
@@ -164,7 +171,8 @@ export class DatagramStream {
   #lost(sent: Unacknowledged): void {
     if ((sent.transmission as number) > this.#shrunkAt) {
       this.#shrunkAt = this.#transmissions;
-      this.#window = this.#slowStartUntil = Math.max(congestionWindow.least, this.#window / 2);
+      this.#slowStartUntil = Math.max(congestionWindow.least, this.#window / 2);
+      this.#window = this.#slowStartUntil;
     }
     sent.transmission = undefined;
   }

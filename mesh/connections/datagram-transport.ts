@@ -1,7 +1,8 @@
 /**
- * The sockets of connections by datagrams: opens, accepts and closes streams, and reports them as tcp.ts reports its sockets.
- * The datapath carries the segments in its sessions, on direct UDP paths only. A session is encrypted and belongs to one
- * member's key, so it takes the place of TLS.
+ * The socket layer for control connections over datagrams. It opens, accepts and closes streams, and reports on them
+ * with the same inputs that tcp.ts uses for its sockets.
+ * The datapath carries the segments in its sessions, on direct UDP paths only. A session is encrypted and belongs to
+ * one member's key, so it takes the place of TLS.
  */
 import { concatBytes, utf8Encode } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
@@ -12,13 +13,19 @@ import type { ConnectionId, SecureChannel, TransportInput } from "../mesh-types.
 import { DatagramStream } from "./datagram-stream.ts";
 import { decodeSegment, encodeSegment, resetOf, type Segment } from "./segment.ts";
 
-/** How long a closed stream still sends what was written: the reason for the end. */
+/** How long a closed stream keeps sending its remaining data, which includes the reason for the close. */
 const lingerMs: Millis = 1_000;
-/** A peer may open a stream this often. Its first segment is repeated, so a second one only waits. */
+/**
+ * The minimum interval between streams that one peer opens. The first segment of a stream that comes sooner is dropped,
+ * which only delays the stream, because the peer retransmits.
+ */
 const acceptEveryMs: Millis = 1_000;
-/** Streams that one peer opened: that of an earlier launch, and that of the current one. A further one replaces the oldest. */
+/**
+ * The most streams that one peer may have opened: one from before its restart, and one from its current launch.
+ * A further stream replaces the oldest.
+ */
 const acceptedPerPeerMax = 2;
-/** A backlog is reported in multiples of this. */
+/** The backlog of unsent bytes is rounded down to a multiple of this size before it is reported. */
 const backlogStepBytes = 65_536;
 
 interface Socket {
@@ -27,7 +34,7 @@ interface Socket {
   readonly id: number;
   readonly isOpener: boolean;
   readonly stream: DatagramStream;
-  /** Never, until the mesh has closed it. */
+  /** When the closed socket is discarded at the latest. It is `never` until the mesh closes the socket. */
   lingersUntil: Millis;
   reportedBacklog: number;
 }
@@ -47,7 +54,7 @@ export class DatagramTransport {
   readonly #acceptedAt = new Map<PeerKey, Millis>();
   /** Sockets that may have something to send. */
   readonly #touched = new Set<Socket>();
-  /** No later than the first deadline of any socket. */
+  /** A lower bound of the earliest deadline of all sockets. */
   #wakeAt: Millis = never;
 
   constructor(deps: DatagramTransportDeps) {
@@ -58,7 +65,7 @@ export class DatagramTransport {
     return this.#sockets.has(connection);
   }
 
-  /** The stream needs no handshake: its first segment opens it. */
+  /** Opens a stream to the peer. There is no handshake: the first segment opens the stream at the other end. */
   open(connection: ConnectionId, peer: PeerKey): void {
     this.#add(connection, peer, this.#deps.random.uint32(), true);
   }
@@ -77,7 +84,7 @@ export class DatagramTransport {
     this.#touched.add(socket);
   }
 
-  /** A segment that came in a session with `peer`. If it opens a stream, `accept` makes the connection. */
+  /** Handles a segment from the session with `peer`. If the segment opens a stream, `accept` creates its connection. */
   received(now: Millis, peer: PeerKey, bytes: Uint8Array, accept: () => ConnectionId): void {
     const segment = decodeSegment(bytes);
     if (!segment) return;
@@ -94,7 +101,7 @@ export class DatagramTransport {
     if (data.length > 0) this.#deps.report({ kind: "bytes", connection: socket.connection, bytes: data });
   }
 
-  /** Sends all that is due. Call it at the end of each step. */
+  /** Sends all segments that are due. Call it at the end of each step of the state machine. */
   flush(now: Millis): void {
     if (this.#wakeAt <= now) {
       this.#wakeAt = never;
@@ -125,15 +132,16 @@ export class DatagramTransport {
     this.#deps.report({ kind: "backlog", connection, bytes });
   }
 
-  /** Accepts a new stream, and resets one that we have lost or closed. */
+  /** Handles a segment of an unknown stream: accepts a new stream, or resets a stream that this end lost or closed. */
   #unknownStream(now: Millis, peer: PeerKey, segment: Segment, accept: () => ConnectionId): Socket | undefined {
     if (segment.isReset) return undefined;
-    // The opener's first message fits one segment, and it sends no other before the answer.
+    // Only the opener's segment 0 can start a stream: its first message fits into one segment, and it sends nothing
+    // more before the answer.
     if (!segment.isFromOpener || segment.number > 0 || segment.acknowledged > 0) {
       this.#deps.send(peer, encodeSegment(resetOf(segment.stream, !segment.isFromOpener)));
       return undefined;
     }
-    for (const [other, at] of this.#acceptedAt) if (now - at >= acceptEveryMs) this.#acceptedAt.delete(other);
+    for (const [opener, at] of this.#acceptedAt) if (now - at >= acceptEveryMs) this.#acceptedAt.delete(opener);
     if (this.#acceptedAt.has(peer)) return undefined;
     this.#acceptedAt.set(peer, now);
     const accepted = this.#socketsOf(peer, false);
@@ -159,7 +167,10 @@ export class DatagramTransport {
     this.#touched.delete(socket);
   }
 
-  /** The exporter names both hosts and the stream, so a proof of the mesh's secret is of no use on another connection. */
+  /**
+   * Builds the substitute for a TLS channel. The exporter value is a hash of both hosts' keys and the stream id,
+   * so a proof of the mesh's secret cannot be replayed on another connection.
+   */
   #channelOf({ peer, id, isOpener }: Socket): SecureChannel {
     const { crypto, self } = this.#deps;
     const keys = (isOpener ? [self, peer] : [peer, self]).map(keyBytes);

@@ -1,6 +1,6 @@
 /**
- * Destinations of the connection maker, and their back-off after a failure. A destination is a target of the user, a
- * peer from the topology, or an address that a full peer referred us to.
+ * Destinations of the connection maker, and their back-off after a failure. A destination is a target (an address that
+ * the user gave), a peer from the topology, or an address to which a peer at its connection limit referred us.
  */
 
 import type { Endpoint } from "../../base/address.ts";
@@ -11,29 +11,32 @@ import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionEnd } from "./connection.ts";
 
 export interface Destination {
-  /** As the user wrote it; undefined for a destination that is not a target. */
+  /** The name or address as the user wrote it. Undefined if the destination is not a target. */
   readonly target: string | undefined;
-  /** The peer that is expected there, or that answered there. */
+  /** The peer that is expected at this destination, or that answered there. */
   peer: PeerKey | undefined;
   state: "waiting" | "resolving" | "dialing" | "connected";
   candidates: readonly DialTarget[];
-  /** How many of the first candidates are the target's own addresses. The others are from `metAt`. */
+  /** How many of the first `candidates` are the target's own addresses. The remaining candidates come from `metAt`. */
   ownCandidates: number;
   nextCandidate: number;
   dialing: Endpoint | undefined;
   /** Where the peer was last connected, and the addresses that it announced then. */
   metAt: readonly Endpoint[];
   failures: number;
-  /** Failures in a row because the peer was full, while we had other neighbours. */
+  /** The number of consecutive refusals by a peer at its connection limit, while this host had other neighbours. */
   refusals: number;
-  /** Failures in a row that only the user can fix. The quick retries of a network outage must not lengthen their back-off. */
+  /**
+   * The number of consecutive failures that only the user can fix. They have a back-off of their own, which would grow
+   * too long if it also counted the many quick retries of a network outage (`failures`).
+   */
   userErrors: number;
   dueAt: Millis;
   eagerSince: Millis;
   connectedAt: Millis;
-  /** The expected peer proved its identity once. */
+  /** Whether the expected peer has ever proved its identity at this destination. */
   hasAnswered: boolean;
-  /** It replaces a connection in the other IP family. */
+  /** Whether this is a single dial that is meant to replace the peer's connection in the other IP family. */
   readonly isSecondTry?: boolean;
   lastEnd: ConnectionEnd | undefined;
   lastEndAt: Millis;
@@ -66,14 +69,15 @@ export function destination(
   };
 }
 
-/** An address that needs no resolver. */
+/** Whether `host` is an IP address, and so needs no DNS lookup. */
 export function isLiteral(host: string): boolean {
   return familyOf(host) === "IPv6" || isIp(host);
 }
 
 /**
- * The first byte of the connection's nonce: of two connections to a peer, both ends keep the one with the lower nonce. A token has
- * addresses of both families, and the one that a pair uses must not depend on chance.
+ * Returns the rank of a dial, which becomes the first byte of the connection's nonce. Of two connections to a peer,
+ * both ends keep the one with the lower nonce, so a lower rank wins. A token has addresses of both IP families, and
+ * with fully random nonces it would be chance which family two hosts end up using.
  */
 export function rankOf({ isSecondTry }: Destination, endpoint: DialTarget): number {
   if (isSecondTry) return 0;
@@ -97,12 +101,12 @@ const userActionCodes: ReadonlySet<string> = new Set([
   "tunnel-refused",
 ]);
 
-/** The peer has reached its connection limit, or does not need the connection. That is normal in a large mesh. */
+/** Whether the peer is at its connection limit or does not need the connection. Both are normal in a large mesh. */
 export function isPeerFull(end: ConnectionEnd | undefined): boolean {
   return end?.code === "connection-limit" || end?.code === "not-needed";
 }
 
-/** Only the user can fix the cause. */
+/** Whether the connection ended for a reason that only the user can fix, such as a wrong password. */
 export function needsUserAction(end: ConnectionEnd): boolean {
   return userActionCodes.has(end.code);
 }
@@ -112,50 +116,69 @@ interface Backoff {
   readonly maxMs: Millis;
 }
 
-/** A destination is retried quickly for this time after it was added or lost, so that a healed cut is noticed in seconds. */
+/**
+ * A destination is retried quickly for this time after it was added or lost, so that the end of a network outage is
+ * noticed within seconds.
+ */
 const eagerForMs = 600_000;
 const eager: Backoff = { firstMs: 500, maxMs: 2_000 };
 const patient: Backoff = { firstMs: 2_000, maxMs: 30_000 };
 const afterUserError: Backoff = { firstMs: 2_000, maxMs: 60_000 };
-/** Each dial renews the fences of both twins, so it must come before they lift (fence.ts). */
+/**
+ * The back-off after `cloned-identity`, which means that two running hosts have the same identity. Both are then
+ * fenced: they assign no addresses (fence.ts). Each dial renews the fences, so the next must come before they lift.
+ */
 const asTwin: Backoff = { firstMs: 2_000, maxMs: 2_500 };
 const forUnknownPeer: Backoff = { firstMs: 500, maxMs: 60_000 };
-/** Two hosts behind NATs never connect. While a route leads to the peer, the pause grows with the time of failure, up to this. */
+/**
+ * The longest back-off for a peer that is reachable through other peers. The back-off grows with the time for which
+ * dials have failed, because some dials will never succeed, such as those between two hosts behind NATs.
+ */
 const futileMsMax = 900_000;
 const forFullPeer: Backoff = { firstMs: 5_000, maxMs: 300_000 };
-/** All hosts of a large mesh name the same few targets. A target is dialled at once when no route leads to it any more. */
+/**
+ * The back-off for a target at its connection limit. It is long because all hosts of a large mesh have the same few
+ * targets, which would get the retries of them all. The target is dialled at once when no route leads to it any more.
+ */
 const forFullTarget: Backoff = { firstMs: 120_000, maxMs: 300_000 };
 
 /**
- * How long to wait after a failure: exponential back-off with jitter. `isUnknown`: the peer never answered here. `isReached`: a
- * route leads to it. `fraction` is uniform in [0, 1).
+ * Returns how long to wait after a failure: exponential back-off with jitter. `isUnknown` is true if the peer never
+ * answered this host, and `isReached` if a route leads to the peer. `fraction` is uniform in [0, 1).
  */
 export function retryDelayMs(
   now: Millis,
-  at: Destination,
+  destination: Destination,
   { isUnknown, isReached }: { readonly isUnknown: boolean; readonly isReached: boolean },
   fraction: number,
 ): Millis {
-  if (at.lastEnd?.code === "cloned-identity") return backoffMs(at.userErrors, fraction, asTwin);
-  if (at.refusals > 0)
-    return backoffMs(at.refusals, fraction, at.target !== undefined && isReached ? forFullTarget : forFullPeer);
-  if (at.userErrors > 0) return backoffMs(at.userErrors, fraction, afterUserError);
-  const waitedMs = now - at.eagerSince;
-  if (!isUnknown && waitedMs < eagerForMs) return backoffMs(at.failures, fraction, eager);
+  if (destination.lastEnd?.code === "cloned-identity") return backoffMs(destination.userErrors, fraction, asTwin);
+  if (destination.refusals > 0)
+    return backoffMs(
+      destination.refusals,
+      fraction,
+      destination.target !== undefined && isReached ? forFullTarget : forFullPeer,
+    );
+  if (destination.userErrors > 0) return backoffMs(destination.userErrors, fraction, afterUserError);
+  const waitedMs = now - destination.eagerSince;
+  if (!isUnknown && waitedMs < eagerForMs) return backoffMs(destination.failures, fraction, eager);
   const { firstMs, maxMs } = isUnknown ? forUnknownPeer : patient;
   const futileMs = isReached ? Math.min(futileMsMax, waitedMs / 3) : 0;
-  return backoffMs(at.failures, fraction, { firstMs, maxMs: Math.max(maxMs, futileMs) });
+  return backoffMs(destination.failures, fraction, { firstMs, maxMs: Math.max(maxMs, futileMs) });
 }
 
-/** Whether the destination waits long only because other peers led to it. */
-export function restsWhileReached(now: Millis, at: Destination): boolean {
-  if (at.state !== "waiting") return false;
-  return isPeerFull(at.lastEnd) ? at.target !== undefined : at.dueAt - now > 1.5 * forUnknownPeer.maxMs;
+/** Whether the destination is in a long back-off that is justified only while other peers provide a route to it. */
+export function restsWhileReached(now: Millis, destination: Destination): boolean {
+  if (destination.state !== "waiting") return false;
+  return isPeerFull(destination.lastEnd)
+    ? destination.target !== undefined
+    : destination.dueAt - now > 1.5 * forUnknownPeer.maxMs;
 }
 
 /**
- * The time limit of the next dial. The round trip is unknown before it. Most dials are short, so that a dead address does not delay
- * the next one; every fourth attempt is long enough for the slowest link.
+ * Returns the time limit of the next dial, which cannot depend on the round trip, because that is not known yet. Most
+ * limits are short, so that a dead address does not delay the next address. Every fourth attempt gets enough time for
+ * the slowest link.
  */
 export function dialLimitMs({ failures }: Destination): Millis {
   return failures % 4 === 1 ? 9_000 : 3_000;
@@ -163,7 +186,10 @@ export function dialLimitMs({ failures }: Destination): Millis {
 
 const growth = 1.5;
 
-/** After `failures` (1 or more) in a row: uniform in [i/2, 3i/2), where i = first x 1.5^(failures - 1), at most `maxMs`. */
+/**
+ * Returns the delay after `failures` (1 or more) consecutive failures. It is uniform in [i/2, 3i/2), where the interval
+ * i is `firstMs` x 1.5^(failures - 1), but at most `maxMs`.
+ */
 export function backoffMs(failures: number, fraction: number, backoff: Backoff): Millis {
   const interval = Math.min(backoff.maxMs, backoff.firstMs * growth ** Math.max(0, failures - 1));
   return interval * (0.5 + fraction);

@@ -1,10 +1,10 @@
 /**
- * Which peer answered at each endpoint that we dialled, and which endpoints led back to this router. An address that another
- * peer reported may be ours as seen through a NAT, or may belong to a new machine by now; such an address is not dialled again
- * for the wrong peer.
+ * Which peer answered at each endpoint that we dialled, and which endpoints led back to this router. An address that
+ * another peer reported may be ours as seen through a NAT, or may belong to a new machine by now; such an address is
+ * not dialled again for the wrong peer.
  *
- * Bounds: `ownMax` own endpoints for `ownMs` each, because an attacker on the path could have written that refusal; and the
- * latest `answeredMax` answers.
+ * Bounds: the history keeps the latest `answeredMax` answers, and `ownMax` endpoints of our own. Those expire after
+ * `ownMs`, because an attacker on the path could have made the endpoint look like ours.
  */
 
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
@@ -17,9 +17,9 @@ const ownMs = 600_000;
 const answeredMax = 1_024;
 
 export class DialHistory {
-  /** By endpoint: until when it counts as ours. */
+  /** For each endpoint that led back to this router, the time until which it counts as our own. */
   readonly #ownUntil = new Map<string, Millis>();
-  /** By endpoint, the latest last. */
+  /** For each endpoint, the peer that last answered there. The most recent entry is last. */
   readonly #answered = new Map<string, PeerKey>();
 
   answered(endpoint: Endpoint, peer: PeerKey): void {

@@ -1,14 +1,14 @@
 /**
- * Several connections to one peer: which one survives.
+ * Decides which connection survives when there are several to the same peer.
  *
- * Two connections to the same launch of a peer are duplicates. TCP beats datagrams, and otherwise the lower nonces
- * win; both ends know both nonces of each connection, so they choose alike. If the survivor has been active for a while it is pinged first,
- * because the peer may have lost it without our notice. A peer that accepts the new connection has lost the old one for
- * certain, so then no answer is awaited.
+ * Two connections to the same launch (run of the router) of a peer are duplicates. TCP beats datagrams, and otherwise
+ * the lower nonces win; both ends know both nonces of each connection, so they choose alike. If the survivor has been
+ * active for a while, it is pinged first, because the peer may have lost it unnoticed. A peer that accepts the new
+ * connection has certainly lost the old one, so then no answer is awaited.
  *
- * Two connections to different launches mean that the peer restarted, or that two living hosts have one identity
- * (twins). Both connections are pinged. If both answer within `answerMs` they are twins, and each is sent the other's
- * launch proof (launch-proof.ts). If only the new one answers the peer restarted, and the old connection ends.
+ * Two connections to different launches mean that the peer restarted, or that two running hosts have one identity
+ * (twins). Both connections are pinged. If both answer within `answerMs`, the hosts are twins, and each is sent the
+ * other's launch proof (launch-proof.ts). If only the new connection answers, the peer restarted, and the old one ends.
  */
 import { formatEndpoint } from "../../base/address.ts";
 import { bytesEqual, compareBytes, concatBytes } from "../../base/bytes.ts";
@@ -18,7 +18,7 @@ import type { LaunchProof } from "../wire.ts";
 import type { Connection } from "./connection.ts";
 
 const answerMs = 2_000;
-/** Two connections that became active within this time crossed: the peer knows both. */
+/** Two connections that come up within this time result from simultaneous dials, so the peer knows about both. */
 const crossingMs = 1_000;
 
 /** Two connections to one peer while we wait for their answers to a ping. */
@@ -27,9 +27,9 @@ interface Probe {
   readonly fresh: Connection;
   readonly pingNumber: number;
   until: Millis;
-  /** With the launch proof in the answer, if the ping asked for one. */
+  /** The connections that have answered, each with the launch proof from its pong if the ping asked for one. */
   readonly answered: Map<Connection, LaunchProof | undefined>;
-  /** The twins have each other's first proofs. */
+  /** True in the second round, after each of two hosts with the same identity was sent the other's launch proof. */
   readonly isRepeated: boolean;
 }
 
@@ -56,14 +56,14 @@ export class DuplicateConnections {
     for (const probe of Array.from(this.#probes.values())) if (probe.until <= now) this.#timedOut(now, probe);
   }
 
-  /** Our own wake-up was late by this much. */
+  /** Postpones the deadlines after this router has stalled for `byMs`, so that no peer is blamed for the delay. */
   extendDeadlines(byMs: number): void {
     for (const probe of this.#probes.values()) probe.until += byMs;
   }
 
-  /** `fresh` is authenticated; `others` are the further connections to the same peer. */
+  /** Accepts, closes or probes the newly authenticated `fresh`. `others` are the other connections to the same peer. */
   authenticated(now: Millis, fresh: Connection, others: readonly Connection[]): void {
-    const earlierLaunch = others.find((other) => !sameLaunch(other, fresh));
+    const earlierLaunch = others.find((connection) => !sameLaunch(connection, fresh));
     if (earlierLaunch?.state === "active") {
       this.#probe(now, earlierLaunch, fresh);
       return;
@@ -73,19 +73,22 @@ export class DuplicateConnections {
       this.#deps.accept(now, fresh);
       return;
     }
-    const survivor = others.find((other) => compareDuplicates(other, fresh) < 0);
+    const survivor = others.find((connection) => compareDuplicates(connection, fresh) < 0);
     if (!survivor) this.#deps.accept(now, fresh);
     else if (survivor.state === "active" && now - survivor.activeSince >= crossingMs) this.#probe(now, survivor, fresh);
     else fresh.close(now, "duplicate-connection");
   }
 
-  /** The peer accepted a connection that we have not accepted. If it had the old one it would have refused this one. */
+  /**
+   * Handles the peer's acceptance of a connection that this host has not accepted yet. The peer would have refused the
+   * connection if it still had the old one, so the old connection is replaced without waiting for its pong.
+   */
   remoteAccepted(now: Millis, connection: Connection): void {
     const probe = connection.remote && this.#probes.get(connection.remote.key);
     if (probe?.fresh === connection && sameLaunch(probe.old, connection)) this.#replace(now, probe);
   }
 
-  /** A connection to the peer is active: there is nothing left to choose. */
+  /** Cancels the peer's probe, because a connection to the peer became active and nothing is left to choose. */
   activated(peer: PeerKey): void {
     this.#probes.delete(peer);
   }
@@ -115,8 +118,9 @@ export class DuplicateConnections {
   }
 
   /**
-   * Pings the old connection; the fresh one waits for the answer. One to another launch is pinged as well, because the last
-   * connection of a router that ended may arrive after the first one of its successor.
+   * Pings the old connection, and holds the fresh connection back until the answer. If the fresh connection leads to
+   * another launch of the peer, it is pinged as well: the last connection of a router that has exited may arrive after
+   * the first connection of its successor.
    */
   #probe(now: Millis, old: Connection, fresh: Connection, isRepeated = false): void {
     const peer = (fresh.remote as { key: PeerKey }).key;
@@ -141,17 +145,17 @@ export class DuplicateConnections {
     const { old, fresh, answered } = probe;
     const isFreshAlive = sameLaunch(old, fresh) || answered.has(fresh);
     if (isFreshAlive && !answered.has(old)) this.#replace(now, probe);
-    // `ended` then removes the probe.
+    // Closing the fresh connection calls `ended`, which removes the probe.
     else fresh.close(now, "lost", "it does not answer");
   }
 
-  /** The old connection did not answer, or ended. */
+  /** Accepts the fresh connection in place of the old one, which has ended or did not answer. */
   #replace(now: Millis, { old, fresh }: Probe): void {
     const peer = fresh.remote?.key;
     if (peer !== undefined) this.#probes.delete(peer);
     const hasRestarted = !sameLaunch(old, fresh);
     if (hasRestarted) old.close(now, "lost", "the peer restarted");
-    // For the same launch accept first, so that the peer stays a neighbour throughout.
+    // If the peer has not restarted, accept before closing, so that the peer stays a neighbour throughout.
     if (fresh.state === "authenticated") this.#deps.accept(now, fresh);
     if (!hasRestarted) old.close(now, "lost", "the peer made another connection");
   }
@@ -159,12 +163,13 @@ export class DuplicateConnections {
   #foundTwins(now: Millis, peer: PeerKey, { old, fresh, answered, isRepeated }: Probe): void {
     const firstAddress = formatEndpoint(old.remoteEndpoint);
     const secondAddress = formatEndpoint(fresh.remoteEndpoint);
-    for (const [to, twin] of [
-      [old, answered.get(fresh)],
-      [fresh, answered.get(old)],
-    ] as const)
-      if (twin) to.send({ kind: "fence", firstAddress, secondAddress, twin });
-    // The twin with the higher incarnation ignores the first proof. The other twin is above it now, so its second proof counts.
+    const freshProof = answered.get(fresh);
+    const oldProof = answered.get(old);
+    if (freshProof) old.send({ kind: "fence", firstAddress, secondAddress, twin: freshProof });
+    if (oldProof) fresh.send({ kind: "fence", firstAddress, secondAddress, twin: oldProof });
+    // Two rounds are needed, because a host ignores a launch proof whose incarnation (launch counter) is below its own.
+    // In the first round only the twin with the lower incarnation believes the proof that it gets. It then raises its
+    // incarnation above the other twin's, so the other twin believes its proof in the second round.
     if (!isRepeated) {
       this.#probe(now, old, fresh, true);
       return;
@@ -174,14 +179,15 @@ export class DuplicateConnections {
   }
 }
 
-/** Whether both connections proved the same boot nonce. */
+/** Whether both connections lead to the same run of the peer's router, as the boot nonces in their hellos show. */
 export function sameLaunch(a: Connection, b: Connection): boolean {
   return a.hello !== undefined && b.hello !== undefined && bytesEqual(a.hello.bootNonce, b.hello.bootNonce);
 }
 
-/** Negative if `a` survives: TCP first, then by the nonces of both ends, the dialler's first. */
+/** Negative if `a` survives: TCP beats datagrams, and then the lower nonces win, the dialer's nonce first. */
 export function compareDuplicates(a: Connection, b: Connection): number {
-  return Number(b.isTcp) - Number(a.isTcp) || compareBytes(noncesOf(a), noncesOf(b));
+  if (a.isTcp !== b.isTcp) return a.isTcp ? -1 : 1;
+  return compareBytes(noncesOf(a), noncesOf(b));
 }
 
 function noncesOf(connection: Connection): Uint8Array {

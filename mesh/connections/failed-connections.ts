@@ -1,14 +1,14 @@
 /**
- * Reports connections that did not become a neighbour's.
+ * Reports connections that ended before their peer became a neighbour.
  *
  *  - `refusals`: inbound connections that either end refused. Only the dialling end tries again, so without these rows
  *    `weave status connections` would show the reason at that end alone.
- *  - `foreignMeshes`: meshes whose hosts were refused because they were founded apart from ours. With them a person who joined
- *    two meshes by mistake sees that at both ends.
+ *  - `foreignMeshes`: meshes whose hosts were refused because those meshes were founded independently of ours. A user
+ *    who connected two meshes by mistake sees these rows at both ends.
  *  - An event for the log, which limits its rate.
  *
- * All rows are for display. There are at most `rowsMax` of a kind, and the oldest makes room. Unauthenticated hosts can cause
- * refusals, but not foreign meshes.
+ * All rows are for display only. There are at most `rowsMax` of each kind, and the oldest is evicted. Unauthenticated
+ * hosts can cause rows in `refusals`, but not in `foreignMeshes`.
  */
 
 import { parseHostPort } from "../../base/address.ts";
@@ -23,7 +23,10 @@ import type { Connection, ConnectionEnd } from "./connection.ts";
 import { isPeerFull } from "./destination.ts";
 
 export const rowsMax = 16;
-/** Longer than a dialler waits between two attempts that fail for a reason that only a person can fix. */
+/**
+ * How long a row is shown. It exceeds a dialer's back-off after a failure that only the user can fix, so the row stays
+ * from one attempt to the next.
+ */
 export const shownForMs = 120_000;
 
 /** Codes that are not refusals, or need no attention. */
@@ -39,22 +42,29 @@ const unremarkable: ReadonlySet<string> = new Set<RefusalCode>([
 const transient: ReadonlySet<string> = new Set<RefusalCode>(["admission-pending", "not-a-member", "rate-limited"]);
 
 export class FailedConnections {
-  /** By the host's address; only its latest refusal is current. */
+  /** The latest refusal of an inbound connection, by the remote host's address. */
   readonly #refusals = new RecentMap<string, ConnectionStatus>(rowsMax, shownForMs);
-  /** By mesh id in hex. */
+  /** The other meshes whose hosts were refused, by mesh id in hex. */
   readonly #foreignMeshes = new RecentMap<string, OtherMesh>(rowsMax, shownForMs);
 
-  /** Why a mesh refused us in the latest handshake that was about our membership. */
+  /**
+   * The refusal that this host last got because of its membership or invitation. It is cleared when a peer answers that
+   * the admission is pending.
+   */
   refusedAs: MeshStatus["refusedAs"];
 
-  /** `isNeighbour`: another connection leads to the same peer. Returns the event for the log, if there is one. */
+  /**
+   * Records the end of a connection, and returns the event to log, if any.
+   * `isNeighbour` is true if another connection to the same peer is active.
+   */
   ended(now: Millis, connection: Connection, end: ConnectionEnd, isNeighbour: boolean): EventOutput | undefined {
     const { outbound, remoteEndpoint, address, remote, hello } = connection;
     if (isNeighbour && transient.has(end.code)) return undefined;
-    // An ejected host may dial for ever, and the user has already dealt with it.
+    // Our refusal of an ejected host is not reported: that host may dial for ever, and the user has removed it already.
     if (end.code === "ejected" && !end.byRemote) return undefined;
     if (remote && end.byRemote) {
-      // A member that dials us may be cut off from the admin, as after the loss of the host that had our address.
+      // A refusal of our invitation counts only on an outbound connection. A member that dials us may not know the
+      // invitation, because it is cut off from the admin, for example after the loss of the host that had our address.
       const isAboutToken = outbound && ["invitation-invalid", "invitation-expired"].includes(end.code);
       if (end.code === "not-a-member" || isAboutToken) this.refusedAs = end;
       if (end.code === "admission-pending") this.refusedAs = undefined;
@@ -71,7 +81,7 @@ export class FailedConnections {
     return event("warn", "connection-refused", facts);
   }
 
-  /** A host with this key and these addresses is a neighbour now, so its earlier failures are over. */
+  /** Deletes the recorded failures of a host with this key or these addresses, because the host is a neighbour now. */
   connected(peer: PeerKey, hosts: readonly string[]): void {
     this.refusedAs = undefined;
     this.#refusals.deleteWhere((host, row) => row.peer === peer || hosts.includes(host));
@@ -82,7 +92,9 @@ export class FailedConnections {
     return this.#refusals.values(now);
   }
 
-  /** Leaves out our own mesh, which may have been foreign before. */
+  /**
+   * Returns the other meshes that were refused. It omits our own mesh, which may have been foreign before we joined.
+   */
   foreignMeshes(now: Millis, ownMeshId: Uint8Array): readonly OtherMesh[] {
     this.#foreignMeshes.deleteWhere((meshId) => meshId === toHex(ownMeshId));
     return this.#foreignMeshes.values(now);
@@ -111,7 +123,7 @@ function refusalRow(
   };
 }
 
-/** Ends that happen in normal operation. */
+/** Whether the connection ended for a reason that occurs in normal operation. */
 export function isUneventful({ code }: ConnectionEnd): boolean {
   return code === "lost" || code === "unreachable" || code === "tunnel-failed" || code === "stopping";
 }

@@ -1,12 +1,12 @@
 /**
- * Frames on a byte stream: 4 bytes of length (big endian, 1 or more), then the frame. A reader buffers at most one unfinished
- * frame, and refuses a length above its limit as soon as it has read it.
+ * Frames on a byte stream: 4 bytes of length (big endian, 1 or more), then the frame. A reader buffers at most one
+ * unfinished frame, and refuses a length above its limit as soon as it has read it.
  */
 import { concatBytes } from "../../base/bytes.ts";
 
 const headerLength = 4;
 
-/** One frame for each argument. */
+/** Encodes each argument as a frame with a length prefix, and returns the frames concatenated. */
 export function frame(...contents: readonly Uint8Array[]): Uint8Array {
   const framed = new Uint8Array(contents.reduce((sum, { length }) => sum + headerLength + length, 0));
   let at = 0;
@@ -37,7 +37,9 @@ export class FrameReader {
     this.#held += bytes.length;
   }
 
-  /** The next complete frame of at most `bytesMax` bytes; a view of pushed bytes, which must not change. */
+  /**
+   * Returns the next complete frame of at most `bytesMax` bytes. It is a view of pushed bytes, which must not change.
+   */
   next(bytesMax: number): NextFrame {
     if (this.#held < headerLength) return { kind: "more" };
     const length = this.#peekLength();

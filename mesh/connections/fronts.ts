@@ -1,6 +1,7 @@
 /**
- * A front such as nginx or HAProxy forwards all clients from one address, and names each client in a first line (PROXY protocol,
- * version 1). The line decides only which limit a handshake counts against, and which address is shown (decision 0090).
+ * A front such as nginx or HAProxy forwards all clients from one address, and names each client in a first line (PROXY
+ * protocol, version 1). The line decides only which limit a handshake counts against, and which address is shown
+ * (mesh/README.md#proxies-and-fronts).
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
@@ -9,7 +10,10 @@ import { MemberAddresses } from "./member-addresses.ts";
 
 const lineBytesMax = 107;
 
-/** `bytes`: the first of a connection. Fronts send the line in one piece. No TLS record begins like it. */
+/**
+ * Parses the PROXY protocol line at the start of a connection's first bytes; undefined if there is none.
+ * Fronts send the line in one piece, and no TLS record begins like it.
+ */
 export function readProxyLine(
   bytes: Uint8Array,
 ): { readonly client: Ip | undefined; readonly rest: Uint8Array } | undefined {
@@ -19,7 +23,10 @@ export function readProxyLine(
   return line === undefined ? undefined : { client: client && unmapped(client), rest: bytes.subarray(line.length) };
 }
 
-/** The addresses whose line is believed. A stranger on the internet must not get a new limit with each invented client. */
+/**
+ * The source addresses whose PROXY protocol line is believed. If every source were believed, a stranger on the internet
+ * could get a fresh rate limit for each client address that it invents.
+ */
 export class Fronts {
   readonly #proven: MemberAddresses;
 
@@ -27,13 +34,13 @@ export class Fronts {
     this.#proven = new MemberAddresses(isMember);
   }
 
-  /** `local`: the address of this host that it dialled. */
+  /** Whether the PROXY line from `host` is believed. `local` is our own address on the connection. */
   has(host: string, local: string | undefined): boolean {
     const isNear = host === local || isLoopback(host) || isPrivate(host);
     return isNear || this.#proven.has(host);
   }
 
-  /** The member connected through the front at `host`. */
+  /** Records that a member connected through the front at `host`, whose PROXY lines are believed from now on. */
   add(peer: PeerKey, host: string): void {
     this.#proven.add(peer, host);
   }

@@ -1,11 +1,12 @@
 /**
- * Limits handshakes with hosts that are not authenticated yet. A handshake costs milliseconds of processor time, and any host can
- * open TCP connections. So there is a rate limit (GCRA, the leaky bucket as a meter) and a limit for unfinished handshakes,
- * both for each source and in all. A connection beyond them is closed at once, unread. An IPv6 source is its /64. Memory:
- * `sourcesMax` numbers.
+ * Limits handshakes with hosts that are not authenticated yet. A handshake costs milliseconds of processor time, and
+ * any host can open TCP connections. So there is a rate limit (GCRA, the leaky bucket as a meter) and a limit for
+ * unfinished handshakes, both per source and in total. A connection beyond a limit is closed at once, unread. An IPv6
+ * source is its /64. Memory: `sourcesMax` numbers.
  *
- * A few addresses can use up the total. So sources from which members have connected have a total of their own (`HandshakeSlots`).
- * These limits count connections. The shell limits their processor time (tls-guard/handshake-queue.ts).
+ * A few addresses can exhaust the total limit, and would then lock out members. So sources from which members have
+ * connected have a separate total (`HandshakeSlots`). These limits count connections; tls-guard/handshake-queue.ts
+ * limits their CPU time.
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
@@ -38,7 +39,7 @@ export type Admitted = "admitted" | "rate-limited" | "half-open-limit";
 
 export class HandshakeLimit {
   readonly #limits: HandshakeLimits;
-  /** By source: when its bucket is empty again. The latest last. */
+  /** For each source, the time at which its leaky bucket is empty again. The most recent source is last. */
   readonly #sources = new Map<string, Millis>();
   readonly #halfOpen = new Map<string, number>();
   #total: Millis = Number.NEGATIVE_INFINITY;
@@ -56,7 +57,7 @@ export class HandshakeLimit {
     return this.#halfOpenTotal;
   }
 
-  /** Counts an attempt. An admitted one is half open until `finished`. */
+  /** Counts a connection attempt from `host`. An admitted attempt counts as half open until `finished` is called. */
   admit(now: Millis, host: string): Admitted {
     const source = sourceOf(host);
     const limits = this.#limits;
@@ -73,7 +74,7 @@ export class HandshakeLimit {
     return "admitted";
   }
 
-  /** The attempt was authenticated, or ended. */
+  /** Frees the half-open slot of an attempt from `host` that was authenticated or has ended. */
   finished(host: string): void {
     const source = sourceOf(host);
     const open = this.#halfOpen.get(source);
@@ -83,7 +84,7 @@ export class HandshakeLimit {
     else this.#halfOpen.delete(source);
   }
 
-  /** Takes back the rate that an admitted attempt used, because another limit counts it. */
+  /** Refunds the rate that an admitted attempt used. Call it when another limit takes over counting the attempt. */
   refund(host: string): void {
     const source = sourceOf(host);
     const emptyAt = this.#sources.get(source);
@@ -91,7 +92,7 @@ export class HandshakeLimit {
     this.#total -= 1000 / this.#limits.totalPerSecond;
   }
 
-  /** Forgets the oldest sources: those whose bucket is empty, and as many as are beyond `sourcesMax`. */
+  /** Stores the source's bucket, and evicts the oldest sources while their buckets are empty or there are too many. */
   #remember(now: Millis, source: string, emptyAt: Millis): void {
     this.#sources.delete(source);
     this.#sources.set(source, emptyAt);
@@ -103,7 +104,7 @@ export class HandshakeLimit {
   }
 }
 
-/** One limit for the sources of members, and one for all others. */
+/** Keeps two handshake limits: one for addresses from which members have connected, and one for all other sources. */
 export class HandshakeSlots {
   readonly #ofMembers = new HandshakeLimit(defaultHandshakeLimits);
   readonly #ofStrangers = new HandshakeLimit(defaultHandshakeLimits);
@@ -119,7 +120,7 @@ export class HandshakeSlots {
       : { limit: this.#ofStrangers, trust: "stranger" };
   }
 
-  /** The member was connected at this address. */
+  /** Records that a member was connected at this address, whose handshakes then count against the members' limit. */
   addMember(peer: PeerKey, host: string): void {
     this.#memberSources.add(peer, sourceOf(host));
   }

@@ -1,31 +1,35 @@
 /**
- * Decides when one control connection is pinged, and when its silence means that it is dead (decision 0089).
+ * Decides when one control connection is pinged, and when its silence means that it is dead
+ * (mesh/README.md#pings-and-roll-calls).
  *
- * An idle connection carries only keepalives. A *check* is a ping with a time limit; any frame answers it. It is sent when this
- * host depends on the peer, or after a long silence. The limits grow with the measured round trip.
+ * An idle connection carries only keepalives. A *check* is a ping with a time limit; any frame answers it. It is sent
+ * when this host depends on the peer, or after a long silence. The limits grow with the measured round trip.
  */
 import { RoundTrip } from "../../base/round-trip.ts";
 import { type Millis, never } from "../../base/time.ts";
 
-/** Below the idle limits of proxies and NATs. The end that was dialled waits longer, so that usually only one end pings. */
+/**
+ * The keepalive intervals, which are below the idle timeouts of proxies and NATs.
+ * The end that was dialled waits longer, so that usually only one end pings.
+ */
 const keepaliveMs = { outbound: 25_000, inbound: 35_000 };
 /** Each end measures the round trip and the peer's clock at least this often. */
 const measureEveryMs: Millis = 120_000;
-/** Leaves TCP time to repeat a lost keepalive many times. */
+/** The silence after which an idle connection is checked. It lets TCP retransmit a lost keepalive many times. */
 const idleCheckAfterMs: Millis = 45_000;
-/** The least silence before a check. */
+/** A peer that was heard within this time is not checked for liveness. */
 const freshMs: Millis = 2_000;
-/** A check waits this long for an answer that would come anyway. */
+/** A liveness check is delayed by this time, because a frame that is already on its way makes the check needless. */
 const checkDelayMs: Millis = 250;
-/** The time in which a message is answered, if it has an answer. */
+/** A message that has a response is expected to be answered within this time. */
 const replyMs: Millis = 100;
 const overdueAfterMs: Millis = 1_000;
 const deadAfterMs: Millis = 6_000;
-/** No shorter silence ends a connection, because a busy router may stall for seconds. */
+/** The shortest silence that can end a connection. It is long because a busy router may stall for seconds. */
 const silenceMsMin: Millis = 8_000;
-/** Keeps the time to notice a dead idle host below 90 s. */
+/** The cap on the round-trip margin of time limits. It keeps the time to notice a dead idle host below 90 s. */
 const marginMsMax: Millis = 35_000;
-/** Keepalives fall on multiples of this, so that a router with many neighbours wakes once for several. */
+/** Keepalive times are rounded to multiples of this, so that a router with many neighbours wakes once for several. */
 const beatSpacingMs: Millis = 500;
 
 export class Heartbeat {
@@ -34,10 +38,13 @@ export class Heartbeat {
   roundTrip = new RoundTrip();
   heardAt: Millis = 0;
   readonly #keepaliveMs: Millis;
-  /** The ping whose answer is the next sample. */
+  /** The outstanding ping whose pong will give the next round-trip sample. */
   #timed: { readonly number: number; readonly at: Millis } | undefined;
   #wasPonged = false;
-  /** The next sample replaces the estimate: it rests on the handshake, which includes computation, or on one late answer. */
+  /**
+   * Whether the next sample replaces the round-trip estimate instead of being averaged in. That is so while the
+   * estimate comes from the handshake, which includes computation, or from a single late pong.
+   */
   #isProvisional = true;
   #measureAgainAt: Millis = never;
   #pingedAt: Millis = -never;
@@ -45,19 +52,19 @@ export class Heartbeat {
   #acknowledgeAt: Millis = never;
   #checkAt: Millis = never;
   #overdueAt: Millis = never;
-  /** Never, unless a check is unanswered. */
+  /** When the connection counts as dead. It is `never` unless a liveness check is unanswered. */
   #deadAt: Millis = never;
 
   constructor(outbound: boolean) {
     this.#keepaliveMs = outbound ? keepaliveMs.outbound : keepaliveMs.inbound;
   }
 
-  /** To add to a time limit: enough for an answer after TCP has repeated a segment. */
+  /** The margin to add to a time limit. It leaves time for an answer after TCP has retransmitted a segment. */
   get marginMs(): Millis {
     return Math.min(marginMsMax, this.roundTrip.timeoutMs + 2 * this.roundTrip.expectedMs);
   }
 
-  /** The answer to a check is late. */
+  /** Whether the peer is late with its answer to a liveness check. */
   get isOverdue(): boolean {
     return this.#deadAt !== never && this.#overdueAt === never;
   }
@@ -65,33 +72,40 @@ export class Heartbeat {
   heard(now: Millis): void {
     this.heardAt = now;
     this.#checkAt = now + idleCheckAfterMs;
-    this.#overdueAt = this.#deadAt = never;
+    this.#overdueAt = never;
+    this.#deadAt = never;
   }
 
-  /** The sender expects a sign of life, and its own ping may wait behind much more gossip. */
+  /**
+   * Schedules a ping as a sign of life if this end has sent nothing lately. The sender of gossip expects a sign of
+   * life. This end must not wait for the sender's ping, because that ping may be queued behind much more gossip.
+   */
   gossipReceived(now: Millis): void {
     if (now - this.#sentAt >= freshMs) this.#acknowledgeAt = Math.min(this.#acknowledgeAt, now + replyMs);
   }
 
-  /** A message that follows one of the peer at once is an answer, and needs none itself. */
+  /**
+   * Records that this end sent a message, and schedules a liveness check. There is no check if the message follows the
+   * peer's last frame so closely that it is a reply.
+   */
   messageSent(now: Millis): void {
     this.answered(now);
     if (now - this.heardAt > replyMs) this.checkSoon(now);
   }
 
-  /** We sent a frame that shows the peer that we run. */
+  /** Records that this end sent a frame, which shows the peer that this router is alive. */
   answered(now: Millis): void {
     this.#sentAt = now;
     this.#acknowledgeAt = never;
   }
 
-  /** Plans a check. A frame from the peer cancels it. */
+  /** Schedules a liveness check. Any frame from the peer cancels the check. */
   checkSoon(now: Millis): void {
     if (this.#deadAt !== never) return;
     this.#checkAt = Math.min(this.#checkAt, Math.max(now + checkDelayMs, this.heardAt + freshMs));
   }
 
-  /** Starts the time limit of a check, unless one runs. The caller sends the ping. */
+  /** Starts the time limit of a liveness check, unless a check is already running. The caller sends the ping. */
   beginCheck(now: Millis): void {
     if (this.#deadAt !== never) return;
     this.#checkAt = never;
@@ -103,7 +117,7 @@ export class Heartbeat {
     return Math.min(this.#pingAt(), this.#checkAt, this.#overdueAt, this.#deadAt);
   }
 
-  /** `overdue` comes once for a check. */
+  /** Returns what is due now, if anything. `overdue` is returned only once for each liveness check. */
   wake(now: Millis): "ping" | "overdue" | "dead" | undefined {
     if (now >= this.#deadAt) return "dead";
     if (now >= this.#overdueAt) {
@@ -115,16 +129,17 @@ export class Heartbeat {
     return "ping";
   }
 
-  /** Our own wake-up was late by this much. */
+  /** Postpones the deadlines after this router has stalled for `byMs`, so that the peer is not blamed for the delay. */
   extend(byMs: Millis): void {
     this.#overdueAt += byMs;
     this.#deadAt += byMs;
-    // The answer may have arrived at any time during the pause, so it shows neither the round trip nor the peer's clock.
+    // The pong may have arrived at any time while this router was stalled, so it measures neither the round trip nor
+    // the peer's clock.
     if (this.#timed !== undefined && this.#isProvisional) this.#measureAgainAt = this.#timed.at;
     this.#timed = undefined;
   }
 
-  /** Returns the number of the ping that is sent now. */
+  /** Records that a ping is sent now, and returns its sequence number. */
   ping(now: Millis): number {
     this.number = (this.number + 1) >>> 0;
     this.#timed ??= { number: this.number, at: now };
@@ -135,8 +150,9 @@ export class Heartbeat {
   }
 
   /**
-   * True if the answer gave a sample. A late answer may come from a slow link, or from an outage during which TCP held the ping.
-   * The time limits must not stay long after an outage, so the round trip is measured again at once.
+   * Handles a pong, and returns true if it gave a round-trip sample. A late pong may come from a slow link, or from an
+   * outage during which TCP held the ping. The time limits must not stay long after an outage, so a late pong makes
+   * this end measure the round trip again at once.
    */
   ponged(now: Millis, number: number): boolean {
     if (number !== this.#timed?.number) return false;
@@ -145,7 +161,7 @@ export class Heartbeat {
     const isRepeat = this.#isProvisional && this.#wasPonged;
     const isLate = !isRepeat && sampleMs > overdueAfterMs + this.roundTrip.timeoutMs;
     if (isLate) this.#measureAgainAt = now;
-    // The first sample is the whole estimate, where a later one counts for an eighth.
+    // A late first sample stays provisional, because it alone sets the estimate. Later samples weigh only an eighth.
     this.#isProvisional = isLate && !this.#wasPonged;
     this.#wasPonged = true;
     this.roundTrip.sample(sampleMs);

@@ -1,21 +1,26 @@
 /**
- * The hellos of a connection, after both ends have proved the mesh's secret. The secret is in every token, so it does not make a host
- * a member. A hello names its sender and carries its credentials, so the order decides what an outsider learns:
+ * Orders the hellos of a connection, after both ends have proved the mesh's secret. The secret is in every token, so
+ * knowing it does not make a host a member. A hello names its sender and carries the sender's credentials, so the order
+ * decides what an outsider learns:
  *
- *  - A listener sends its hello only to a peer that is *welcome*: one that its members accept, by key or by the credentials in the
- *    peer's hello.
- *  - Otherwise the dialer has to begin. An ejected host gets no hello.
+ *  - A listener sends its hello only to a peer that is *welcome*: the membership records accept the peer, by its key or
+ *    by the credentials in its hello.
+ *  - Otherwise the dialer has to send its hello first. An ejected host gets no hello.
  *
- * A verdict that credentials may still change is put off for a moment, so that a new host joins with its first connection.
+ * If the peer's credentials may still get it admitted, its refusal is postponed briefly. So a new host can join with
+ * its first connection.
  */
 import { type Millis, never } from "../../base/time.ts";
 import type { Connection, RemoteIdentity } from "./connection.ts";
 import type { PeerAdmission, Refusal } from "./peer-admission.ts";
 
-/** For an admin's answer. One round trip is added. */
+/** How long a connection waits for an admin to admit its peer. One round-trip time is added. */
 const waitMs = 1_000;
 
-/** The peer has proved the secret. `helloFollows`: it is a listener that does not wait for our hello. */
+/**
+ * Sends our proof or hello, as our role requires, after the peer has proved the mesh's secret.
+ * `helloFollows` is true if the peer is a listener that sends its hello without waiting for ours.
+ */
 export function introduce(now: Millis, admission: PeerAdmission, connection: Connection, helloFollows: boolean): void {
   if (!connection.outbound) {
     const isWelcome = admission.isWelcome(connection);
@@ -29,8 +34,9 @@ export function introduce(now: Millis, admission: PeerAdmission, connection: Con
 }
 
 /**
- * Call it when the peer's hello has arrived. While the connection waits, call it again when members change, and in the end.
- * `whyRefuse`: why the peer may not become a neighbour. True: the connection is `authenticated` now.
+ * Accepts, refuses or postpones the peer, and returns true if the connection is `authenticated` now. Call it when the
+ * peer's hello has arrived. While the decision is postponed, call it again when members change and at `waitsUntil`.
+ * `whyRefuse` returns why the peer may not become a neighbour.
  */
 export function judge(
   now: Millis,
@@ -38,7 +44,7 @@ export function judge(
   connection: Connection,
   whyRefuse: (connection: Connection) => Refusal | undefined,
 ): boolean {
-  // Also before a refusal, so that the peer comes to the same result.
+  // Our hello is sent even before a refusal, so that the peer has the facts to come to the same result.
   if (admission.isWelcome(connection) && !connection.hasSentHello) connection.sendHello(admission.hello());
   const refusal = whyRefuse(connection);
   if (refusal?.code === "admission-pending" && now < connection.waitsUntil) {

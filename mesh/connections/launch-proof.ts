@@ -1,7 +1,10 @@
 /**
- * A launch proof is a router's signature over its incarnation and boot nonce. A neighbour that meets one identity twice passes each
- * host the proof of the other. A host believes it only for another boot nonce and its own incarnation or a later one, and then
- * continues above that incarnation. So a proof that a member has kept fences a host at most once, even after a restore from a backup.
+ * A launch proof is a router's signature over its incarnation (a counter that rises with each launch) and its boot
+ * nonce (random bytes drawn at the launch). A neighbour that meets two hosts with one identity passes each host the
+ * proof of the other. A host that believes the proof is fenced: it stops assigning addresses. It believes a proof only
+ * if the proof has a different boot nonce and an incarnation at least as high as the host's own, and then raises its
+ * incarnation above the proof's. So a member that replays a proof can fence a host at most once, even after the host
+ * was restored from a backup.
  */
 import { bytesEqual, concatBytes, utf8Encode } from "../../base/bytes.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -19,7 +22,7 @@ export class OwnLaunch {
   readonly #identity: Identity;
   readonly #bootNonce: Uint8Array;
   readonly #own: OwnIncarnation;
-  /** Kept, because a neighbour can ask with every ping. */
+  /** The signed proof is cached, because a neighbour can request it with every ping. */
   #proof: LaunchProof | undefined;
 
   constructor(
@@ -41,7 +44,10 @@ export class OwnLaunch {
     return this.#proof;
   }
 
-  /** Whether the proof shows a twin. If it does, it is expired from now on. */
+  /**
+   * Returns whether the proof shows that another running host has our identity.
+   * If so, our incarnation is raised above the proof's, so that the same proof is not believed again.
+   */
   acceptTwin(proof: LaunchProof): boolean {
     if (proof.incarnation < this.#own.incarnation || bytesEqual(proof.bootNonce, this.#bootNonce)) return false;
     if (!this.#crypto.verify(this.#identity.publicKey, signedBytes(proof), proof.signature)) return false;

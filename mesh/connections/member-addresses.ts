@@ -1,17 +1,18 @@
 /**
- * The addresses at which members were last connected. An address counts only while its host is a member, so an ejected host loses
- * the privileges of its addresses. Each host has a few entries of its own, so it cannot displace those of another host.
+ * The addresses at which members were last connected. An address counts only while its host is a member, so an ejected
+ * host loses the privileges of its addresses. Each host has a few entries of its own, so it cannot displace those of
+ * another host.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { setLatest } from "../../base/maps.ts";
 
 const hostsMax = 4_096;
-/** Two uplinks, each with both IP families. */
+/** The number of addresses kept for each host. It covers two uplinks, each with both IP families. */
 export const addressesPerHostMax = 4;
 
 export class MemberAddresses {
   readonly #isMember: (peer: PeerKey) => boolean;
-  /** Hosts, and the addresses of each, have the latest last. */
+  /** The addresses of each host. In the map and in each list, the most recent entry is last. */
   readonly #addresses = new Map<PeerKey, readonly string[]>();
 
   constructor(isMember: (peer: PeerKey) => boolean) {

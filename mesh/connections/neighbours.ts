@@ -1,12 +1,15 @@
 /**
- * The table of control connections. A peer is a neighbour while one of its connections is active, which takes three steps:
- * it is authenticated, the mesh does not refuse the peer (introductions.ts), and it is not a duplicate (duplicate-connections.ts).
+ * The table of control connections. A peer is a neighbour while one of its connections is active, which takes three
+ * steps: it is authenticated, the mesh does not refuse the peer (introductions.ts), and it is not a duplicate
+ * (duplicate-connections.ts).
  *
- * Bounds: handshake-limit.ts limits unauthenticated connections, the connection limit neighbours, and the shell sockets.
+ * Bounds: handshake-limit.ts limits the unauthenticated connections, connection-limit.ts the neighbours, and tcp.ts
+ * the sockets.
  */
 import type { Endpoint } from "../../base/address.ts";
 import type { DialTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -26,7 +29,7 @@ import type { OwnLaunch } from "./launch-proof.ts";
 import type { PeerAdmission, Refusal } from "./peer-admission.ts";
 import { RollCall, rollCallHopsMax, type Suspicion } from "./roll-call.ts";
 
-/** Limits how long a neighbour that lies can make this host wait. */
+/** The cap on the estimated round trip. It limits how long a neighbour that reports a false time can make us wait. */
 const roundTripMsMax: Millis = 15_000;
 
 export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"> {
@@ -34,35 +37,35 @@ export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"
   readonly members: Pick<MeshMembers, "isMember">;
   readonly admission: PeerAdmission;
   launch(): OwnLaunch;
-  /** For the shell, gossip or the datapath; nothing in the mesh depends on it. */
+  /** Emits an output for the socket layer, gossip or the datapath. The mesh itself does not react to these outputs. */
   output(output: MeshOutput): void;
   count(what: string): void;
-  /** The peer's hello has arrived. */
+  /** Called when the peer's hello has arrived. */
   introduced(connection: Connection): void;
   /** Why a peer whose hello has arrived may not become a neighbour. */
   readonly whyRefuse: (connection: Connection) => Refusal | undefined;
-  /** The peer has proved its key and the mesh's secret. */
+  /** Called when the peer has proved its key and the mesh's secret. */
   proved(connection: Connection, peer: PeerKey): void;
-  /** `restarted`: the peer was a neighbour until now, in its earlier launch. */
+  /** Called when a connection becomes active. `restarted` is true if it replaces one to the peer's earlier launch. */
   up(connection: Connection, peer: PeerKey, restarted: boolean): void;
   down(connection: Connection, peer: PeerKey, end: ConnectionEnd): void;
-  /** Called for every connection, also after `down`. */
+  /** Called when any connection ends. For a neighbour's active connection, `down` is called as well. */
   ended(connection: Connection, end: ConnectionEnd): void;
-  /** `theirNeed` of a neighbour changed. */
+  /** Called when a neighbour reports a change in how much it needs its connection (`theirNeed`). */
   needChanged(): void;
-  /** Where a neighbour can be dialled again, best first. */
+  /** Called with the endpoints at which a neighbour can be redialled, best first, when it announces its addresses. */
   endpointsChanged(peer: PeerKey, endpoints: readonly Endpoint[]): void;
-  /** Two living hosts have the identity `peer`. */
+  /** Called when two running hosts turn out to have the identity `peer`. */
   readonly twinsFound: (peer: PeerKey, addresses: readonly string[]) => void;
-  /** A neighbour proved that another living host has our identity. */
+  /** Called when a neighbour has proved that another running host has our identity. */
   fenced(addresses: readonly string[]): void;
 }
 
 interface DialOptions {
   readonly dialMs: Millis;
-  /** See `rankOf`. */
+  /** The first byte of the connection's nonce. Among duplicate connections the lower rank wins (see `rankOf`). */
   readonly rank: number;
-  /** As in the output `dial`. */
+  /** True if the address was learned from other hosts. False if this host's user gave it. */
   readonly isLearned: boolean;
 }
 
@@ -76,18 +79,26 @@ export class Neighbours {
   readonly #active = new Map<PeerKey, Connection>();
   readonly #duplicates: DuplicateConnections;
   readonly #directSlots = new HandshakeSlots((peer) => this.#deps.members.isMember(peer));
-  /** For the clients of fronts. They are separate, so that invented clients cannot lock out hosts that connect directly. */
+  /**
+   * The handshake limits for clients that a front (a reverse proxy) forwards. They are separate, so that invented
+   * client addresses cannot lock out hosts that connect directly.
+   */
   readonly #forwardedSlots = new HandshakeSlots((peer) => this.#deps.members.isMember(peer));
   #nextLimitWarningAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #rollCall = new RollCall();
-  /** Accepted, and not yet authenticated; with the limit and the source that count it. */
+  /** The inbound connections that are not yet authenticated, each with the limit and source that it counts against. */
   readonly #halfOpen = new Map<ConnectionId, { readonly limit: HandshakeLimit; readonly host: string }>();
   readonly #fronts = new Fronts((peer) => this.#deps.members.isMember(peer));
   #lastId: ConnectionId = -1;
   #ownAddresses: readonly string[] = [];
-  /** Unix time minus monotonic time, for comparison with the neighbours' clocks: an invitation expires by its issuer's. */
+  /**
+   * Unix time minus monotonic time. It serves to compare our clock with the neighbours' clocks,
+   * which matters because an invitation expires by the clock of its issuer.
+   */
   unixOffsetMs: number | undefined;
-  /** A lower bound of the earliest deadline. Most are extended before they pass, so the exact one is computed lazily. */
+  /**
+   * A lower bound of the earliest deadline. Most deadlines move before they pass, so the exact value is found lazily.
+   */
   #earliest: Millis = never;
 
   constructor(deps: NeighbourDeps) {
@@ -97,7 +108,8 @@ export class Neighbours {
       launchProof: () => deps.launch().proof(),
       unixTime: (at) => (this.unixOffsetMs === undefined ? undefined : (at + this.unixOffsetMs) / 1_000),
       ownAddresses: () => this.#ownAddresses,
-      slowestMs: () => Math.round(Math.max(0, ...Array.from(this.#active.values(), (one) => one.expectedRttMs))),
+      slowestMs: () =>
+        Math.round(Math.max(0, ...Array.from(this.#active.values(), (neighbour) => neighbour.expectedRttMs))),
       write: ({ id }, bytes) => deps.output({ kind: "write", connection: id, bytes }),
       received: (now, connection, message) => this.#received(now, connection, message),
       ended: (now, connection, end) => this.#ended(now, connection, end),
@@ -120,7 +132,7 @@ export class Neighbours {
     return this.#connections.values();
   }
 
-  /** Connections that are, or may become, neighbours. */
+  /** The number of connections that are active or may become so. Unauthenticated inbound connections do not count. */
   get count(): number {
     return this.#connections.size - this.#halfOpen.size;
   }
@@ -133,7 +145,7 @@ export class Neighbours {
     return Math.min(roundTripMsMax, most);
   }
 
-  /** How many peers other than `peer` have a connection that we accepted. */
+  /** How many peers other than `peer` have a connection that this end has agreed to keep, whichever end dialled. */
   acceptedPeersBut(peer: PeerKey): number {
     const peers = new Set<PeerKey>();
     for (const { remote, weAccepted } of this.#connections.values()) if (remote && weAccepted) peers.add(remote.key);
@@ -141,7 +153,7 @@ export class Neighbours {
     return peers.size;
   }
 
-  /** A member was connected at this address, so its handshakes do not compete with those of strangers. */
+  /** Records that a member was connected at `host`, so that handshakes from there do not compete with strangers'. */
   expectMemberAt(peer: PeerKey, host: string): void {
     this.#directSlots.addMember(peer, host);
   }
@@ -158,7 +170,7 @@ export class Neighbours {
     return id;
   }
 
-  /** A connection in the datapath's session with a member, so the limits for strangers do not apply. */
+  /** Adds a connection inside the datapath's session with a member. The handshake limits do not apply to it. */
   openedByDatagrams(now: Millis, sessionPeer: PeerKey, remote: Endpoint, outbound: boolean): ConnectionId {
     const connection = this.#add(now, this.#newId(), outbound, remote, { sessionPeer });
     this.#open(now, connection);
@@ -170,7 +182,7 @@ export class Neighbours {
     this.#wakeBy(connection.wakeAt());
   }
 
-  /** A report of a connection's socket. */
+  /** Passes an event of the socket layer to the connection that it concerns. */
   reported(now: Millis, input: Exclude<TransportInput, { readonly kind: "accepted" | "resolved" }>): void {
     const connection = this.#connections.get(input.connection);
     if (!connection) return;
@@ -204,7 +216,7 @@ export class Neighbours {
     this.#wakeBy(connection.wakeAt());
   }
 
-  /** A front named its client. The handshake counts against that client from now on, and no longer against the front. */
+  /** Handles a PROXY protocol line. If it is believed, the handshake counts against the client instead of the front. */
   #forwarded(now: Millis, connection: Connection, client: string | undefined): void {
     const counted = this.#halfOpen.get(connection.id);
     if (!counted) return;
@@ -217,7 +229,7 @@ export class Neighbours {
     if (!this.#admit(now, connection.id, this.#forwardedSlots, client)) connection.close(now, "lost");
   }
 
-  /** False when the peer is not a neighbour, or when its connection is too busy for datagrams. */
+  /** Sends to a neighbour. Returns false if the peer is no neighbour, or its connection is too busy for datagrams. */
   send(now: Millis, peer: PeerKey, kind: "gossip" | "datagrams", bytes: Uint8Array): boolean {
     const connection = this.#active.get(peer);
     if (!connection) return false;
@@ -228,19 +240,22 @@ export class Neighbours {
     return isSent;
   }
 
-  /** Ends the connection to the peer within seconds unless the peer answers. */
+  /** Schedules a liveness check, which ends the connection to the peer within seconds unless the peer answers. */
   check(now: Millis, peer: PeerKey): void {
     const connection = this.#active.get(peer);
     connection?.heartbeat.checkSoon(now);
     this.#wakeBy(connection?.wakeAt() ?? never);
   }
 
-  /** A host may be dead. Starts a roll call, unless there were too many. */
+  /**
+   * Starts a roll call (a mesh-wide liveness check) because a host may be dead, unless there were too many roll calls
+   * lately.
+   */
   suspect(now: Millis, suspicion: Suspicion): void {
     if (this.#rollCall.hasBudgetFor(now, suspicion)) this.#callRoll(now);
   }
 
-  /** Starts a roll call, or passes on the one that came over `from`. */
+  /** Starts a roll call (a mesh-wide liveness check), or forwards the call that arrived on the connection `from`. */
   #callRoll(now: Millis, hops = rollCallHopsMax, from?: Connection): void {
     if (!this.#rollCall.begin(now)) return;
     this.#deps.count("roll-call");
@@ -253,7 +268,7 @@ export class Neighbours {
     }
   }
 
-  /** Members changed, so a peer that waits for its admission may have it now. */
+  /** Decides again on the peers that wait for their admission. Call it when the members changed. */
   judgeWaiting(now: Millis): void {
     for (const connection of Array.from(this.#connections.values()))
       if (connection.waitsUntil !== never) this.#judge(now, connection);
@@ -261,9 +276,9 @@ export class Neighbours {
 
   /** Sends our addresses to all neighbours if they changed. */
   sendAddresses(addresses: readonly string[]): void {
-    if (addresses.join() === this.#ownAddresses.join()) return;
+    if (areSameItems(addresses, this.#ownAddresses)) return;
     this.#ownAddresses = addresses;
-    for (const one of this.#active.values()) one.sendAddresses();
+    for (const connection of this.#active.values()) connection.sendAddresses();
   }
 
   wake(now: Millis): void {
@@ -281,7 +296,7 @@ export class Neighbours {
     for (const connection of this.#connections.values()) this.#wakeBy(connection.wakeAt());
   }
 
-  /** Called after every input. */
+  /** Returns when `wake` is due. It only reads a cached value, because it is called after every input. */
   wakeAt(): Millis {
     return this.#earliest;
   }
@@ -290,7 +305,7 @@ export class Neighbours {
     this.#earliest = Math.min(this.#earliest, deadline);
   }
 
-  /** Our own wake-up was late by this much. */
+  /** Postpones all deadlines after this router has stalled for `byMs`, so that no peer is blamed for the delay. */
   extendDeadlines(byMs: number): void {
     for (const connection of this.#connections.values()) {
       connection.extendDeadline(byMs);
@@ -339,7 +354,7 @@ export class Neighbours {
   }
 
   #received(now: Millis, connection: Connection, message: Received): void {
-    // A connection passes nothing on before the peer's proof.
+    // `remote` is set, because a connection delivers no message before the peer's proof was verified.
     const peer = (connection.remote as RemoteIdentity).key;
     const isActive = connection.state === "active";
     switch (message.kind) {
@@ -396,7 +411,7 @@ export class Neighbours {
     this.#wakeBy(this.#duplicates.wakeAt());
   }
 
-  /** The connection becomes active once both ends have accepted it. */
+  /** Accepts the connection at this end. The connection becomes active once both ends have accepted it. */
   #accept(now: Millis, connection: Connection): void {
     connection.weAccepted = true;
     connection.send({ kind: "accept" });
@@ -417,9 +432,9 @@ export class Neighbours {
     this.#duplicates.activated(peer);
     this.#wakeBy(connection.wakeAt());
     const restarted = before !== undefined && !sameLaunch(before, connection);
-    for (const other of this.#othersOf(connection))
-      if (!sameLaunch(other, connection) || compareDuplicates(other, connection) > 0)
-        other.close(now, "duplicate-connection");
+    for (const duplicate of this.#othersOf(connection))
+      if (!sameLaunch(duplicate, connection) || compareDuplicates(duplicate, connection) > 0)
+        duplicate.close(now, "duplicate-connection");
     this.#deps.up(connection, peer, restarted);
     connection.sendAddresses();
   }
@@ -446,10 +461,11 @@ export class Neighbours {
     this.#halfOpen.delete(connection.id);
   }
 
-  /** Further admitted connections of the same key. */
+  /** Returns the other authenticated or active connections to the same peer. */
   #othersOf(connection: Connection): readonly Connection[] {
     return [...this.#connections.values()].filter(
-      (other) => other !== connection && other.remote?.key === connection.remote?.key && other.isAdmitted,
+      (candidate) =>
+        candidate !== connection && candidate.remote?.key === connection.remote?.key && candidate.isAdmitted,
     );
   }
 }

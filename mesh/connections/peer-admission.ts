@@ -1,7 +1,7 @@
 /**
- * Writes our hello, and decides whether a peer may become a neighbour, by the facts that both ends send in their hellos. Both ends
- * compare the same facts in the same way, so they come to the same result. Duplicate connections are another matter
- * (duplicate-connections.ts).
+ * Writes our hello, and decides whether a peer may become a neighbour, by the facts that both ends send in their
+ * hellos. Both ends compare the same facts in the same way, so they come to the same result. Duplicate connections are
+ * another matter (duplicate-connections.ts).
  */
 import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -18,7 +18,7 @@ const none = new Uint8Array(0);
 
 export interface Refusal extends CloseDetails {
   readonly code: RefusalCode;
-  /** In place of the usual text of the code. */
+  /** A message that replaces the default text of the code. */
   readonly message?: string | undefined;
 }
 
@@ -26,14 +26,17 @@ export class PeerAdmission {
   readonly #deps: AdmissionDeps;
   readonly #options: MeshOptions;
   readonly #reachable: () => readonly PeerRecord[];
-  /** 16 bytes, or empty while there is none. */
+  /** The id of this host's mesh: 16 bytes, or empty while the host has no mesh yet. */
   meshId = new Uint8Array();
-  /** The same of a member that we met before we had a ring. */
+  /**
+   * The mesh id of the first member that this host met before it had a mesh id of its own. A host gets its mesh id with
+   * the address ring, the record of which host owns which addresses.
+   */
   #joinedMeshId: Uint8Array = none;
-  /** The mesh's mode; before there is a mesh, the one that the user asked for. */
+  /** The mesh's mode. Until the mesh is founded, it is the mode that the user asked for. */
   #mode: string | undefined;
 
-  /** `reachable`: the records of all reachable peers, without ours. */
+  /** `reachable` returns the topology records of all reachable peers, except this host's own. */
   constructor(deps: AdmissionDeps, options: MeshOptions, reachable: () => readonly PeerRecord[]) {
     this.#deps = deps;
     this.#options = options;
@@ -41,7 +44,7 @@ export class PeerAdmission {
     this.#mode = options.mode;
   }
 
-  /** Sets the values of the genesis. */
+  /** Adopts the mesh id and the mode that were fixed when the mesh was founded. */
   found(meshId: Uint8Array, mode: string | undefined): void {
     this.#mode = mode;
     this.meshId = new Uint8Array(meshId);
@@ -61,29 +64,35 @@ export class PeerAdmission {
     };
   }
 
-  /** Whether our members accept the peer: by its key, and by its credentials once its hello has arrived. */
+  /** Whether the membership records accept the peer: by its key, or by its credentials once its hello has arrived. */
   isWelcome({ remote, hello }: Connection): boolean {
     if (!remote) return false;
     if (remote.key === this.#options.identity.key) return true;
     return this.#deps.members.whyRefuse(remote.key, hello?.credentials ?? none) === undefined;
   }
 
-  /** Two meshes can have the same recovery key, so the credentials of such a peer must not reach our members. */
+  /**
+   * Whether the hello comes from a different mesh. Two meshes can have the same recovery key,
+   * so the credentials of such a peer must not enter our membership records.
+   */
   isOfOtherMesh({ meshId }: Hello): boolean {
     const ours = this.meshId.length > 0 ? this.meshId : this.#joinedMeshId;
     return ours.length > 0 && meshId.length > 0 && !bytesEqual(ours, meshId);
   }
 
-  /** A host without a ring belongs to the first mesh that it meets. Otherwise it would carry admins and policies from one to another. */
+  /**
+   * Handles a peer's hello: a host that has no mesh id yet binds itself to the mesh of the first member that it meets.
+   * Otherwise the host could connect to two meshes, and would carry admins and policies from one to the other.
+   */
   introduced(connection: Connection, hello: Hello): void {
     if (this.#joinedMeshId.length === 0 && this.isWelcome(connection)) this.#joinedMeshId = hello.meshId;
   }
 
-  /** Why our members refuse the peer, with the records that prove it. */
+  /** Returns why the membership records refuse the peer, with the records that prove it. Undefined for a member. */
   refusalOfMembers(peer: PeerKey, credentials: Uint8Array = none): Refusal | undefined {
     const { members } = this.#deps;
     if (members.isMember(peer)) return undefined;
-    // Credentials that are accepted must still enter our records, before the peer becomes a neighbour.
+    // Even valid credentials give `admission-pending`: they must enter our records before the peer becomes a neighbour.
     const code = members.whyRefuse(peer, credentials) ?? "admission-pending";
     const message = code === "invitation-expired" ? members.expiryText(credentials) : undefined;
     return { code, message, record: members.refusalProof(peer, credentials) };
@@ -105,17 +114,19 @@ export class PeerAdmission {
     return code && { code };
   }
 
-  /** Why a member cannot be in one mesh with this host. */
+  /** Returns why a member cannot share a mesh with this host: a colliding id, another mode, or another range. */
   #conflictWith(remote: RemoteIdentity, hello: Hello): RefusalCode | undefined {
     const { identity, rangeExplicit, rangeText } = this.#options;
     if (remote.id === identity.id || isIdTaken(this.#reachable(), remote)) return "duplicate-id";
-    const [isFounded, isTheirsFounded] = [this.meshId.length > 0, hello.meshId.length > 0];
+    const isFounded = this.meshId.length > 0;
+    const isTheirsFounded = hello.meshId.length > 0;
     if (isFounded && isTheirsFounded) return undefined;
     const routes = this.#mode === "routed";
-    // A host that was not configured to route must never join a routed mesh. A bridged mesh accepts both.
+    // If the modes differ, the hosts may connect only if the bridged one is in a founded mesh, whose mode the other
+    // adopts. A host that was not configured to route must never join a routed mesh.
     const isBridgedFounded = routes ? isTheirsFounded : isFounded;
     if (routes !== (hello.mode === "routed") && !isBridgedFounded) return "other-mode";
-    // The range that a host routes is its own choice, too.
+    // In routed mode the ranges must always match, because each host's user also chooses which range the host routes.
     const needSameRange = routes && hello.mode === "routed";
     if ((isFounded || isTheirsFounded) && !needSameRange) return undefined;
     const areChosen = needSameRange || (rangeExplicit && hello.rangeExplicit);
@@ -123,7 +134,10 @@ export class PeerAdmission {
   }
 }
 
-/** An id has 48 bits, so an attacker can find another key with the same id. The reachable peer keeps it. */
+/**
+ * Whether a reachable peer with another key has the remote host's id; that peer keeps the id.
+ * An id has only 48 bits, so an attacker can find a second key with the same id.
+ */
 function isIdTaken(reachable: readonly PeerRecord[], remote: RemoteIdentity): boolean {
   for (const record of reachable) if (record.hostId === remote.id && record.key !== remote.key) return true;
   return false;

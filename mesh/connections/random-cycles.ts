@@ -1,17 +1,17 @@
 /**
- * Random cycles through all peers, as one peer sees them. In each cycle a hash of a peer's key and the cycle's number gives its
- * position, and its neighbours are the peers before and behind it. The union of a few such cycles is a random regular graph,
- * which is an expander with high probability (Law and Siu, "Distributed construction of random expander networks", 2003):
- * connected by construction, of low diameter, and hard to cut by losing many peers at once.
+ * Random cycles through all peers, as one peer sees them. In each cycle a hash of a peer's key and the cycle's number
+ * gives its position, and its neighbours are the peers before and behind it. The union of a few such cycles is a random
+ * regular graph, which is an expander with high probability (Law and Siu, "Distributed construction of random expander
+ * networks", 2003): connected by construction, of low diameter, and hard to cut by losing many peers at once.
  *
- * All routers that know the same peers see the same cycles, so "we are neighbours" is symmetric. A peer that comes or goes
- * changes two positions of each cycle. Cost: O(cycles x peers).
+ * All routers that know the same peers see the same cycles, so "we are neighbours" is symmetric. A peer that comes or
+ * goes changes two positions of each cycle. Cost: O(cycles x peers).
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
 import { partitionPoint } from "../../base/lists.ts";
 
-/** The nearest peers that are kept in each direction. */
+/** How many of the nearest peers are kept for each direction of a cycle. */
 const windowMax = 12;
 
 /** For each direction of each cycle, the nearest peers, nearest first. */
@@ -19,7 +19,7 @@ export type Windows = readonly (readonly PeerKey[])[];
 
 interface Candidate {
   readonly peer: PeerKey;
-  /** From our position, in the window's direction. */
+  /** The peer's distance from our position on the cycle, measured in the window's direction. */
   readonly distance: number;
 }
 
@@ -43,15 +43,17 @@ export function windowsOf(self: PeerKey, peers: Iterable<PeerKey>, cycles: numbe
 function keepIfNear(window: Candidate[], peer: PeerKey, distance: number): void {
   // In a large mesh nearly all peers are farther than the last one of a full window.
   if (window.length === windowMax && distance > (window[windowMax - 1] as Candidate).distance) return;
-  const isNearer = (other: Candidate) =>
-    other.distance < distance || (other.distance === distance && other.peer < peer);
+  const isNearer = (kept: Candidate) => kept.distance < distance || (kept.distance === distance && kept.peer < peer);
   window.splice(partitionPoint(window, isNearer), 0, { peer, distance });
   if (window.length > windowMax) window.pop();
 }
 
 const affinityCycle = 0xffff;
 
-/** Ranks connections that neither end needs: a hash of both keys, the same at both ends. */
+/**
+ * Returns a rank for choosing among connections that neither end needs. It is a hash of both keys, so both ends compute
+ * the same rank.
+ */
 export function affinity(a: PeerKey, b: PeerKey): number {
   return mixed(positionOf(numbersOf(a), affinityCycle) ^ positionOf(numbersOf(b), affinityCycle));
 }
@@ -66,7 +68,10 @@ function numbersOf(peer: PeerKey): KeyNumbers {
   return { first: Number.parseInt(peer.slice(0, 8), 16), second: Number.parseInt(peer.slice(8, 16), 16) };
 }
 
-/** 32 bits. An attacker who searches for a key with a certain position in one cycle has random positions in the others. */
+/**
+ * Returns a key's 32-bit position in a cycle. An attacker who searches for a key with a chosen position in one cycle
+ * gets random positions in the other cycles.
+ */
 function positionOf({ first, second }: KeyNumbers, cycle: number): number {
   return mixed(first ^ mixed(second + Math.imul(cycle, 0x9e37_79b9)));
 }

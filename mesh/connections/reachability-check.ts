@@ -1,8 +1,9 @@
 /**
- * Checks whether we can dial the neighbours that dialled us. Through a NAT or a firewall TCP connects in one direction only,
- * which would show only when the connection is lost and the wrong end dials. So we dial each such neighbour at the address that
- * we see, and close the connection at once: after the neighbour was connected for a while, one neighbour at a time, and again
- * later if the dial failed. Our pings carry the result, so that `status` and `doctor` can name a closed port at both ends.
+ * Checks whether we can dial the neighbours that dialled us. Through a NAT or a firewall TCP connects in one direction
+ * only. Without a check, that would show only when the connection is lost and the wrong end dials. So we dial each such
+ * neighbour at the address that we see, and close the connection at once. The test runs after the neighbour has been
+ * connected for a while, for one neighbour at a time, and is repeated later if it failed. Our pings carry the result,
+ * so that `status` and `doctor` can name a closed port at both ends.
  */
 import type { Endpoint } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -26,7 +27,7 @@ export class ReachabilityCheck {
   /** When each neighbour is dialled next. */
   readonly #dueAt = new WeakMap<Connection, Millis>();
   #dial: Dial | undefined;
-  /** Negative, so that it is never the id of a neighbour's connection. */
+  /** The id of the next test dial. These ids are negative, so that they never collide with a control connection's. */
   #nextId: ConnectionId = -1;
   #checkAt: Millis = 0;
   readonly #listensAt: (peer: PeerKey, seen: Endpoint) => Endpoint;
@@ -45,7 +46,7 @@ export class ReachabilityCheck {
     if (!this.#dial) return this.#dialNext(now);
     const { id, until } = this.#dial;
     if (now - until > timeoutMs) {
-      // Our wake-up was late; the answer may be waiting.
+      // This router woke up late, so the dial's result may already be queued. Wait once more.
       this.#dial.until = now + timeoutMs;
       return [];
     }
@@ -53,7 +54,7 @@ export class ReachabilityCheck {
     return [{ kind: "close", connection: id }];
   }
 
-  /** The dial succeeded or failed. */
+  /** Records the result of a test dial, and tells the neighbour with a ping if the result has changed. */
   ended(now: Millis, id: ConnectionId, isAnswered: boolean): void {
     if (this.#dial?.id !== id) return;
     const { neighbour } = this.#dial;

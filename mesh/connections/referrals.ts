@@ -1,6 +1,7 @@
 /**
- * Addresses to which full peers referred us while we had no neighbour. Each is tried once, and not again for `triedForMs`,
- * because two full peers refer to each other.
+ * Referrals are addresses of other peers, which a peer at its connection limit sends with its refusal. They are used
+ * while this host has no neighbour. Each is tried once, and not again for `triedForMs`, because two full peers may
+ * refer to each other.
  */
 import { type Endpoint, formatEndpoint, parseHostPort } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
@@ -24,7 +25,7 @@ export class Referrals {
     return this.#destinations.values();
   }
 
-  /** `isOurs`: whether an endpoint leads back to this router. */
+  /** Adds the referred addresses as destinations. `isOurs` tells whether an endpoint leads back to this router. */
   add(now: Millis, texts: readonly string[], isOurs: (endpoint: string) => boolean): void {
     for (const [text, at] of this.#triedAt) if (now >= at + triedForMs) this.#triedAt.delete(text);
     for (const text of texts.slice(0, alternativesMax)) {
@@ -41,7 +42,7 @@ export class Referrals {
     for (const [key, known] of this.#destinations) if (known === tried) this.#destinations.delete(key);
   }
 
-  /** We have a neighbour. */
+  /** Forgets all referrals. Call it when this host has gained a neighbour. */
   clear(): void {
     this.#destinations.clear();
     this.#triedAt.clear();

@@ -1,6 +1,6 @@
 /**
- * Proves that an end of a control connection has the mesh's secret. The proof depends on the TLS exporter and on the sender's role,
- * so it is useless on another connection, and cannot be sent back.
+ * Proves that an end of a control connection has the mesh's secret. The proof depends on the TLS exporter and on the
+ * sender's role, so it is useless on another connection, and the receiver cannot reflect it as its own proof.
  */
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Crypto } from "../../crypto/crypto.ts";

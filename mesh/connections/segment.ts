@@ -1,6 +1,9 @@
 /** A segment of a datagram stream on the wire (docs/design/protocol-control.md, "Connections by datagrams"). */
 
-/** With the sleeve's headers it fits an MTU of 1280. The same as in datapath/native/wire.h. */
+/**
+ * The largest segment. With the headers of the sleeve (weave's UDP tunnel) it fits an MTU of 1280.
+ * datapath/native/wire.h has the same value.
+ */
 export const segmentBytesMax = 1_024;
 const headerBytes = 29;
 export const segmentDataBytesMax = segmentBytesMax - headerBytes;
@@ -10,24 +13,25 @@ const flagReset = 2;
 
 /** The part that datagram-stream.ts reads and writes. */
 export interface StreamSegment {
-  /** Counts the segments with data, from 0. */
+  /** The sequence number. It counts only segments with data, starting from 0. */
   readonly number: number;
-  /** The sender has all segments below this number. */
+  /** The cumulative acknowledgement: the sender has received all segments below this number. */
   readonly acknowledged: number;
-  /** Bit n: it also has the segment `acknowledged + n`. 64 bits. */
+  /** The selective acknowledgement, 64 bits. Bit n is set if the sender has received segment `acknowledged + n`. */
   readonly received: bigint;
-  /** The sender's clock in milliseconds, 32 bits, and that of the last data that it received. */
+  /** The sender's clock in milliseconds, 32 bits. */
   readonly clock: number;
+  /** The `clock` of the last data segment that the sender received. */
   readonly echo: number;
-  /** Empty in an acknowledgement. */
+  /** The payload, which is empty in a pure acknowledgement. */
   readonly data: Uint8Array;
 }
 
 export interface Segment extends StreamSegment {
-  /** Random, 32 bits. The end that opens the stream chooses it. */
+  /** The stream's id: 32 random bits, chosen by the end that opens the stream. */
   readonly stream: number;
   readonly isFromOpener: boolean;
-  /** The sender does not have this stream. */
+  /** Whether this is a reset, which says that the sender does not know the stream. */
   readonly isReset: boolean;
 }
 
@@ -50,7 +54,7 @@ export function encodeSegment(segment: Segment): Uint8Array {
   return bytes;
 }
 
-/** Undefined: too short or too long. Unknown flags are ignored. */
+/** Returns undefined if the bytes are too short or too long for a segment. Unknown flags are ignored. */
 export function decodeSegment(bytes: Uint8Array): Segment | undefined {
   if (bytes.length < headerBytes || bytes.length > segmentBytesMax) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

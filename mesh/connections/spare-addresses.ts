@@ -1,14 +1,15 @@
 /**
- * Addresses that this host's user did not give: those that other members share, the sources of their beacons, and this host's former
- * ones (decision 0092). They are dialled like targets, but only when the other ways to a host fail, and most of their
- * failures are not reported.
+ * Spare addresses are addresses that this host's user did not give: those that other members share, the source
+ * addresses of their beacons (broadcasts on the LAN), and this host's own former addresses
+ * (features/host-addresses/README.md#shared-addresses). They are dialled like targets, but only when a host's other
+ * addresses fail, and most of their failures are not reported.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { SpareAddress } from "../mesh-types.ts";
 import { type Destination, destination } from "./destination.ts";
 
-/** Leaves most dials and threads of the resolver to the user's own targets. */
+/** The most spare addresses tried at once. It leaves most dials and resolver threads to the user's own targets. */
 const attemptsMax = 2;
 const checkEveryMs = 2_000;
 

@@ -1,25 +1,29 @@
 /**
- * Whether a neighbour whose connection ended is stale or gone. It is stale if the connection ended in silence while the peer's
- * datapath still answers: then frames keep their paths while the peer's router restarts. After a reason from the peer, or with
- * a silent datapath, it is gone. Soon after the connection came up our datapath may not have reported on the peer's yet; then
- * the neighbour is stale until it does.
+ * Decides whether a neighbour whose connection ended is stale or gone. A stale neighbour keeps its place in the routes,
+ * so that containers' frames keep their paths while its router restarts. The neighbour is stale if the connection ended
+ * without a reason from the peer while the peer's datapath still answers. It is gone if it gave a reason, or if its
+ * datapath is silent. Soon after a connection came up, our datapath may not have reported yet whether the peer's
+ * datapath answers; the neighbour is then stale until that report.
  */
 import type { Millis } from "../../base/time.ts";
 import type { ConnectionEnd } from "./connection.ts";
 
-/** The datapath reports on a new neighbour within this time: a session takes a moment, and then it counts each second. */
+/**
+ * Within this time our datapath reports whether a new neighbour's datapath answers. It first has to set up a session,
+ * and then reads its counters only once a second.
+ */
 const reportedWithinMs = 5_000;
 
 /**
- * `isAnswering`: the peer's datapath answers ours. `unconfirmed`: the neighbour is stale only until the datapath reports, or a
- * time limit.
+ * Classifies a neighbour whose connection has ended. `isAnswering` is true if the peer's datapath answers ours.
+ * If the result is `unconfirmed`, the neighbour is stale only until our datapath reports on it or a time limit passes.
  */
 export function stalenessAfter(
   end: ConnectionEnd,
   upForMs: Millis,
   isAnswering: boolean,
 ): { readonly stale: boolean; readonly unconfirmed: boolean } {
-  // Both hosts dialled, and the peer chose the other connection. Its acceptance there is still on the way.
+  // Both hosts dialled, and the peer kept the other connection. Its `accept` on that connection has not arrived yet.
   if (end.code === "duplicate-connection" && end.byRemote) return { stale: true, unconfirmed: true };
   const silent = end.code === "lost" || end.code === "timeout" || end.code === "slow";
   const unconfirmed = !isAnswering && upForMs < reportedWithinMs;

@@ -1,6 +1,7 @@
 /**
- * The targets that a router keeps over a restart, and the host that it last met at each. The target of an ejected host is not dialled,
- * until the ejection is taken back or the user gives the target again. A name with several addresses belongs to no single host.
+ * Stores the targets (addresses that the router keeps dialling) over a restart, with the host that was last met at
+ * each. The target of an ejected host is not dialled, until the ejection is taken back or the user gives the target
+ * again. No host is stored for a DNS name with several addresses, because it may lead to several hosts.
  */
 
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
@@ -13,11 +14,14 @@ import type { MeshDeps, MeshInput } from "../mesh-types.ts";
 import { decodeTargetList, encodeTargetList, targetsMax } from "../wire.ts";
 import type { ConnectionMaker } from "./connection-maker.ts";
 
-/** Durable: the addresses that the user asked us to connect to. */
+/** The store key of the targets: the addresses that the user asked this host to connect to. */
 const targetsKey = "mesh/targets";
-/** Durable: those of the targets that came from a token. */
+/** The store key of the list of those targets that came from a token. */
 const tokenTargetsKey = "mesh/token-targets";
-/** Durable, followed by a target: the key of its host. */
+/**
+ * The start of the store keys that record the host at a target. The target follows it, and the value is the host's
+ * public key.
+ */
 const hostPrefix = "mesh/host-at/";
 const none = new Uint8Array(0);
 
@@ -51,7 +55,10 @@ export class StoredTargets {
     return new Set(this.#ejected);
   }
 
-  /** `given`: the targets of this launch. `ofToken`: those of them that only the token names. */
+  /**
+   * Loads the stored targets and adds `given`, the targets of this launch. `ofToken` are the given targets that come
+   * only from the token, and not from the user.
+   */
   start(now: Millis, given: readonly string[], ofToken: readonly string[]): void {
     const { durable } = this.#deps;
     const stored = decodeTargetList(durable.get(targetsKey) ?? none);
@@ -72,7 +79,8 @@ export class StoredTargets {
   ): readonly PersistOutput[] {
     const ofToken = isOfLaunch ? targets.filter((target) => this.#tokenHosts.has(target)) : [];
     const connected = new Set(this.#maker.destinations.flatMap((at) => (at.state === "connected" ? [at.target] : [])));
-    // The user may expect another host there now.
+    // If the user gives an unconnected target again, the host that is stored for it is forgotten, because the user may
+    // expect a different host there.
     const renewed = targets.filter((target) => this.#hosts.has(target) && !connected.has(target));
     const replaced = replace ? this.all.filter((known) => !targets.includes(known)) : [];
     const writes = this.#remove([...renewed, ...replaced]);
@@ -81,7 +89,8 @@ export class StoredTargets {
       if (ofToken.includes(target)) this.#tokenHosts.set(target, this.#hosts.get(target));
       else this.#tokenHosts.delete(target);
     }
-    // Neighbours announce their addresses only once, and a join gives its targets again.
+    // Match the neighbours' known addresses against the targets again. A host that joins passes its targets here a
+    // second time, which may have removed their stored hosts, and neighbours announce their addresses only once.
     const claims = [...this.#maker.neighbours].flatMap(([peer, endpoints]) => this.announced(peer, endpoints));
     return [...this.#withList(writes), ...claims];
   }
@@ -99,7 +108,7 @@ export class StoredTargets {
     return [{ kind: "persist", writes: [{ key: hostPrefix + target, value: undefined }] }];
   }
 
-  /** `peer` proved its key at `target`. */
+  /** Stores `peer` as the host at `target`, where it has proved its key. */
   answered(now: Millis, target: string, peer: PeerKey): readonly PersistOutput[] {
     if (this.#hosts.get(target) === peer || this.#pools.has(target) || !this.#maker.targets.includes(target)) return [];
     const outputs = this.#setHost([target], peer);
@@ -108,9 +117,11 @@ export class StoredTargets {
   }
 
   /**
-   * A neighbour has these addresses; we see it at the first. A token has several addresses of one host, and this host may reach only
-   * one of them. But the others are only the neighbour's word, so they count only if it is at a target. Otherwise any member could
-   * claim the target of a host that is off, and its ejection would end the dials.
+   * Records a neighbour as the host at each target that matches one of its endpoints. The first endpoint is where this
+   * host sees the neighbour. The others matter because a token has several addresses of one host, of which this host
+   * may reach only one. But they are only the neighbour's claim, so they count only if the neighbour is already known
+   * at a target. Otherwise any member could claim the target of a host that is off, and after that member's ejection
+   * the target would no longer be dialled.
    */
   announced(peer: PeerKey, endpoints: readonly Endpoint[]): readonly PersistOutput[] {
     const seen = this.#claim(peer, endpoints.slice(0, 1));
@@ -129,7 +140,9 @@ export class StoredTargets {
     );
   }
 
-  /** Call it when members changed. */
+  /**
+   * Suspends the targets of ejected hosts, and resumes those whose ejection was undone. Call it when members change.
+   */
   reconcile(now: Millis): void {
     for (const [target, host] of this.#hosts) {
       if (this.#deps.members.whyRefuse(host, none) === "ejected") {

@@ -1,25 +1,25 @@
 /**
- * Limits dials to unknown peers: peers of the topology that never answered here. A member can invent such peers and addresses
- * for them. `failuresBurst` dials may fail at once, and then `failuresPerSecond` (GCRA, the leaky bucket as a meter). A dial
- * that is answered costs nothing, so a new mesh forms without delay. Dials that must wait are spread over a time that grows
- * with their failures, so that each gets its turn.
+ * Limits dials to unknown peers: peers of the topology that never answered this host. A hostile member can invent such
+ * peers and addresses for them. A burst of `failuresBurst` dials may fail, and after that `failuresPerSecond` (GCRA,
+ * the leaky bucket as a meter). A dial that is answered does not count, so a new mesh forms without delay. Dials that
+ * must wait are spread over a time that grows with their failures, so that none is starved.
  */
 import { type Random, randomFraction } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 
 export const failuresBurst = 64;
 export const failuresPerSecond = 4;
-/** Fewer than the limit of all dials, so that known peers can always be dialled. */
+/** The most concurrent dials to unknown peers. It is below `dialsMax`, so that known peers can always be dialled. */
 const underWayMax = 12;
 const waitMs = 10_000;
-/** Waits end on multiples of this, so that the router wakes seldom. */
+/** Delays are rounded up to multiples of this, so that the router wakes up less often. */
 const beatMs = 250;
 
 export class UnknownPeerDials {
   readonly #random: Random;
-  /** When the bucket of failures is empty again. */
+  /** The time at which the leaky bucket that counts failed dials is empty again. */
   #emptyAt: Millis = Number.NEGATIVE_INFINITY;
-  /** How many dials had to wait. */
+  /** The number of dials that the rate limit has delayed. */
   delayed = 0;
 
   constructor(random: Random) {

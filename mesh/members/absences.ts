@@ -1,6 +1,6 @@
 /**
- * Finds the ephemeral hosts that an admin must eject, because they have been absent longer than their limit. The times are kept in
- * memory, so they restart with the admin's router.
+ * Finds the ephemeral hosts that an admin must eject, because they have been absent longer than their limit. The times
+ * are kept in memory, so they restart with the admin's router.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -11,7 +11,11 @@ export class Absences {
   #deadlines: ReadonlyMap<PeerKey, Millis> = new Map();
   #wakeAt: Millis = never;
 
-  /** After members or present peers changed. `isWaiting`: the admin signs nothing yet (prepared-wait.ts). O(hosts) on an admin. */
+  /**
+   * Recomputes the deadlines; call it after the members or the present peers changed. `isWaiting` tells whether an
+   * admin still waits for the other hosts' records, and so signs nothing (prepared-wait.ts). Cost: O(hosts) on an
+   * admin.
+   */
   update(
     now: Millis,
     membership: Membership,
@@ -26,7 +30,8 @@ export class Absences {
       membership.isMember(peer),
     );
     const reachesMost = 2 * members.filter((peer) => peer === self || present.has(peer)).length > members.length;
-    // In the absence of the admin that admitted a host, the smaller side of a partition must not eject the larger one.
+    // Normally a host is ejected by the admin that admitted it. If that admin is away, this admin stands in, but only
+    // if it reaches most members. Otherwise the smaller side of a partition would eject the larger side.
     const isAway = (admin: PeerKey) => !present.has(admin) || isWaiting?.(admin) === true;
     const isResponsible = (admitter: PeerKey) => admitter === self || (reachesMost && isAway(admitter));
     for (const peer of members) {
@@ -47,7 +52,7 @@ export class Absences {
     return this.#wakeAt;
   }
 
-  /** Returns the hosts whose time is over, and forgets them. */
+  /** Returns the hosts whose ejection is due, and removes their deadlines. */
   takeDue(now: Millis): readonly PeerKey[] {
     const due = [...this.#deadlines].flatMap(([peer, at]) => (at <= now ? [peer] : []));
     this.#set(new Map([...this.#deadlines].filter(([, at]) => at > now)));

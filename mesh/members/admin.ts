@@ -1,4 +1,4 @@
-/** The actions of an admin, and of a user with the recovery phrase. Each one checks its request and signs statements. */
+/** The actions of an admin, and of a user with the recovery phrase. Each checks its request and signs statements. */
 
 import { neverExpires } from "../../api/defaults.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -35,20 +35,23 @@ import {
 import { formerMembersOf, releaseSeconds, successionOf } from "./succession.ts";
 import { fitsRecord, isSameNetwork, noTerms, strictestOf, type Terms } from "./terms.ts";
 
-/** This host at one moment. */
+/** A snapshot of this host's state, on which one `Admin` action works. */
 export interface AdminContext {
   readonly crypto: Crypto;
   readonly mesh: MemberRecords;
   readonly identity: Identity;
   readonly name: string;
-  /** The recovery key, if it follows from the password of this host. */
+  /** The recovery key pair, if it is derived from this host's password. */
   readonly password: Identity | undefined;
   readonly present: ReadonlySet<PeerKey>;
-  /** The admins whose routers answer now, sorted by key. They include this host if it is one. */
+  /** The admins whose routers answer now, sorted by key. They include this host if it is an admin. */
   readonly reachableAdmins: readonly PeerKey[];
-  /** False while this host may lack the records of another admin (deciding-admin.ts). */
+  /**
+   * False during the pause after this admin has started or met another admin, whose records it may still lack
+   * (deciding-admin.ts).
+   */
   readonly isPauseOver: boolean;
-  /** The current Unix time. */
+  /** The current Unix time, in seconds. */
   readonly seconds: number;
   /** Signs the statements, and adds all of them or none. */
   write(signer: Identity, statements: readonly Statement[]): void;
@@ -90,44 +93,54 @@ export class Admin {
 
   #refusalOfOrdinaryHost(request: AdminRequest): MembersReply {
     const names = this.#membership.admins().map(({ value }) => this.#membership.nameOf(value.peer));
-    const text = `this host is not an admin: run the command on ${names.join(" or ") || "one"}`;
+    const text = `this host is not an admin: run the command on ${names.join(" or ") || "an admin"}`;
     const hasAdmin = this.#membership.presentAdmins(this.#context.present).length > 0;
-    // An ejected host reaches no admin either.
+    // An ejected host reaches no admin either, but it must not get the advice below to become an admin.
     if (hasAdmin || !this.#membership.isMember(this.#self)) return refused("NOT_AN_ADMIN", text);
-    // The dismissal makes this host an admin, so it is all that the ejection of a lost admin needs.
+    // To eject a lost admin, the user only needs to dismiss it first, because the dismissal makes this host an admin.
     if (request.kind === "eject" && this.#membership.isAdmin(request.peer)) return mustBeDismissed(request);
     return refused(
       "NOT_AN_ADMIN",
-      `${text}. No admin is reachable now. To make this host one, run weave recover, which needs the recovery phrase`,
+      `${text}. No admin is reachable now. To make this host an admin, run weave recover, which needs the recovery phrase`,
     );
   }
 
-  /** A mesh has few places for admins, so a host with the password takes one only when it has something to sign. */
+  /**
+   * Makes this host an admin with the password's key, if it may. Call it only when the host has something to sign,
+   * because a mesh can have only `adminsMax` admins in its life.
+   */
   appointByPassword(): void {
     const { password } = this.#context;
     if (password && this.#mayAppointItself && this.#hasPlace) this.#context.write(password, [this.#ownAppointment()]);
   }
 
-  /** In a mesh without records: makes this host the first admin. */
+  /** Makes this host the first admin of a mesh that has no records yet. */
   found(recoveryKey: Identity): void {
     this.#context.write(recoveryKey, [this.#ownAppointment()]);
   }
 
-  /** In a mesh without records: makes this host the only admin. All hosts keep the state that they have in `before`. */
+  /**
+   * Writes the first records under a new recovery key, which make this host the only admin.
+   * All hosts keep the membership state that they have in `before`.
+   */
   replaceRecoveryKey(recoveryKey: Identity, before: Membership): void {
     const { present, seconds } = this.#context;
     const others = before.appointments().flatMap(({ value }) => (value.peer === this.#self ? [] : value));
-    // Hosts accept address tokens only from keys that are or were admins.
+    // The other admins get dismissals, which record that they were admins. Hosts accept the address records that an
+    // admin signed only if its key is or was an admin's.
     const dismissals = others.map(({ peer }) => appointmentOf(peer, before.nameOf(peer), true, seconds));
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment(before)]);
     const dismissed = new Set(others.map(({ peer }) => peer));
     const succession = successionOf(before, { self: this.#self, dismissed, present, seconds });
-    // An appointment does not name the cluster of an admin.
+    // This host needs a statement about itself only if it is a cluster's node: an appointment cannot name the cluster.
     const isNeeded = ({ peer, terms }: HostStatement) => peer !== this.#self || terms.cluster !== undefined;
     this.#sign([...formerMembersOf(before, seconds), ...succession].filter(isNeeded));
   }
 
-  /** Admits a host that proves that it has a token. A host that has left also needs its own notice. */
+  /**
+   * Admits a host that proves that it has a token. A host that has left must also present its notice of return, a
+   * signed and numbered request (notice.ts).
+   */
   admitInvited(request: AdmissionRequest): void {
     const { crypto, mesh, seconds } = this.#context;
     const invitation = this.#membership.invitation(request.invitation);
@@ -135,11 +148,13 @@ export class Admin {
     if (this.#membership.standingOf(request.peer).state !== "unknown") return;
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
     const { notice } = request;
-    // Members have seen the token's signature, and could admit a host that is off with it.
+    // A host that has left needs a new notice. Members have seen the token's signature, and could otherwise replay it
+    // to admit the host while it is powered off.
     if (notice ? !this.#isNew(request.peer, notice) : this.#membership.hasLeft(request.peer)) return;
     const { cluster } = invitation.terms;
     if (cluster !== undefined && !this.#mayBecomeNode(request.peer, cluster)) return;
-    // In one write: after a crash between two, the invitation would admit another host.
+    // The admission and the end of the invitation are one write. After a crash between two writes, the invitation would
+    // admit a second host.
     const used = endsWithUse(invitation) ? [this.#invitationsWith(without(invitation.key))] : [];
     const host = { peer: request.peer, name: this.#membership.freeNameFor(request.peer, request.name, cluster) };
     const admission = this.#membership.hasLeft(host.peer)
@@ -153,14 +168,20 @@ export class Admin {
     return decidingAdmin(invitation, reachableAdmins) === this.#self && (invitation.uses === 1 || isPauseOver);
   }
 
-  /** The host keeps the terms that it had. Another token can only narrow them. */
+  /**
+   * Returns the admission of a host that comes back. The host keeps its earlier terms of membership, such as the
+   * networks that it may use. A different token can only narrow them.
+   */
   #returnOf(host: NamedPeer, invitation: Invitation): HostStatement {
     const before = this.#statementOf(host);
     const terms = before.invitation === invitation.key ? before.terms : strictestOf([before.terms, invitation.terms]);
     return renamed({ ...before, terms }, this.#membership.freeNameFor(host.peer, before.name));
   }
 
-  /** Signs that an ephemeral member has left. Or that it stays, which makes its unanswered notice of leaving void. */
+  /**
+   * Signs that an ephemeral member has left, or that it stays, as its notice (a signed request, see notice.ts) asks. A
+   * statement that it stays voids an earlier notice of leaving that no admin has answered.
+   */
   honourNotice(peer: PeerKey, notice: Notice): void {
     const { state, terms } = this.#membership.standingOf(peer);
     if (!this.#membership.isAdmin(this.#self) || state !== "member" || terms.ephemeralSeconds === undefined) return;
@@ -170,28 +191,39 @@ export class Admin {
     else if (this.#mayRenew(statement)) this.#sign([statement]);
   }
 
-  /** Another admin may have honoured the notice of leaving and filled the place, which a token for one host must not allow. */
+  /**
+   * Whether this admin may sign that the host stays. Another admin may have honoured the host's notice of leaving and
+   * admitted another host in its place. A token for one host must not end up with two members that way.
+   */
   #mayRenew({ peer, invitation }: HostStatement): boolean {
     if (adminForNotices(this.#membership, peer) === this.#self) return true;
     return this.#membership.invitations().some(({ key, uses }) => key === invitation && uses > 1);
   }
 
-  /** Whether the host signed the notice, and no admin has honoured this one or a later one. */
+  /** Whether the host signed the notice, and no admin has honoured this notice or a later one. */
   #isNew(peer: PeerKey, notice: Notice): boolean {
     const { crypto, mesh, seconds } = this.#context;
     if (notice.sequence <= this.#membership.sequenceOf(peer)) return false;
-    // Each record makes all members write to their disks, so a host returns once for each reading of our clock. It repeats its notice.
+    // Each record makes all members write to their disks, so a host may return at most once a second by our clock. A
+    // host that is ignored here repeats its notice.
     const own = this.#membership.statementsAbout(peer).find(({ statement }) => statement.author === this.#self);
     const isTooSoon = own !== undefined && own.statement.value.sequence > 0 && own.statement.value.at === seconds;
     return (notice.leaves || !isTooSoon) && isNoticeOf(crypto, peer, mesh.recoveryKey, notice);
   }
 
-  /** Only the admin that admitted an ephemeral host takes its addresses. Otherwise both sides of a partition could take them. */
+  /**
+   * Returns the `releaseSeconds` (the quarantine of the addresses) for ending an ephemeral host's membership. Only the
+   * admin that admitted the host reclaims its addresses, so any other admin gets `deferredRelease`. Otherwise both
+   * sides of a partition could reclaim them.
+   */
   #releaseSecondsOf(peer: PeerKey): number {
     return this.#membership.admitterOf(peer) === this.#self ? releaseSeconds : deferredRelease;
   }
 
-  /** Repeats the ejections and departures whose addresses a substitute has left to this admin. O(hosts). */
+  /**
+   * Signs again the ejections and departures that another admin signed in this admin's absence, and whose addresses it
+   * left for this admin to reclaim. Cost: O(hosts).
+   */
   acceptDeferred(): void {
     const statements = [...this.#membership.hosts()].flatMap((peer) => {
       const ending = this.#membership.ejectionOf(peer);
@@ -203,7 +235,10 @@ export class Admin {
     if (statements.length > 0) this.#sign(statements);
   }
 
-  /** Ejects a node for the holder of its cluster's token. The token has no power over any other host, or over an admin. */
+  /**
+   * Ejects a Kubernetes node at the request of a host that has the token of the node's cluster. That token cannot eject
+   * a host outside the cluster, or an admin.
+   */
   ejectNode(request: AdmissionRequest): void {
     const { crypto, mesh, seconds } = this.#context;
     const invitation = this.#membership.invitations().find(({ key }) => key === request.invitation);
@@ -214,7 +249,7 @@ export class Admin {
     if (isInvited(crypto, mesh.recoveryKey, request.peer, request)) this.#sign([this.#ejectionOf(request, 0, true)]);
   }
 
-  /** Ejects ephemeral hosts that are gone. Their invitations stay valid. */
+  /** Ejects ephemeral hosts that have been absent for too long. Their invitations stay valid. */
   ejectGone(peers: readonly PeerKey[]): void {
     const nameOf = (peer: PeerKey) => this.#membership.nameOf(peer);
     this.#sign(peers.map((peer) => this.#ejectionOf({ peer, name: nameOf(peer) }, this.#releaseSecondsOf(peer), true)));
@@ -234,7 +269,7 @@ export class Admin {
     const { key } = invitationKeys(this.#context.crypto, secret);
     const expires = Math.min(this.#context.seconds + seconds, neverExpires);
     const statement = this.#invitationsWith((open) => [...open, { key, uses, expires, terms }]);
-    // Half of a record stays free for cancellations.
+    // Open invitations may fill only half of the record, so that room remains for cancellations.
     if (
       statement.open.length > invitationsMax ||
       encodeStatement({ ...statement, cancelled: [] }).length > contentBytesMax / 2
@@ -248,13 +283,13 @@ export class Admin {
   }
 
   #cancel(key: PeerKey): MembersReply {
-    const invitation = this.#membership.invitations().find((one) => one.key === key);
+    const invitation = this.#membership.invitations().find((open) => open.key === key);
     if (!invitation) return refused("INVITATION_UNKNOWN", "no such invitation is open");
     const statement = this.#invitationsWith(without(key), invitation.issuer === this.#self ? [] : [invitation]);
     if (statement.cancelled.length > invitationsMax)
       return refused(
         "ADMIN_FULL",
-        "this admin cannot cancel more invitations: run the command on the one that issued it",
+        "this admin cannot cancel more invitations: run the command on the admin that issued the invitation",
       );
     this.#sign([statement]);
     return done;
@@ -269,8 +304,9 @@ export class Admin {
   }
 
   /**
-   * A cluster can name any key, and eject its nodes. So it gets only new keys, and its own that lost their admission with a
-   * dismissal.
+   * Whether the key may be admitted as a node of `cluster`. A cluster can ask for any key and can eject its nodes, so
+   * it could otherwise eject any host. Only new keys qualify, and the cluster's own former nodes that lost their
+   * admission when an admin was dismissed.
    */
   #mayBecomeNode(peer: PeerKey, cluster: string): boolean {
     if (this.#membership.standingOf(peer).state !== "unknown") return false;
@@ -280,11 +316,12 @@ export class Admin {
   #admit({ peer, name, isNewKey = false }: Extract<AdminRequest, { readonly kind: "admit" }>): MembersReply {
     const host = { peer, name };
     if (this.#membership.isMember(host.peer)) return done;
-    // The host's token may have confined it. With a password, no host has terms.
+    // A host whose terms of membership are unknown is refused, because its token may have confined it to some networks.
+    // In a mesh with a password, no host has terms.
     const mayHaveTerms = !isNewKey && this.#context.password === undefined;
     if (mayHaveTerms && !this.#membership.knowsTermsOf(peer)) return admissionUnknown(host);
     if (this.#isFull() && this.#membership.standingOf(host.peer).state === "unknown") return full;
-    // A host that returns may have lost its name.
+    // Another member may have taken the name of a returning host, which then gets a free name.
     const statement = this.#statementOf(host);
     const isKnown = this.#membership.wasMember(host.peer);
     this.#sign([isKnown ? renamed(statement, this.#membership.freeNameFor(host.peer, statement.name)) : statement]);
@@ -306,7 +343,8 @@ export class Admin {
     if (this.#membership.freeNameFor(peer, name) !== name)
       return refused("HOST_NAME_TAKEN", `another host is called ${name}. Rename or remove it first`);
     if (naming.name === name) return done;
-    // Our statement may be an ejection that an appointment hides. It must stay one.
+    // The rename copies this admin's existing statement about the host. That statement may be an ejection, which has no
+    // effect while the host is an admin. The rename must not turn it into an admission.
     const own = this.#membership.statementsAbout(peer).find(({ statement }) => statement.author === this.#self);
     if (!own && this.#isFull()) return full;
     this.#sign([renamed({ ...(own?.statement.value ?? this.#statementOf({ peer, name })), ...naming }, name)]);
@@ -322,7 +360,8 @@ export class Admin {
             "HOST_IS_ADMIN",
             `cannot confine ${name}: it is an admin. Run weave recover --new on another host first, or weave recover --dismiss ${name} if ${name} never had the recovery phrase`,
           );
-    // A repetition must not raise the revision, which decides between the sides of a partition.
+    // A repeated request must not raise the revision of the terms. The higher revision wins when a partition heals, so
+    // the repetition would override another admin's change.
     if (areSameNetworks(this.#membership.standingOf(peer).terms.networks, networks)) return done;
     const statements = this.#membership.statementsAbout(peer);
     if (this.#isFull() && !statements.some(({ statement }) => statement.author === this.#self)) return full;
@@ -330,26 +369,27 @@ export class Admin {
     const terms = { ...before.terms, networks };
     if (!fitsRecord(terms)) return tooManyNetworks;
     this.#sign([{ ...before, terms, revision: Math.min(before.revision + 1, changesMax) }]);
-    // Only at the highest revision, which a stolen admin may have used, can another admin's terms still count.
+    // Check that the new terms took effect. Another admin's terms still apply only if the revision could not rise,
+    // because it is at its maximum. The thief of an admin's key may have set it so.
     if (this.#membership.standingOf(peer).terms.networks?.length === networks?.length) return done;
     return refused("ADMIN_FULL", `another admin still confines ${name}: run the command on the other admins too`);
   }
 
   #eject(host: Extract<AdminRequest, { readonly kind: "eject" }>): MembersReply {
-    // The cluster's other nodes depend on its invitation.
+    // Ejecting a cluster's node never cancels the invitation, because the cluster's other nodes depend on it.
     const keepsToken = host.keepsToken === true || this.#membership.standingOf(host.peer).terms.cluster !== undefined;
     if (host.peer === this.#self)
       return refused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
     if (this.#membership.isAdmin(host.peer)) return mustBeDismissed(host);
     let cancelled = done;
-    // First the invitation: after a crash in between, the host must not return with it under a new key.
+    // Cancel the invitation before the ejection: after a crash in between, the host must not rejoin under a new key.
     for (const { statement } of keepsToken ? [] : this.#membership.statementsAbout(host.peer)) {
       const reply = statement.value.invitation ? this.#cancel(statement.value.invitation) : done;
       if (!reply.ok && reply.code === "ADMIN_FULL") cancelled = reply;
     }
     const own = this.#membership.statementsAbout(host.peer).find(({ statement }) => statement.author === this.#self)
       ?.statement.value;
-    // A repetition must not extend the quarantine of the addresses.
+    // A repeated ejection must not extend the quarantine of the host's addresses.
     if (!own?.ejected || own.releaseSeconds > host.releaseSeconds || own.keepsToken !== keepsToken)
       this.#sign([this.#ejectionOf(host, host.releaseSeconds, keepsToken)]);
     return cancelled.ok
@@ -357,7 +397,7 @@ export class Admin {
       : refused(cancelled.code, `${host.name} is ejected, but its token is still valid: ${cancelled.message}`);
   }
 
-  /** Another admission of a host, with the name and the terms that it had. */
+  /** Returns a new admission of the host, which repeats the name and the terms that the host had. */
   #statementOf(host: NamedPeer): HostStatement {
     const naming = this.#membership.wasMember(host.peer) && this.#membership.namingOf(host.peer);
     return { ...admissionOf(host, this.#context.seconds), ...this.#membership.originOf(host.peer), ...naming };
@@ -390,7 +430,8 @@ export class Admin {
     const cancelled = this.#membership.cancelledOfOthers(dismissed);
     if (cancelled.length > 0) this.#sign([this.#invitationsWith((open) => open, cancelled)]);
     const dismissals = [...dismissed].map((peer) => appointmentOf(peer, this.#membership.nameOf(peer), true, seconds));
-    // Our appointment is the newest: if two admins dismiss each other on two sides of a partition, one remains.
+    // This host's appointment is signed last, so that it is the newest record. If two admins dismiss each other on two
+    // sides of a partition, the one that acted later then remains an admin.
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
     return done;
   }
@@ -399,7 +440,7 @@ export class Admin {
     return this.#context.password !== undefined && this.#membership.standingOf(this.#self).state === "member";
   }
 
-  /** One more admin would displace the oldest appointment. */
+  /** Whether this host can be appointed. Beyond `adminsMax`, a new appointment would displace the oldest. */
   get #hasPlace(): boolean {
     return this.#membership.wasAdmin(this.#self) || this.#membership.appointments().length < adminsMax;
   }
@@ -449,11 +490,14 @@ function renamed(statement: HostStatement, name: string): HostStatement {
 
 function areSameNetworks(first: Terms["networks"], second: Terms["networks"]): boolean {
   if (first === undefined || second === undefined) return first === second;
-  return first.length === second.length && first.every((one) => second.some((other) => isSameNetwork(one, other)));
+  return (
+    first.length === second.length &&
+    first.every((network) => second.some((candidate) => isSameNetwork(network, candidate)))
+  );
 }
 
 function without(key: PeerKey): InvitationsChange {
-  return (open) => open.filter((one) => one.key !== key);
+  return (open) => open.filter((invitation) => invitation.key !== key);
 }
 
 function mustBeDismissed({ name }: NamedPeer): MembersReply {

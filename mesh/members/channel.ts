@@ -1,6 +1,6 @@
 /**
- * How gossip compares our records of membership with a neighbour's (gossip/record-digest.ts). Each message begins with 8 bytes
- * of the recovery key, and hosts with different keys exchange nothing.
+ * The gossip channel that compares our membership records with a neighbour's (gossip/record-digest.ts). Each message
+ * begins with 8 bytes of the public recovery key, and hosts with different keys exchange nothing.
  */
 import { bytesEqual, concatBytes } from "../../base/bytes.ts";
 import { keyBytes } from "../../base/host-id.ts";
@@ -10,9 +10,12 @@ import type { MemberRecords } from "./member-records.ts";
 const none = new Uint8Array(0);
 const prefixBytes = 8;
 
-/** `meshNow` returns the records as they are at that moment. `otherKeySeen`: a neighbour has another recovery key. */
+/**
+ * Creates the channel. `meshNow` returns the current records. `otherKeySeen` is called when a neighbour has a different
+ * recovery key.
+ */
 export function membersChannel(meshNow: () => MemberRecords | undefined, otherKeySeen: () => void): ChannelState {
-  // Gossip expects the same array for the same state.
+  // The digest is cached, because gossip expects the same array object as long as the state is unchanged.
   let cached: { readonly sums: Uint8Array; readonly digest: Uint8Array } | undefined;
   return {
     digest() {

@@ -1,17 +1,20 @@
 /**
- * The invitation of a Kubernetes cluster (decision 0127). Only the cluster's controller has the token. It vouches for the keys of
- * its nodes, and admins sign their admissions. Only the invitation's issuer signs ejections, because it takes the addresses at once.
+ * The invitation of a Kubernetes cluster (decision 0127). Only the cluster's controller has the token. The controller
+ * vouches for the keys of its nodes, and admins sign their admissions. Only the admin that issued the invitation signs
+ * ejections, because the ejecting admin reclaims the node's addresses at once, and two admins must not both do that.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { decidingAdmin } from "./deciding-admin.ts";
-import { shortId } from "./invitation.ts";
 import { type MembersReply, type NamedPeer, refused } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
 
 /** The name of a cluster that founds its mesh. */
 export const foundingCluster = "kubernetes";
 
-/** Two clusters with one name would eject each other's nodes. Undefined: a new invitation may have the name. */
+/**
+ * Returns the refusal if the cluster name is in use, or undefined if a new invitation may have it.
+ * Two clusters with the same name would eject each other's nodes.
+ */
 export function clusterNameRefusal(membership: Membership, cluster: string, seconds: number): MembersReply | undefined {
   const isNode = ({ value }: { readonly value: NamedPeer }) =>
     membership.standingOf(value.peer).terms.cluster === cluster;
@@ -22,12 +25,12 @@ export function clusterNameRefusal(membership: Membership, cluster: string, seco
     open &&
     refused(
       "CLUSTER_NAME_TAKEN",
-      `the cluster ${cluster} has an invitation. Give another cluster another name. To replace the token of ${cluster}, first run weave invite --cancel ${shortId(open.key)}`,
+      `the cluster ${cluster} has an invitation. Give another cluster another name. To replace the token of ${cluster}, run weave invite --cluster ${cluster} --replace`,
     )
   );
 }
 
-/** The admin that carries out a request of the cluster, or the reason why none will. `reachableAdmins`: sorted by key. */
+/** Returns the admin that carries out a cluster's request, or a refusal. `reachableAdmins` must be sorted by key. */
 export function adminForCluster(
   membership: Membership,
   invitation: PeerKey,
@@ -40,7 +43,7 @@ export function adminForCluster(
   if (!ejects && !membership.invitation(invitation))
     return refused(
       "ADMIN_FULL",
-      `the cluster's invitation admits no more nodes. On an admin, run weave invite --cancel ${shortId(invitation)} and weave invite --cluster ${open.terms.cluster}`,
+      `the cluster's invitation admits no more nodes. On an admin, run weave invite --cluster ${open.terms.cluster} --replace`,
     );
   const admin = ejects ? open.issuer : decidingAdmin(open, reachableAdmins);
   if (reachableAdmins.includes(admin)) return admin;

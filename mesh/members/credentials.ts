@@ -11,7 +11,7 @@ import { hostNameBytesMax } from "./statement.ts";
 
 export interface ShownInvitation {
   readonly invitation: PeerKey;
-  /** The host's key, signed with the invitation's key. */
+  /** The invitation key's signature over the host's public key. It proves that the host has the token. */
   readonly signature: Uint8Array;
 }
 
@@ -19,11 +19,14 @@ export interface Credentials {
   /** Signed records, as gossip sends them. */
   readonly records: Uint8Array;
   readonly invitation: ShownInvitation | undefined;
-  /** Only from an ephemeral host that returns. */
+  /** The request to return. Only an ephemeral host that comes back after leaving presents it. */
   readonly notice?: Notice | undefined;
 }
 
-/** A member asks an admin to admit a host, to eject a node of the invitation's cluster, or to honour a host's notice. */
+/**
+ * A member's request to an admin: to admit a host, to eject a node of the invitation's cluster, or to act on an
+ * ephemeral host's notice that it leaves or returns.
+ */
 export interface AdmissionRequest extends ShownInvitation {
   readonly peer: PeerKey;
   readonly name: string;
@@ -36,7 +39,7 @@ export function encodeCredentials({ records, invitation, notice }: Credentials):
   return plain(wire.Credentials.encode({ records, ...shown, ...(notice && { notice }) }).finish());
 }
 
-/** Credentials that are not valid are empty. */
+/** Decodes credentials. Invalid bytes yield empty credentials. */
 export function decodeCredentials(bytes: Uint8Array): Credentials {
   const decoded = decodeSafely(bytes, (input) => wire.Credentials.decode(input));
   if (!decoded.ok) return { records: new Uint8Array(0), invitation: undefined };
@@ -50,7 +53,7 @@ export function encodeAdmissionRequest(request: AdmissionRequest): Uint8Array {
   return plain(wire.AdmissionRequest.encode({ ...fields, ...(notice && { notice }) }).finish());
 }
 
-/** Undefined: not valid. */
+/** Returns undefined if the bytes are not a valid request. */
 export function decodeAdmissionRequest(bytes: Uint8Array): AdmissionRequest | undefined {
   const decoded = decodeSafely(bytes, (input) => wire.AdmissionRequest.decode(input));
   if (!decoded.ok) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Chooses the one admin that admits hosts with an invitation (decision 0184). Hosts that reach each other choose the same admin,
- * so the count of an invitation can be exceeded only while admins are apart.
+ * Chooses the one admin that admits hosts with an invitation (decision 0184). Hosts that reach each other choose the
+ * same admin, so an invitation can admit more hosts than its limit only while the admins are partitioned.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
@@ -11,16 +11,19 @@ import type { Membership, OpenInvitation } from "./membership.ts";
 const afterLaunchMs: Millis = 10_000;
 
 /**
- * The issuer, or in its absence the first of `reachableAdmins`, which are sorted by key. An invitation for one host has no substitute,
- * so that it admits one host in any partition.
+ * Returns the admin that admits hosts with this invitation: its issuer, or in the issuer's absence the first of
+ * `reachableAdmins`, which are sorted by key. An invitation for one host has no substitute admin, so that it admits
+ * only one host however the mesh is partitioned.
  */
 export function decidingAdmin({ issuer, uses }: OpenInvitation, reachableAdmins: readonly PeerKey[]): PeerKey {
   return uses === 1 || reachableAdmins.includes(issuer) ? issuer : (reachableAdmins[0] ?? issuer);
 }
 
 /**
- * The admin to which a member sends its notices if it can. For an invitation for one host that is the issuer, because only the issuer
- * knows whether it has filled the place. The admitter may be another admin after a host was renamed or confined.
+ * Returns the admin to which an ephemeral member prefers to send its notices of leaving and returning. If the member
+ * joined with an invitation for one host, that is the invitation's issuer, because only the issuer knows whether it has
+ * admitted a replacement. Otherwise it is the admin that counts as having admitted the member (`admitterOf`), which may
+ * differ from the issuer after the host was renamed or confined.
  */
 export function adminForNotices(membership: Membership, peer: PeerKey): PeerKey | undefined {
   const { invitation } = membership.originOf(peer);
@@ -28,13 +31,16 @@ export function adminForNotices(membership: Membership, peer: PeerKey): PeerKey 
   return open?.uses === 1 ? open.issuer : membership.admitterOf(peer);
 }
 
-/** The time in which an admin admits no host with a token for many, because it may lack the admissions of another admin. */
+/**
+ * A pause after this admin starts or meets another admin. During the pause it admits no host with a multi-use token,
+ * because it may not have received the other admins' admissions yet.
+ */
 export class AdmissionPause {
   #endsAt: Millis = 0;
-  /** Undefined before the first step. */
+  /** The other admins that were reachable at the last update. Undefined before the first update. */
   #reachable: readonly PeerKey[] | undefined;
 
-  /** Call it at the start of each step. `others`: the other admins; `reachable`: those of them that this host reaches. */
+  /** Call it at the start of each step, with the number of other admins and those of them that this host reaches. */
   update(now: Millis, others: number, reachable: readonly PeerKey[]): void {
     if (this.#reachable === undefined && others > 0) this.#endsAt = now + afterLaunchMs;
     if (reachable.some((admin) => !this.#reachable?.includes(admin))) this.#endsAt = now + settleMs;

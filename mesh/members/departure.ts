@@ -1,6 +1,7 @@
 /**
- * This host's side of leaving at power-off and of returning (decision 0185): the notice that no admin has honoured yet, and the proof
- * of the invitation with which the host returns.
+ * The state of an ephemeral host that leaves the mesh at power-off and returns later
+ * (mesh/members/README.md#ephemeral-hosts). It consists of the pending notice, a signed request to leave or return that
+ * no admin has acted on yet (notice.ts), and the proof of the invitation with which the host returns.
  */
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -11,7 +12,7 @@ import type { Membership } from "./membership.ts";
 import type { UnsignedNotice } from "./notice.ts";
 
 const invitationKey = "members/return-invitation";
-/** The number of the open notice, in decimal digits. */
+/** The store key of the pending notice's sequence number, which is stored in decimal digits. */
 const sequenceKey = "members/notice";
 const repeatLeavingMs: Millis = 250;
 const repeatReturnMs: Millis = 2_000;
@@ -19,10 +20,10 @@ const none = new Uint8Array(0);
 
 export class Departure {
   readonly #self: PeerKey;
-  /** The token's signature over this host's key. Undefined: this host is not ephemeral. */
+  /** The token's signature over this host's key. Undefined if this host is not ephemeral. */
   invitation: ShownInvitation | undefined;
   notice: UnsignedNotice | undefined;
-  /** The requests that wait until this host has left. */
+  /** The ids of the `depart` requests that are answered once this host has left. */
   #requests: number[] = [];
   #repeatsAt: Millis = never;
 
@@ -32,37 +33,38 @@ export class Departure {
   }
 
   /**
-   * Call it at the launch. The last launch may have asked to leave. Even if no admin has answered, this host asks to return, because
-   * the higher number makes the earlier notice void.
+   * Call it at the launch. If a notice is still pending from the previous run, it may have asked to leave, so this host
+   * asks to return. It does so even if no admin has answered, because the new notice's higher sequence number voids the
+   * earlier notice.
    */
   start(durable: DurableState): readonly DurableWrite[] {
     const stored = Number(String.fromCharCode(...(durable.get(sequenceKey) ?? none)));
     return stored > 0 ? this.#set({ sequence: stored + 1, leaves: false }) : [];
   }
 
-  /** Undefined forgets the invitation. */
+  /** Stores the invitation with which this host can return, or deletes it if `invitation` is undefined. */
   keep(invitation: ShownInvitation | undefined): readonly DurableWrite[] {
     if (!invitation && !this.invitation) return [];
     this.invitation = invitation;
     return [{ key: invitationKey, value: invitation && encodeCredentials({ records: none, invitation }) }];
   }
 
-  /** This host does not ask to return before its next launch. */
+  /** Creates the notice of leaving. After that, this host does not ask to return until its router starts again. */
   leave(request: number, membership: Membership): readonly DurableWrite[] {
     this.#requests.push(request);
     return this.notice?.leaves ? [] : this.#set({ sequence: this.#nextSequence(membership), leaves: true });
   }
 
-  /** Call it at the end of each step. O(admins). */
+  /** Updates the pending notice from the membership records. Call it at the end of each step. Cost: O(admins). */
   review(membership: Membership): readonly DurableWrite[] {
     if (!this.invitation || this.notice?.leaves) return [];
     if (this.notice && this.notice.sequence > membership.sequenceOf(this.#self)) return [];
-    // A notice that was delayed until after the launch has made this host leave.
+    // An old notice of leaving arrived at an admin only after this launch and made this host leave, so ask to return.
     if (membership.hasLeft(this.#self)) return this.#set({ sequence: this.#nextSequence(membership), leaves: false });
     return this.notice ? this.#set(undefined) : [];
   }
 
-  /** Returns the waiting requests once, when an admin has signed that this host has left. */
+  /** Removes and returns the ids of the waiting `depart` requests, if an admin has signed that this host has left. */
   takeAnswered(membership: Membership): readonly number[] {
     return membership.isMember(this.#self) ? [] : this.#requests.splice(0);
   }
@@ -71,7 +73,7 @@ export class Departure {
     return this.#repeatsAt;
   }
 
-  /** Call it when an admin may have become reachable. */
+  /** Makes the pending notice due for sending. Call it when an admin may have become reachable. */
   repeatNow(): void {
     if (this.notice) this.#repeatsAt = 0;
   }

@@ -185,6 +185,23 @@ test("only its own key makes a host leave, and only an ephemeral host", () => {
   expect([member.members.leavesAtPowerOff(), member.request({ kind: "depart" })]).toEqual([false, "NOT_A_MEMBER"]);
 });
 
+test("a request without a notice changes nothing for an ephemeral member", () => {
+  const { issuer, deliver, worker, powerOff } = meshWithToken(2, ephemeral);
+  const host = worker(4, issuer);
+  deliver(issuer, { ...powerOff(host, issuer), notice: undefined });
+  expect([issuer.members.isMember(host.key), usedOn(issuer)]).toEqual([true, 1]);
+});
+
+test("a second notice of leaving does not bring back a host that has left", () => {
+  const { issuer, deliver, worker, powerOff } = meshWithToken(2, ephemeral);
+  const host = worker(4, issuer);
+  const request = powerOff(host, issuer);
+  deliver(issuer, request);
+  const notice = signNotice(crypto, host.identity, recoveryKey.key, { sequence: 3, leaves: true });
+  deliver(issuer, { ...request, notice });
+  expect(issuer.members.isMember(host.key)).toBe(false);
+});
+
 test("a notice that no admin received is void after the next launch", () => {
   const { issuer, together, deliver, worker, powerOff } = meshWithToken(2, ephemeral);
   const host = worker(4, issuer);

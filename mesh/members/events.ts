@@ -4,24 +4,25 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { MemberRecord, Membership, Standing } from "./membership.ts";
 
-/** A host that joins receives the whole history, and reports only its end. */
+/** Records older than this cause no events, because a host that joins receives the whole history of the mesh. */
 const recentSeconds = 3_600;
 
 export class MemberEvents {
-  /** Unknown hosts have no entry. */
+  /** The last seen state of each host. Hosts in the state `unknown` have no entry. */
   readonly #states = new Map<PeerKey, Standing["state"]>();
 
-  /** `membership`: the stored one, which is not reported again. */
+  /** `membership` is the state that was loaded from disk. It causes no events, because it was reported before. */
   constructor(membership: Membership | undefined) {
     if (membership) for (const peer of membership.hosts()) this.#note(peer, membership.standingOf(peer));
   }
 
-  /** `seconds`: since 1970. */
+  /** Returns the events for the state changes that the `added` records caused. `seconds` is the current Unix time. */
   after(membership: Membership, added: readonly MemberRecord[], seconds: number): readonly EventOutput[] {
     return added.flatMap(({ value }) => {
       if (value.kind === "invitations") return [];
       const { peer, name, at } = value;
-      const [before = "unknown", standing] = [this.#states.get(peer), membership.standingOf(peer)];
+      const before = this.#states.get(peer) ?? "unknown";
+      const standing = membership.standingOf(peer);
       this.#note(peer, standing);
       const { state, proof } = standing;
       if (state === before || at + recentSeconds < seconds) return [];

@@ -1,17 +1,20 @@
 /**
- * Chooses the founder of a mesh whose hosts admit themselves with a password (docs/design/protocol-members.md#founding).
+ * Chooses the founder of a mesh whose hosts admit themselves with a password
+ * (docs/design/protocol-members.md#founding).
  *
- * Hosts that meet learn each other's admissions, so the members are all hosts that name each other, directly or not. Each host
- * without a ring sends a report to the reachable member with the lowest id. That member founds when all members have reported the
- * same members as it knows, and a member has answered at each of their targets. A host that knows no other one founds when it needs
- * an address.
+ * The founder creates the address ring, the record of which host owns which addresses. Hosts that meet learn each
+ * other's admissions, so the members are all hosts that have each other as targets, directly or indirectly. Each host
+ * without a ring reports the members that it knows to the reachable member with the lowest id. That member founds the
+ * mesh when all members have reported the same members as it knows, and a member has answered at each of their targets.
+ * A host that knows no other host founds a mesh when it needs an address.
  *
- * Two hosts with a common member never both found. That member stores admissions before it reports them, so one of its two reports
- * lists both hosts. The other host has then reported the same list, and only the lowest id of a list founds.
+ * Two hosts that know a common member never both found a mesh. Each would need a report from that member, which stores
+ * admissions before it reports them, so the later report lists both hosts. Its receiver founds only if the other host
+ * has reported the same list, and of the hosts on one list only the one with the lowest id founds.
  *
- * A mesh with invitations has a ring from its first launch, but can lose every copy. Then only the user founds again, on an admin
- * that reaches all ordinary members: one that is away may still have the ring. A lost admin is not awaited, because only a host with
- * a ring can dismiss it.
+ * A mesh with invitations has a ring from its first launch, but can lose every copy of it. Then only the user founds
+ * again, on an admin that reaches all ordinary members, because an absent member may still have the ring. A lost admin
+ * is not awaited, because only a host with a ring can dismiss it.
  */
 
 import { type Cidr, networkOf } from "../../base/address.ts";
@@ -31,43 +34,43 @@ export interface FoundingDeps {
   /** Each target of this host, and whether a host of this mesh has answered there. */
   targets(): readonly (readonly [target: string, hasAnswered: boolean])[];
   isAdmin(host: PeerKey): boolean;
-  /** Reachable now, and not only remembered from before a restart. */
+  /** Whether the host is reachable now, and not merely remembered from before a restart. */
   isLive(host: PeerKey): boolean;
   hasRing(): boolean;
-  /** A request waits for the first ring. */
+  /** Whether a request is waiting for the first address ring to be created. */
   needsRing(): boolean;
 }
 
 export interface FoundingOptions {
   readonly self: PeerKey;
-  /** False: the mesh has invitations, and its first host founded it at launch. */
+  /** False if the mesh uses invitations, in which case its first host founded it at launch. */
   readonly hasPassword: boolean;
   readonly range: Cidr;
-  /** The user set the range. It then wins over the founder's default. */
+  /** Whether the user set the range. Such a range takes precedence over the founder's default. */
   readonly rangeExplicit: boolean;
 }
 
 export type FoundingInput =
   | Wake
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
-  /** Reachable or stale peers. */
+  /** The peers that are now reachable or stale. */
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
-  /** The user does not wait for the missing hosts. */
+  /** The user asks to found the mesh now, without waiting for the missing hosts. */
   | { readonly kind: "found" };
 
 export type FoundingOutput =
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
-  /** This host becomes an admin and makes the ring. Repeated until there is a ring. */
+  /** Tells this host to become an admin and create the address ring. It is repeated until there is a ring. */
   | { readonly kind: "found"; readonly range: Cidr };
 
-/** Undefined: this host has a ring, or cannot found. */
+/** What the founding of the mesh waits for. Undefined if this host has an address ring, or cannot found a mesh. */
 export type FoundingStatus =
   | {
-      /** This host knows no other one, and has no target that is silent. */
+      /** True if this host knows no other host, and every address that it was told to dial has answered. */
       readonly isAlone: boolean;
       /** Names of members that are not reachable, and silent targets of any host; at most `missingMax`. */
       readonly missing: readonly string[];
-      /** The mesh has invitations, so it had a ring before. */
+      /** Set if the mesh uses invitations, which means that it had an address ring and has lost it. */
       readonly isLost?: true;
     }
   | undefined;
@@ -75,7 +78,10 @@ export type FoundingStatus =
 interface Report {
   /** SHA-256 of the sorted keys of the members that the sender knows. */
   readonly members: Uint8Array;
-  /** Targets without an answer. The host with the lowest id reports those of all hosts, so that each can show them. */
+  /**
+   * The targets at which no member has answered. The member with the lowest id sends those of all hosts, so that each
+   * host can show them.
+   */
   readonly silent: readonly string[];
   readonly answered: readonly string[];
   /** The range, if the sender's user set it. */
@@ -83,7 +89,7 @@ interface Report {
 }
 
 const reconcileEveryMs: Millis = 250;
-/** A unicast may be lost. */
+/** How often an unchanged report is sent again, because a unicast may be lost. */
 const repeatEveryMs: Millis = 2_000;
 const missingMax = 16;
 const targetsMax = 1_024;
@@ -117,7 +123,8 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
       }
       case "peers":
         this.#present = input.present;
-        // A host that is away may get a ring from a mesh that we have not met.
+        // Discard the reports of absent hosts. While it is away, a host may get an address ring from a mesh that we
+        // have not met, and its report that it has no ring would then be false.
         for (const peer of this.#reports.keys()) if (!input.present.has(peer)) this.#reports.delete(peer);
         return [];
       case "found":
@@ -175,7 +182,7 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
     return others.flatMap((to) => this.#send(now, to, payload));
   }
 
-  /** The lowest id first. */
+  /** Returns the keys of this host and the present members, sorted by host id. */
   #reachable(members: ReturnType<FoundingDeps["members"]>): readonly PeerKey[] {
     return members
       .filter(({ key }) => key === this.#options.self || this.#present.has(key))
@@ -183,7 +190,10 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
       .map(({ key }) => key);
   }
 
-  /** Ours, and those that these hosts reported. One host's answer is enough: a host behind a NAT may not reach its own address. */
+  /**
+   * Returns the unanswered targets of this host and of `hosts`. A target counts as answered if any host got an answer
+   * there, because a host behind a NAT may not reach its own public address.
+   */
   #silentTargets(hosts: readonly PeerKey[]): readonly string[] {
     const reports = hosts.flatMap((peer) => this.#reports.get(peer) ?? []);
     const silent = new Set([...this.#ownTargets(false), ...reports.flatMap((report) => report.silent)]);
@@ -210,7 +220,7 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
   }
 }
 
-/** Undefined: not valid. */
+/** Returns undefined if the bytes are not a valid report. */
 function decodeReport(bytes: Uint8Array): Report | undefined {
   const decoded = decodeSafely(bytes, (input) => wire.FoundingReport.decode(input));
   if (!decoded.ok) return undefined;

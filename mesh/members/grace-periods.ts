@@ -1,6 +1,7 @@
 /**
- * Counts how long the addresses of the hosts that this admin ejected must stay in quarantine. Only the router's running time counts,
- * because a wall clock may be days off, or jump. A restart loses the time since the last write, so it can only lengthen a period.
+ * Times the quarantine of the addresses of each host that this admin ejected. Only the router's running time counts,
+ * because a wall clock may be days off, or jump. A restart loses the running time since it was last stored, so it can
+ * only lengthen a quarantine.
  */
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -15,21 +16,22 @@ const writeEveryMs: Millis = 600_000;
 
 export class GracePeriods {
   readonly #self: PeerKey;
-  /** The running time of all launches, now and as stored. */
+  /** The router's total running time over all launches: its current value, and its value at the last checkpoint. */
   #runningMs: Millis;
   #storedMs: Millis;
   #countedAt: Millis | undefined;
-  /** The running time at which each period ends, by the id of the ejection's record. */
+  /** The running time at which each quarantine ends, by the id of the ejection's record. */
   #ends: ReadonlyMap<string, Millis>;
 
   constructor(durable: DurableState, self: PeerKey) {
     const read = (key: string) => Number(String.fromCharCode(...(durable.get(key) ?? [])));
     this.#self = self;
-    this.#runningMs = this.#storedMs = read(runningKey);
+    this.#runningMs = read(runningKey);
+    this.#storedMs = this.#runningMs;
     this.#ends = new Map(durable.keys(endPrefix).map((key) => [key.slice(endPrefix.length), read(key)]));
   }
 
-  /** Call it at the start of each step. */
+  /** Advances the running time, and returns a write when it must be stored. Call it at the start of each step. */
   count(now: Millis): readonly DurableWrite[] {
     this.#runningMs += Math.max(0, now - (this.#countedAt ?? now));
     this.#countedAt = Math.max(now, this.#countedAt ?? now);
@@ -39,7 +41,7 @@ export class GracePeriods {
     return isNeeded ? [writeOf(runningKey, this.#runningMs)] : [];
   }
 
-  /** Call it at the launch, and after members changed. O(hosts) on an admin. */
+  /** Starts a quarantine for each new ejection by this admin. Call it at launch and when members change. O(hosts). */
   update(membership: Membership): readonly DurableWrite[] {
     const ends = new Map<string, Millis>();
     for (const peer of membership.isAdmin(this.#self) ? membership.hosts() : []) {
@@ -54,7 +56,10 @@ export class GracePeriods {
     return [writeOf(runningKey, this.#runningMs), ...changed.map((id) => writeOf(endPrefix + id, ends.get(id)))];
   }
 
-  /** True only on the admin that ejected the host. If any admin could take its addresses, two would in a partition. */
+  /**
+   * Whether the quarantine of an ejected host's addresses is over. This is true only on the admin that ejected the
+   * host. If any admin could reclaim the addresses, two admins would do so in a partition.
+   */
   isOver(membership: Membership, peer: PeerKey): boolean {
     const ejection = membership.ejectionOf(peer);
     if (ejection?.author !== this.#self) return false;

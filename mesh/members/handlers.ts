@@ -4,7 +4,7 @@ import { changing } from "../../api/changes.ts";
 import { defaultInvitation, neverExpires, usesMax } from "../../api/defaults.ts";
 import { apiError, invalidField } from "../../api/error.ts";
 import { hostLabels } from "../../api/host-label.ts";
-import type { MembersView, MemberView, NetworksView } from "../../api/members.ts";
+import type { MembersView, MemberView, NetworksView, NodeRoleView } from "../../api/members.ts";
 import type { Handlers } from "../../api/routes.ts";
 import type { Cidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
@@ -19,11 +19,11 @@ import { newRecoveryPhrase, recoveryKeyOf } from "./recovery-phrase.ts";
 import { type GrantedNetwork, isClusterName, networksView, type Terms } from "./terms.ts";
 
 export interface TokenAddresses {
-  /** `host:port`. */
+  /** The addresses for the token, each as `host:port`. */
   readonly addresses: readonly string[];
   /** Further addresses of this host, for which the token has no room. */
   readonly omitted: readonly string[];
-  /** Hosts in other networks probably reach none of them. */
+  /** True if all addresses are private, so that hosts in other networks probably reach none of them. */
   readonly privateOnly: boolean;
 }
 
@@ -31,18 +31,24 @@ export interface MembersOperations {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly self: PeerKey;
-  /** Undefined: the mesh is not founded, or this host has not joined it. */
+  /** Whether the router runs in a pod of a Kubernetes cluster. */
+  readonly isRunByCluster: boolean;
+  /** Returns the mesh's address range, or undefined if the mesh is not founded or this host has not joined it. */
   range(): Cidr | undefined;
   status(): MembersStatus;
   request(body: MembersRequest): Promise<unknown>;
   isReachable(peer: PeerKey): boolean;
-  /** `isEjected`: the name is that of an ejected host. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
+  /**
+   * Returns the key of the host that the user named. `isEjected` says that the name is that of an ejected host.
+   * @throws PEER_UNKNOWN, PEER_AMBIGUOUS
+   */
   peerKeyOf(peer: string, isEjected?: boolean): PeerKey;
   /** @throws NETWORK_UNKNOWN */
   network(name: string): GrantedNetwork;
-  /** The limit that another host has set to its own networks, as that host reports it. Null: none. */
+  /** Returns the limit that another host reports having set on its own networks, or null if it has no limit. */
   limitOf(peer: PeerKey): NetworksView;
-  /** Where new hosts reach this one, or other members. */
+  nodeRoleOf(peer: PeerKey): NodeRoleView;
+  /** Returns the addresses at which new hosts can reach this host or other members. */
   addresses(): Promise<TokenAddresses>;
   /** Stores addresses that the user gave, and sends them to all members. */
   share(addresses: readonly string[]): void;
@@ -51,7 +57,7 @@ export interface MembersOperations {
   connect(target: string): Promise<unknown>;
   /** Stores the recovery phrase in a file for the user; undefined deletes it. */
   storePhrase(phrase: string | undefined): void;
-  /** Seconds since 1970. */
+  /** Returns the current Unix time in seconds. */
   seconds(): number;
 }
 
@@ -59,7 +65,7 @@ type MembersRoute = Extract<keyof Handlers, `${string} /v1/members${string}`>;
 
 const done = { done: true } as const;
 const hostInvitation = { uses: defaultInvitation.uses, seconds: 3_600 * defaultInvitation.hours };
-/** A cluster gains and loses nodes for as long as it exists. */
+/** A cluster's invitation has the most uses and never expires, because a cluster keeps gaining and losing nodes. */
 const clusterInvitation = { uses: usesMax, seconds: Infinity };
 
 export function membersHandlers(parts: MembersOperations): Pick<Handlers, MembersRoute> {
@@ -73,7 +79,8 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     "GET /v1/members": () => membersView(parts),
     "POST /v1/members/invitations": async (asked) => {
       const { addresses, connect, networks, ephemeralSeconds, cluster } = asked;
-      const usual = cluster === undefined ? hostInvitation : clusterInvitation;
+      const replaced = asked.replace ? invitationToReplace(parts, cluster) : undefined;
+      const usual = replaced ?? (cluster === undefined ? hostInvitation : clusterInvitation);
       const { uses = usual.uses, seconds = usual.seconds } = asked;
       const wrong = addresses.find((address) => parseTarget(address, 1) === undefined);
       if (wrong !== undefined)
@@ -83,17 +90,20 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
         assertHasRing(parts);
       }
       const terms = {
-        networks: networks.length > 0 ? grantsOf(parts, networks) : undefined,
-        ephemeralSeconds,
+        networks: networks.length > 0 ? grantsOf(parts, networks) : replaced?.terms.networks,
+        ephemeralSeconds: ephemeralSeconds ?? replaced?.terms.ephemeralSeconds,
         cluster,
       };
       if (connect !== undefined) await parts.checkTarget(connect);
+      // The old invitation is cancelled only after the checks, so that a mistyped request leaves the token valid.
+      if (replaced) await parts.request({ kind: "cancel-invitation", invitation: replaced.invitation });
       const secret = random.bytes(tokenSecretBytes);
       await parts.request({ kind: "invite", secret, uses, seconds, terms });
       if (connect !== undefined) await parts.connect(connect);
       const given = { addresses, omitted: [], privateOnly: false };
       const found = addresses.length > 0 ? given : await parts.addresses();
-      // A host that is dialled needs no address, and the private ones are not in its network.
+      // With `connect`, this host dials the new host, so the token needs no address. Private addresses are then
+      // omitted, because they are not in the new host's network.
       const places = connect !== undefined && found.privateOnly ? given : found;
       parts.share(addresses);
       const token = formatToken({
@@ -101,6 +111,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
         secret,
         addresses: places.addresses,
         range: cluster === undefined ? undefined : parts.range(),
+        cluster,
       });
       return {
         token,
@@ -118,6 +129,10 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     "POST /v1/members/admit": ({ peer }) => declare({ kind: "admit", ...hostCalled(parts, peer, true) }),
     "POST /v1/members/nodes": async ({ key, name, cluster }) => {
       assertClusterName(cluster);
+      // Any node can write this host's key into its own Node object, and so trick a controller that runs here into
+      // requesting this host's admission as a node.
+      if (key === parts.self && !parts.isRunByCluster)
+        throw apiError("NODE_ROLE_REFUSED", "this host has its own router. To make it a node, run weave cluster join");
       await parts.request({ kind: "admit-node", peer: key as PeerKey, name, cluster });
       return done;
     },
@@ -151,7 +166,8 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
           "RECOVERY_PHRASE_WRONG",
           "not a valid recovery phrase: check the spelling and order of its 12 words",
         );
-      // Hosts keep only those address records of a dismissed admin that its successor has.
+      // This host succeeds the dismissed admins, so it must have the address ring. Of a dismissed admin's address
+      // records, all hosts keep only those that the successor has.
       if (dismiss.length > 0) assertHasRing(parts);
       return declare({ kind: "recover", recoveryKey, dismiss: dismiss.map((peer) => parts.peerKeyOf(peer)) });
     },
@@ -182,7 +198,10 @@ function declaredIn({ hosts, invitations, limit }: MembersStatus): unknown {
   return [standings, invitations.map(({ invitation }) => invitation), limit];
 }
 
-/** In a repeated request the host has its new name already. One that was never renamed means that `peer` is mistyped. */
+/**
+ * Returns the key of the host to rename. In a repeated request the old name `peer` is gone, so the host that was
+ * renamed to `name` is returned. If the host with that name was never renamed, `peer` is mistyped and the error stands.
+ */
 function hostToRename(parts: MembersOperations, peer: string, name: string): PeerKey {
   try {
     return parts.peerKeyOf(peer);
@@ -191,6 +210,17 @@ function hostToRename(parts: MembersOperations, peer: string, name: string): Pee
     if (renamed === undefined || (error as WeaveError).code !== "PEER_UNKNOWN") throw error;
     return renamed.peer;
   }
+}
+
+/**
+ * Returns the cluster's open invitation with the `seconds` until it expires, or undefined if it has none.
+ * @throws API_REQUEST_INVALID if no cluster is named
+ */
+function invitationToReplace(parts: MembersOperations, cluster: string | undefined) {
+  if (cluster === undefined)
+    throw invalidField("replace", "only a cluster's token can be replaced. Name the cluster, or cancel the invitation");
+  const open = parts.status().invitations.find(({ terms }) => terms.cluster === cluster);
+  return open && { ...open, seconds: open.expires === neverExpires ? Infinity : open.expires - parts.seconds() };
 }
 
 function assertClusterName(cluster: string): void {
@@ -226,6 +256,7 @@ function membersView(parts: MembersOperations): MembersView {
           invitation: invitation === undefined ? null : shortId(invitation),
           ...termsView(terms),
           limit: peer === parts.self ? networksView(limit) : parts.limitOf(peer),
+          nodeRole: parts.nodeRoleOf(peer),
         }),
       )
       .toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || (a.name < b.name ? -1 : 1)),
@@ -240,7 +271,10 @@ function membersView(parts: MembersOperations): MembersView {
   };
 }
 
-/** Each host chooses the subnet of the default network by itself, so that grant has all addresses. */
+/**
+ * Looks up networks by name, to grant them to a host. The default network is granted as 0.0.0.0/0, because each host
+ * picks its own subnet in that network.
+ */
 function grantsOf(parts: MembersOperations, names: readonly string[]): readonly GrantedNetwork[] {
   return Array.from(new Set(names), (name) => {
     const { number, subnet } = parts.network(name);
@@ -248,7 +282,10 @@ function grantsOf(parts: MembersOperations, names: readonly string[]): readonly 
   });
 }
 
-/** The networks as an admin has granted them to this host, or else as the mesh has them. @throws NETWORK_UNKNOWN */
+/**
+ * Looks up networks by name: as an admin granted them to this host, or else as the mesh defines them.
+ * @throws NETWORK_UNKNOWN
+ */
 function offeredOf(parts: MembersOperations, names: readonly string[]): readonly GrantedNetwork[] {
   const granted = parts.status().hosts.find(({ peer }) => peer === parts.self)?.terms.networks ?? [];
   const shown = networksView(granted) ?? [];

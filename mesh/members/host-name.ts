@@ -1,8 +1,11 @@
-/** The rules for the name of a host, which is signed with its admission (docs/decisions/0106-one-signed-name.md). */
+/** The rules for the name of a host, which is signed with its admission (mesh/members/README.md#host-names). */
 import { isLabelValue } from "../../base/labels.ts";
 import { hostNameBytesMax } from "./statement.ts";
 
-/** 1 to 63 letters, digits, - _ . with a letter or digit at each end, so that a policy can name it as the value of a label. */
+/**
+ * Whether the text has 1 to 63 letters, digits, `-`, `_` or `.`, with a letter or digit at each end. That is the syntax
+ * of a Kubernetes label's value, so that a policy can name the host.
+ */
 export function isHostName(text: string): boolean {
   return text !== "" && isLabelValue(text);
 }
@@ -18,8 +21,8 @@ export function asHostName(text: string): string {
 }
 
 /**
- * The first of `wanted`, `wanted-2`, `wanted-3`, ... that is free, as a valid name. Names are compared without case, as DNS
- * does, so `isTaken` gets them in lower case.
+ * The first of `wanted`, `wanted-2`, `wanted-3`, ... that is free, as a valid name. Names are compared without case, as
+ * DNS does, so `isTaken` gets them in lower case.
  */
 export function freeName(wanted: string, isTaken: (lowerCase: string) => boolean): string {
   const base = asHostName(wanted);

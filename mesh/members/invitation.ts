@@ -13,20 +13,23 @@ import { encodeAs } from "../../base/wire-fields.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import type { AdmissionRequest } from "./credentials.ts";
+import { isClusterName } from "./terms.ts";
 
 export interface Token {
   /** The public half of the mesh's recovery key, by which the new host recognizes members. */
   readonly recoveryKey: PeerKey;
-  /** 16 random bytes. Empty: the token only names the mesh, and the host waits until an admin admits its key. */
+  /** 16 random bytes. If it is empty, the token only names the mesh, and the host waits for an admin to admit it. */
   readonly secret: Uint8Array;
-  /** Where members can be reached: `host:port`. */
+  /** The addresses at which members can be reached, each as `host:port`. */
   readonly addresses: readonly string[];
-  /** The mesh's range. Only the token of a cluster has it. */
+  /** The mesh's address range. Only the token of a Kubernetes cluster has it. */
   readonly range?: Cidr | undefined;
+  /** The name of the Kubernetes cluster, if the token was issued for a cluster. */
+  readonly cluster?: string | undefined;
 }
 
 export const tokenSecretBytes = 16;
-/** Keeps a token short enough to copy: each IPv4 address adds about 25 characters, and an IPv6 address up to 65. */
+/** The limit keeps a token short enough to copy: an IPv4 address adds about 25 characters, an IPv6 address up to 65. */
 export const tokenAddressesMax = 8;
 const addressBytesMax = 255;
 export const tokenPrefix = "weave-";
@@ -38,7 +41,7 @@ export function formatToken({ recoveryKey, range, ...others }: Token): string {
   return tokenPrefix + base64urlnopad.encode(bytes);
 }
 
-/** Undefined: not a token. */
+/** Returns undefined if the text is not a valid token. */
 export function parseToken(text: string): Token | undefined {
   const trimmed = text.trim();
   if (!trimmed.startsWith(tokenPrefix) || trimmed.length > textLengthMax) return undefined;
@@ -46,16 +49,18 @@ export function parseToken(text: string): Token | undefined {
     wire.Token.decode(base64urlnopad.decode(String.fromCharCode(...encoded))),
   );
   if (!decoded.ok) return undefined;
-  const { recoveryKey, secret, addresses, address, prefixLength } = decoded.value;
+  const { recoveryKey, secret, addresses, address, prefixLength, cluster } = decoded.value;
   if (recoveryKey.length !== 32 || ![0, tokenSecretBytes].includes(secret.length)) return undefined;
   if (addresses.length > tokenAddressesMax || !addresses.every((at) => at !== "" && isPrintable(at, addressBytesMax)))
     return undefined;
   const range = prefixLength === 0 ? undefined : { address, prefixLength };
   if (range && (prefixLength < 8 || prefixLength > 29 || networkOf(range) !== address)) return undefined;
-  return { recoveryKey: peerKeyOf(recoveryKey), secret: plain(secret), addresses, ...(range && { range }) };
+  if (cluster !== "" && !isClusterName(cluster)) return undefined;
+  const ofCluster = { ...(range && { range }), ...(cluster !== "" && { cluster }) };
+  return { recoveryKey: peerKeyOf(recoveryKey), secret: plain(secret), addresses, ...ofCluster };
 }
 
-/** The key pair of an invitation. */
+/** Derives the key pair of an invitation from its token's secret. */
 export function invitationKeys(crypto: Crypto, secret: Uint8Array): Identity {
   return identityOf(crypto, crypto.sha256(utf8Encode("weave invitation key\0"), secret));
 }
@@ -82,7 +87,7 @@ function signedBytes(recoveryKey: PeerKey, host: PeerKey, ejects: boolean): Uint
   return concatBytes(signedFor[ejects ? "ejection" : "admission"], keyBytes(recoveryKey), keyBytes(host));
 }
 
-/** For display: 12 digits are enough to distinguish invitations. */
+/** Shortens an invitation's key for display. 12 hex digits are enough to distinguish invitations. */
 export function shortId(invitation: PeerKey): string {
   return invitation.slice(0, 12);
 }

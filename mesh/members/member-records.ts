@@ -1,11 +1,12 @@
 /**
- * The records of a mesh on this host: reads, merges and signs them.
+ * Reads, merges and signs this host's copy of the membership records.
  *
- * Versions are the time at which a record was signed, or more. So an admin whose disk was restored to an older copy still
- * writes records that replace its lost ones.
+ * A record's version is at least the Unix time in milliseconds at which it was signed. So an admin whose disk was
+ * restored from an older copy still writes records that replace its lost ones.
  *
- * The dismissal of an admin waits for `settleMs` before it enters. Meanwhile the records of its successor arrive, so no host
- * loses its membership or a policy for a moment.
+ * A received dismissal of an admin takes effect only after `settleMs`, because it voids all that this admin signed.
+ * Meanwhile the records that its successor signed in their place arrive, so no host loses its membership or a policy
+ * even for a moment.
  */
 
 import { utf8Encode } from "../../base/bytes.ts";
@@ -42,11 +43,11 @@ export interface MembersDeps {
   readonly crypto: Crypto;
   readonly durable: DurableState;
   readonly decodeCache?: DecodeCache | undefined;
-  /** A neighbour's clock minus ours; undefined: unknown. */
+  /** Returns a neighbour's wall clock minus ours, or undefined if that is unknown. */
   readonly clockAheadMs?: (peer: PeerKey) => number | undefined;
-  /** Whether the router of a present peer answers, which that of a stale peer does not. Absent: all do. */
+  /** Whether the router of a present peer answers; a stale peer's does not. If omitted, all routers count as live. */
   readonly isLive?: (peer: PeerKey) => boolean;
-  /** Whether a host, also this one, is a prepared admin that must not sign yet (prepared-wait.ts). */
+  /** Whether a host, which may be this host, is a prepared admin that must not sign yet (prepared-wait.ts). */
   readonly isWaitingAdmin?: (host: PeerKey) => boolean;
 }
 
@@ -58,10 +59,10 @@ interface Dismissal {
 export const recoveryKeyKey = "members/recovery-key";
 const previousKeyKey = "members/previous-recovery-key";
 const successorKeyOf = (recoveryKey: PeerKey) => `members/successor-of/${recoveryKey}`;
-/** Time for records that were signed together to arrive. */
+/** The time that is allowed for all records that were signed together to arrive. */
 export const settleMs: Millis = 3_000;
 
-/** The recovery key of the mesh in which a host is, by its stored state. */
+/** Reads the public recovery key of this host's mesh from the store. Undefined if the host has no mesh. */
 export function storedRecoveryKey(durable: DurableState): PeerKey | undefined {
   return storedKey(durable, recoveryKeyKey);
 }
@@ -81,7 +82,10 @@ function storedKey(durable: DurableState, name: string): PeerKey | undefined {
   return stored && parsePeerKey(String.fromCharCode(...stored));
 }
 
-/** The secret that both ends prove in a handshake. It hides the names of hosts from outsiders, but does not admit a host. */
+/**
+ * Derives the secret that both ends of a handshake prove to know. It hides the names of hosts from outsiders, but
+ * knowing it does not make a host a member.
+ */
 export function handshakeSecretOf(crypto: Crypto, recoveryKey: PeerKey): Uint8Array {
   return crypto.sha256(utf8Encode("weave mesh secret\0"), keyBytes(recoveryKey));
 }
@@ -93,7 +97,7 @@ export class MemberRecords {
   readonly #crypto: Crypto;
   /** The highest version that each author used. */
   readonly #versions = new Map<PeerKey, number>();
-  /** The newest of each admin. */
+  /** For each admin, the newest dismissal that was received but has not taken effect yet. */
   readonly #dismissals = new Map<PeerKey, Dismissal>();
 
   constructor(deps: MembersDeps, identity: Identity, recoveryKey: PeerKey) {
@@ -101,18 +105,19 @@ export class MemberRecords {
     this.recoveryKey = recoveryKey;
     this.membership = new Membership(recoveryKey);
     this.records = new RecordSet(membersKind(recoveryKey), { ...deps, identity }, keyBytes(recoveryKey));
-    // Each key has one author, so a version from the future blocks no other author. Hosts with a wrong clock take it too.
+    // Accept versions whose timestamp lies in the future. Each record key has a single author, so such a version blocks
+    // no other author, and hosts with a wrong clock accept the record too.
     this.records.setTime(versionMax);
     this.membership.update(this.records.records());
     for (const record of this.records.records()) this.#noteVersion(record);
   }
 
-  /** Ignores the stored records, which belong to another key. */
+  /** Creates an empty set of records for `recoveryKey`. The stored records are ignored: they belong to another key. */
   static empty(crypto: Crypto, identity: Identity, recoveryKey: PeerKey): MemberRecords {
     return new MemberRecords({ crypto, durable: { get: () => undefined, keys: () => [] } }, identity, recoveryKey);
   }
 
-  /** The writes that store this mesh in place of `before`. */
+  /** Returns the writes that delete the records of `before` from the store, and store these records in their place. */
   writesReplacing(before: MemberRecords | undefined): readonly DurableWrite[] {
     const changes = new Changes(membersKindName);
     for (const record of before?.records.records() ?? []) changes.remove(record);
@@ -133,7 +138,7 @@ export class MemberRecords {
     );
   }
 
-  /** When the next dismissal enters. */
+  /** Returns when the next delayed dismissal takes effect. */
   wakeAt(): Millis {
     let at: Millis = never;
     for (const { entersAt } of this.#dismissals.values()) at = Math.min(at, entersAt);
@@ -157,9 +162,12 @@ export class MemberRecords {
     return this.#merge(encodeRecords(records));
   }
 
-  /** Whether the recovery key admits or appoints the host in this payload, and we know no record that might contradict it. */
+  /**
+   * Whether the payload has a valid admission or appointment of `peer` by the recovery key itself,
+   * and this host knows no record about the peer that might contradict it.
+   */
   admitsDirectly(peer: PeerKey, payload: Uint8Array): boolean {
-    const bytes = decodeRecords(payload)?.find((one) => authorOf(one) === this.recoveryKey);
+    const bytes = decodeRecords(payload)?.find((encoded) => authorOf(encoded) === this.recoveryKey);
     const record = bytes && !this.membership.wasMember(peer) && openRecord(this.#crypto, bytes);
     if (!record) return false;
     const read = membersKind(this.recoveryKey).read(record);
@@ -169,7 +177,7 @@ export class MemberRecords {
     return isSigned(this.#crypto, { kind: membersKindName, context: keyBytes(this.recoveryKey) }, record);
   }
 
-  /** Whether a payload contains records that could enter. Their signatures are not checked. */
+  /** Whether the payload has a record that this host lacks or has in an older version. Signatures are not checked. */
   lacks(payload: Uint8Array): boolean {
     return (decodeRecords(payload) ?? []).some((bytes) => {
       const record = openRecord(this.#crypto, bytes);

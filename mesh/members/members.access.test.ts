@@ -23,6 +23,7 @@ import {
   appointmentOf,
   changedInvitations,
   clusterKeysMax,
+  deferredRelease,
   encodeStatement,
   type HostStatement,
   type Invitation,
@@ -116,6 +117,7 @@ const statements = {
   admission: about(),
   "admission of another host": about({}, "other"),
   ejection: about({ ejected: true }),
+  departure: about({ left: true }),
   appointment: appointing("host"),
   dismissal: appointing("host", true),
   invitation: listing([invitationOf(1)]),
@@ -145,6 +147,7 @@ testVariants("an admin's admission is stored", isStored, record, true, [
   ["signer", "other", false],
   ["signer", "host", false],
   ["statement", "ejection", true],
+  ["statement", "departure", true],
   ["statement", "invitation", true],
   ["statement", "appointment", false],
   ["statement", "dismissal", false],
@@ -157,6 +160,7 @@ testVariants("the recovery key's admission is stored", isStored, { ...record, si
   ["statement", "appointment", true],
   ["statement", "dismissal", true],
   ["statement", "ejection", false],
+  ["statement", "departure", false],
   ["statement", "invitation", false],
   ["statement", "garbage", false],
 ]);
@@ -315,6 +319,14 @@ test("an ordinary token admits a former node that lost its admission", () => {
   expect(grants(false)({ ...request, state: "orphan", nodeOf: "shop" })).toBe(true);
 });
 
+test("a host that lost its admission joins under the name that it asks for", () => {
+  const invitation = invitationOf(1);
+  const { admin, membership } = meshWith(["self", listing([invitation])], ...states.orphan(noTerms));
+  const signature = signInvitation(crypto, { recoveryKey: recoveryKey.key, secret: secretOf(1) }, peer);
+  admin().admitInvited({ invitation: invitation.key, signature, peer, name: "robot" });
+  expect([membership.isMember(peer), membership.nameOf(peer)]).toEqual([true, "robot"]);
+});
+
 const node = { ...request, cluster: "shop", nodeOf: "shop" };
 const orphanedNode = { ...node, state: "orphan" } as const;
 const notItsOwn = [
@@ -378,6 +390,38 @@ testVariants("a cluster's token replaces an ejected node", admitsAnother, { ...u
   ["keepsToken", false, false],
 ]);
 
+testVariants(
+  "a host that returns with another token through another admin frees its place in the first token",
+  (later: Pick<HostStatement, "sequence" | "invitation">) => {
+    const open = [invitationOf(1), invitationOf(2)];
+    const { membership } = meshWith(
+      ["self", listing(open)],
+      ["self", about({ invitation: invitationOf(1).key })],
+      ["second", about(later)],
+    );
+    return membership.invitations().map(({ used }) => used);
+  },
+  { sequence: 2, invitation: invitationOf(2).key },
+  [0, 1],
+  [
+    // Each side of a partition has admitted the host with another token.
+    ["sequence", 0, [1, 1]],
+    ["invitation", undefined, [1, 0]],
+  ],
+);
+
+test.each([
+  [clusterKeysMax - 1, true],
+  [clusterKeysMax, false],
+])("a token for ephemeral hosts that has admitted %i keys admits another: %s", (count, admits) => {
+  const open = invitationOf(1, { terms: { ...noTerms, ephemeralSeconds: 60 } });
+  const { membership } = meshWith(["self", listing([open])]);
+  const value = about({ invitation: open.key, left: true });
+  const uses = Array.from({ length: count }, (_, at) => ({ author: keys.self.key, value, version: at }));
+  membership.update(uses as MemberRecord[]);
+  expect(membership.invitation(open.key) !== undefined).toBe(admits);
+});
+
 test("the issuer removes a used token from its list, and no other token", () => {
   const [single, kept] = [invitationOf(1, { uses: 1 }), invitationOf(2)];
   const { admin, membership } = meshWith(["self", listing([single, kept])]);
@@ -416,6 +460,14 @@ testVariants(
     ["cluster", undefined, "self"],
   ],
 );
+
+test("while the issuer of a cluster's token is off, another admin admits its nodes, and ejects none", () => {
+  const open = invitationOf(1, { terms: inCluster("shop") });
+  const { membership } = meshWith(["self", listing([open])]);
+  const adminFor = (ejects: boolean) => adminForCluster(membership, open.key, ejects, [keys.second.key]);
+  expect(adminFor(false)).toBe(keys.second.key);
+  expect(adminFor(true)).toMatchObject({ code: "ADMIN_UNREACHABLE" });
+});
 
 const naming = { wanted: "shop", invited: "shop", expires: seconds + 1, adminIsNodeOf: "shop" as string | undefined };
 
@@ -582,6 +634,42 @@ test.each([
   const { membership } = meshWith([first, statements.ejection], [second, statements.ejection]);
   expect(membership.ejectionOf(peer)?.author).toBe(keys[first].key);
 });
+
+test("a host has left only by its departure, which starts the quarantine of its addresses like an ejection", () => {
+  const views = [statements.admission, statements.ejection, statements.departure].map((statement) => {
+    const { membership } = meshWith(["second", statement]);
+    return { hasLeft: membership.hasLeft(peer), endedBy: membership.ejectionOf(peer)?.author };
+  });
+  expect(views).toEqual([
+    { hasLeft: false, endedBy: undefined },
+    { hasLeft: false, endedBy: keys.second.key },
+    { hasLeft: true, endedBy: keys.second.key },
+  ]);
+});
+
+test.each([
+  [0, false],
+  [1, true],
+])("after a departure with the number 1, an admission with the number %i makes a member: %s", (sequence, isMember) => {
+  const { membership } = meshWith(["second", about({ left: true, sequence: 1 })], ["self", about({ sequence })]);
+  expect(membership.isMember(peer)).toBe(isMember);
+});
+
+test.each([
+  ["self", "second"],
+  ["second", "self"],
+] as const)(
+  "if %s signs before %s, the first admission since the latest return names the admitter",
+  (first, second) => {
+    const admitterAfter = (older: HostStatement, newer: HostStatement) =>
+      meshWith([first, older], [second, newer]).membership.admitterOf(peer);
+    const { admission, departure } = statements;
+    expect(admitterAfter(admission, admission)).toBe(keys[first].key);
+    expect(admitterAfter(admission, about({ sequence: 2 }))).toBe(keys[second].key);
+    expect(admitterAfter(statements.ejection, admission)).toBe(keys[second].key);
+    expect(admitterAfter(departure, admission)).toBe(keys[second].key);
+  },
+);
 
 const robots = { name: "robots", number: 7, subnet: parseCidr("10.36.0.0/20") as Cidr };
 const confinedTo = (...networks: GrantedNetwork[]): Terms => ({ ...noTerms, networks });
@@ -786,6 +874,17 @@ testVariants(
   0,
   [["ejected", false, "member 0"]],
 );
+
+test.each([
+  ["starts a full quarantine", 0, releaseSeconds],
+  ["still leaves the addresses to the admitting admin", deferredRelease, deferredRelease],
+])("a successor's copy of a departure that a dismissed admin signed %s", (_, before, after) => {
+  const terms = { ...noTerms, ephemeralSeconds: 60 };
+  const { membership } = meshWith(["second", about({ left: true, terms, releaseSeconds: before })]);
+  const context = { self: keys.self.key, dismissed: new Set([keys.second.key]), present: new Set<PeerKey>(), seconds };
+  const repeated = successionOf(membership, context).find((statement) => statement.peer === peer);
+  expect(repeated).toMatchObject({ left: true, releaseSeconds: after });
+});
 
 test.each([
   ["orphan", [peer]],

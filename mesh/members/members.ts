@@ -1,7 +1,7 @@
 /**
- * Membership as a state machine without I/O: it founds a mesh or joins one, admits hosts with an invitation, ejects hosts,
- * and keeps the records that all hosts share (statement.ts). Other machines ask it whether a peer is a member, and never how it
- * became one. Cost: O(records) when admins change, otherwise O(admins).
+ * Membership as a state machine without I/O: it founds a mesh or joins one, admits hosts with an invitation, ejects
+ * hosts, and keeps the records that all hosts share (statement.ts). Other state machines ask it whether a peer is a
+ * member, and never how the peer became a member. Cost: O(records) when admins change, otherwise O(admins).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -70,7 +70,7 @@ export function awaitsAdmission(durable: DurableState): boolean {
   return durable.get(invitationKey) !== undefined;
 }
 
-/** Whether the stored recovery key follows from a password. */
+/** Whether the stored recovery key was derived from a password. */
 export function hasPasswordKey(durable: DurableState): boolean {
   return String.fromCharCode(...(durable.get(passwordMeshKey) ?? none)) === storedRecoveryKey(durable);
 }
@@ -90,9 +90,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #next: NextKey | undefined;
   #previousKey: PeerKey | undefined;
   #otherKeySeenAt: Millis = -never;
-  /** Kept until this host is a member. It admits only this host's key, so the store never has the token's secret. */
+  /**
+   * The proof that this host has a token, kept until the host is a member. The proof is valid only for this host's key,
+   * so the token's secret never has to be stored.
+   */
   #invitation: ShownInvitation | undefined;
-  /** Only with a password, in a launch that began without other members. */
+  /** Resolves name collisions. It is set only in a mesh with a password, if this launch began without other members. */
   #nameClaim: NameClaim | undefined;
   readonly #absences = new Absences();
   readonly #admissionPause = new AdmissionPause();
@@ -123,7 +126,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   isMember(peer: PeerKey): boolean {
-    // The next key counts too: a thief of the old one may have ejected the hosts that have the new records.
+    // While the recovery key is being replaced, members under the new key count too. A thief of the old key may have
+    // ejected the hosts that have the new key's records, and this host must still connect to them.
     return (this.#mesh?.membership.isMember(peer) ?? false) || this.#next?.mesh.membership.isMember(peer) === true;
   }
 
@@ -148,49 +152,57 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return this.#mesh?.membership.wasMember(peer) ?? false;
   }
 
-  /** The signed name of a present or former member. This host has the name that it asks for until it is admitted. */
+  /**
+   * Returns the signed name of a current or former member. Until this host is admitted, it has the name it asks for.
+   */
   nameOf(peer: PeerKey): string {
     const name = this.#mesh?.membership.nameOf(peer) || this.#next?.mesh.membership.nameOf(peer);
     return name || (peer === this.#self ? this.#options.name : "");
   }
 
-  /** An ejected host keeps its terms. This host has only the networks within its own limit; `status` shows the signed ones. */
+  /**
+   * Returns the terms of a host's membership, which an ejected host keeps. For this host, the networks are reduced to
+   * those within its own limit; `status` shows the networks as they were signed.
+   */
   termsOf(peer: PeerKey): Terms {
     const isOfNext = this.#next?.mesh.membership.isMember(peer) === true && !this.#mesh?.membership.isMember(peer);
     const signed = (isOfNext ? this.#next?.mesh : this.#mesh)?.membership.standingOf(peer).terms ?? noTerms;
     return peer === this.#self ? this.#limit.appliedTo(signed) : signed;
   }
 
-  /** Undefined: the host is not a member, or not a node. */
+  /** Returns the Kubernetes cluster of which the host is a node. Undefined if it is not a member, or not a node. */
   clusterOf(peer: PeerKey): string | undefined {
     return this.isMember(peer) ? this.termsOf(peer).cluster : undefined;
   }
 
-  /** False if the host is not a member, or is confined to other networks. O(its networks). */
+  /** Returns false if the host is not a member, or is confined to other networks. Cost: O(the host's networks). */
   mayUseNetwork(peer: PeerKey, network: number): boolean {
     return this.isMember(peer) && grantsNetwork(this.termsOf(peer).networks, network);
   }
 
-  /** O(hosts). */
+  /** Returns all current members with their names. Cost: O(hosts). */
   members(): readonly NamedPeer[] {
     const membership = this.#mesh?.membership;
     const peers = [...(membership?.hosts() ?? [])].filter((peer) => this.isMember(peer));
     return peers.map((peer) => ({ peer, name: membership?.nameOf(peer) ?? "" }));
   }
 
-  /** Hosts that were ejected, or whose admission does not count any more. */
+  /** Returns the hosts that were ejected or have left, or whose admission no longer counts. */
   formerMembers(): readonly PeerKey[] {
     return [...(this.#mesh?.membership.hosts() ?? [])].filter((peer) => !this.isMember(peer));
   }
 
-  /** For handshakes, at most two: hosts still connect while the user replaces the recovery key on one after the other. */
+  /**
+   * Returns the secrets that this host proves in handshakes. There are up to two, so that hosts still connect while the
+   * user replaces the recovery key on one host after the other.
+   */
   secrets(): readonly Uint8Array[] {
     if (!this.#mesh) return [];
     const keys = [this.#mesh.recoveryKey, this.#next?.mesh.recoveryKey ?? this.#previousKey];
     return keys.flatMap((key) => (key ? [handshakeSecretOf(this.#deps.crypto, key)] : []));
   }
 
-  /** For the hello of each handshake. */
+  /** Returns the encoded credentials that this host presents in the hello of each handshake. */
   credentials(): Uint8Array {
     if (!this.#mesh) return none;
     const { proof } = this.#mesh.membership.standingOf(this.#self);
@@ -199,7 +211,10 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return encodeCredentials({ records: encodeRecords(proof), invitation, notice });
   }
 
-  /** Whether this host is an ephemeral member that can return by itself. The nodes of a cluster are removed by their controller. */
+  /**
+   * Whether this host leaves the mesh at power-off, which it does if it is an ephemeral member that can return by
+   * itself. A node of a Kubernetes cluster does not, because the cluster's controller removes it.
+   */
   leavesAtPowerOff(): boolean {
     const { ephemeralSeconds, cluster } = this.termsOf(this.#self);
     const isEphemeral = ephemeralSeconds !== undefined && cluster === undefined;
@@ -211,11 +226,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (this.isMember(peer)) return undefined;
     if (!this.#mesh || this.#next) return "admission-pending";
     const code = whyRefuse(this.#mesh, this.#self, peer, credentials, this.#secondsOn);
-    // A record of the replaced key, such as the admission by a former password, never enters ours.
+    // A record signed by the replaced recovery key, such as an admission by a former password, is never merged,
+    // so the peer would wait in vain.
     const authors = decodeRecords(decodeCredentials(credentials).records)?.map(authorOf);
     if (code === "admission-pending" && authors?.length === 1 && authors[0] === this.#previousKey)
       return "not-a-member";
-    // A member that reaches no admin misses new invitations.
+    // A member that reaches no admin may lack new invitations, so it must not call an unknown invitation invalid.
     const isCutOff = !this.isAdmin(this.#self) && this.#mesh.membership.presentAdmins(this.#present).length === 0;
     const mayLackRecords = isCutOff || this.#deps.isWaitingAdmin?.(this.#self) === true;
     return code === "invitation-invalid" && mayLackRecords ? "admission-pending" : code;
@@ -230,7 +246,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return this.#mesh ? refusalProof(this.#mesh, peer, credentials) : none;
   }
 
-  /** Whether this host, an admin, takes the addresses of an ejected host now. */
+  /** Whether this host, as an admin, may now reclaim the addresses of the ejected host. */
   mayTakeOver(peer: PeerKey): boolean {
     return this.#mesh !== undefined && this.#gracePeriods.isOver(this.#mesh.membership, peer);
   }
@@ -323,12 +339,13 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#wasMember = this.#mesh?.membership.isMember(this.#self) ?? false;
     if (this.#mesh) this.#persist(this.#gracePeriods.update(this.#mesh.membership));
     this.#persist(this.#departure.start(this.#deps.durable));
-    // The router may have ended after it stored its admission, and before it stored the limit.
+    // The router may have ended after it stored its admission, and before it stored its own limit on networks.
     if (this.#wasMember) this.#finishJoining();
     const { found, join, password } = this.#options;
     if (password) this.#admitSelf(password);
     if (!this.#mesh && found) this.#create(found.key, (admin) => admin.found(found));
-    // Also with a stored mesh: an earlier invitation may have expired before an admin answered.
+    // A token is also used if a mesh is stored already: an earlier invitation may have expired before an admin
+    // answered.
     if (!join) return;
     if (this.#mesh && this.#mesh.recoveryKey !== join.recoveryKey) this.#forgetMesh();
     if (this.#mesh && this.#mesh.membership.standingOf(this.#self).state !== "unknown") return;
@@ -355,7 +372,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   #reconcileName(): void {
-    const [mesh, password] = [this.#mesh, this.#passwordKey];
+    const mesh = this.#mesh;
+    const password = this.#passwordKey;
     const admission = mesh?.membership.passwordAdmissionOf(this.#self)?.value;
     if (!mesh || !password || !admission) this.#nameClaim = undefined;
     else {
@@ -365,7 +383,10 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     }
   }
 
-  /** The host got another token or password before it was a part of the first mesh. The caller has checked that. */
+  /**
+   * Deletes the stored mesh, because this host was given the token or password of another mesh.
+   * The launch has already checked that the host never became a part of the stored mesh.
+   */
   #forgetMesh(): void {
     this.#mesh = undefined;
     this.#setInvitation(undefined);
@@ -374,7 +395,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#persist(this.#deps.durable.keys(`${membersKindName}/`).map((key) => ({ key, value: undefined })));
   }
 
-  /** Undefined without a password, and after the user replaced its key with a recovery phrase. */
+  /** The recovery key derived from the password. Undefined without a password, or after a phrase replaced that key. */
   get #passwordKey(): Identity | undefined {
     const { password } = this.#options;
     return password?.key === this.#mesh?.recoveryKey ? password : undefined;
@@ -391,7 +412,10 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#outputs.push({ kind: "persist", writes: [{ key: invitationKey, value }] });
   }
 
-  /** Call it when this host is a member. The networks of its first admission become its limit, which a later token does not raise. */
+  /**
+   * Finishes the join once this host is a member. The networks of the host's first admission become the most that the
+   * host will use (network-limit.ts). A later token does not raise that limit.
+   */
   #finishJoining(): void {
     if (!this.#invitation) return;
     const { networks, ephemeralSeconds } = this.termsOf(this.#self);
@@ -402,7 +426,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#setInvitation(undefined);
   }
 
-  /** Undefined: the reply follows when this host has left. */
+  /** Starts to leave the mesh. Returns a refusal, or undefined if the reply follows once this host has left. */
   #depart(request: number, { membership }: MemberRecords): MembersReply | undefined {
     if (!this.leavesAtPowerOff()) return refused("NOT_A_MEMBER", "this host is not an ephemeral member");
     if (this.#reachableAdmins().length === 0) return refused("ADMIN_UNREACHABLE", "no admin is reachable");
@@ -410,7 +434,10 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return undefined;
   }
 
-  /** A member sends its notice to an admin. A host that has left shows it in handshakes instead. */
+  /**
+   * Sends this host's pending notice of leaving or returning to an admin, as long as this host is a member.
+   * A host that has left presents the notice in its handshakes instead.
+   */
   #advanceDeparture(mesh: MemberRecords): void {
     const { membership } = mesh;
     this.#persist(this.#departure.review(membership));
@@ -430,14 +457,14 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return notice && signNotice(this.#deps.crypto, this.#options.identity, recoveryKey, notice);
   }
 
-  /** Sorted by key. They include this host if it is an admin, and no prepared admin that waits. */
+  /** Returns the reachable admins, including this host, sorted by key. Prepared admins that still wait are left out. */
   #reachableAdmins(): readonly PeerKey[] {
     const isReachable = (peer: PeerKey) => this.#present.has(peer) && (this.#deps.isLive?.(peer) ?? true);
     const acting = this.admins().filter((peer) => !this.#deps.isWaitingAdmin?.(peer));
     return acting.filter((peer) => peer === this.#self || isReachable(peer));
   }
 
-  /** `networks` undefined: all, which ends the limit. */
+  /** Adds `networks` to this host's own limit on its networks. Undefined stands for all networks and ends the limit. */
   #raiseLimit(networks: Terms["networks"]): MembersReply {
     if (this.#limit.networks === undefined) return done;
     const raised = this.#limit.raisedBy(networks);
@@ -479,7 +506,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     else if (!request.notice?.leaves) this.#adminOf(mesh).admitInvited(request);
   }
 
-  /** The admin does not answer: its record shows the result. */
+  /** Asks an admin to admit or eject a cluster's node. The admin sends no reply: its signed record shows the result. */
   #vouch(mesh: MemberRecords, { secret, peer, name, ejects }: Vouch): MembersReply {
     const { crypto } = this.#deps;
     const signature = signInvitation(crypto, { recoveryKey: mesh.recoveryKey, secret }, peer, ejects);
@@ -491,12 +518,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       return done;
     }
     if (peer !== this.#self || ejects) return refused("NOT_A_MEMBER", "only a member can vouch for another host");
-    // As with a token at the launch, the next handshake shows it.
+    // This host vouches for itself. Its next handshake presents the invitation, as with a token given at launch.
     if (this.#invitation?.invitation !== shown.invitation) this.#setInvitation(shown);
     return done;
   }
 
-  /** Undefined: the reply follows later. */
+  /** Carries out a request and returns the reply, or undefined if the reply follows later. */
   #answer(request: number, body: MembersRequest): MembersReply | undefined {
     const mesh = this.#mesh;
     assert(mesh, "a launch founds a mesh, or joins one");
@@ -508,7 +535,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (body.kind === "depart") return this.#depart(request, mesh);
     if (body.kind === "accept-key") return this.#acceptKey(request, body.recoveryKey);
     if (body.kind === "accept-networks") return this.#raiseLimit(body.networks);
-    // An admin writes policies and approvals for all networks. So a root that makes its host an admin agrees to all of them.
+    // An admin writes policies and approvals for all networks. So a user who makes this host an admin accepts all
+    // networks, and the host's own limit ends.
     if (body.kind === "replace-key") {
       this.#create(body.recoveryKey.key, (admin) => admin.replaceRecoveryKey(body.recoveryKey, mesh.membership));
       return this.#raiseLimit(undefined);
@@ -565,7 +593,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #adminOf(mesh: MemberRecords, write?: AdminContext["write"]): Admin {
     const { identity, name } = this.#options;
     const publish: AdminContext["write"] = (signer, statements) => {
-      // A record could replace one that an earlier machine signed with this key. Hosts that want to join ask again.
+      // A prepared admin that still waits signs nothing: its record could replace a record that an earlier machine
+      // signed with the same key. Hosts that want to join ask again.
       if (!this.#deps.isWaitingAdmin?.(this.#self)) this.#publish(mesh.write(this.#unixMs, signer, statements));
     };
     return new Admin({
@@ -586,7 +615,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return Math.floor(this.#unixMs / 1_000);
   }
 
-  /** The time on another host's clock if it is a neighbour, or else on ours. */
+  /** Returns the Unix time in seconds by the host's clock if the host is a neighbour, or else by our clock. */
   readonly #secondsOn = (host: PeerKey): number =>
     Math.floor((this.#unixMs + (this.#deps.clockAheadMs?.(host) ?? 0)) / 1_000);
 

@@ -1,9 +1,10 @@
 /**
- * The members of a mesh: a pure function of its records, so hosts with the same records agree. There are no
- * clocks, votes or orders in it.
+ * The members of a mesh, computed as a pure function of its records, so hosts with the same records agree.
+ * The result depends on no clock, no vote and no order of arrival.
  *
- * A host is a member if it is an admin, or if an admin or the recovery key admitted it and no admin ejects it. The recovery key alone
- * appoints and dismisses admins. Statements of a dismissed admin are ignored. An ephemeral host that has left is unknown again.
+ * A host is a member if it is an admin, or if an admin or the recovery key admitted it and no admin ejects it. The
+ * recovery key alone appoints and dismisses admins. Statements of a dismissed admin are ignored. An ephemeral host that
+ * has left is unknown again.
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
@@ -28,15 +29,18 @@ type AdminRecord = SignedRecord<AdminStatement>;
 /** Whether a host may take part, and which admin decided that. */
 export interface Standing {
   readonly state: "admin" | "member" | "ejected" | "unknown";
-  /** The records that prove the state to another host. An unknown host has some only if it has left. */
+  /** The records that prove the state to another host. In the state `unknown` there are some only if the host left. */
   readonly proof: readonly MemberRecord[];
-  /** An admin has none but its cluster. */
+  /** The terms of the host's membership. Of these, only `cluster` applies to an admin. */
   readonly terms: Terms;
 }
 
 export interface OpenInvitation extends Invitation {
   readonly issuer: PeerKey;
-  /** The hosts that joined with it, except those that have left or that an ejection replaced. It can exceed `uses` after a partition. */
+  /**
+   * The number of hosts that joined with the invitation. Hosts that have left do not count, nor do those that were
+   * ejected with `keepsToken`. It can exceed `uses` after a partition.
+   */
   readonly used: number;
 }
 
@@ -44,15 +48,15 @@ const unknown: Standing = { state: "unknown", proof: [], terms: noTerms };
 
 export class Membership {
   readonly #recoveryKey: PeerKey;
-  /** By the key of the admin, or of the dismissed one. */
+  /** The appointment or dismissal of each current or former admin, by the admin's key. */
   readonly #appointments = new Map<PeerKey, AdminRecord>();
-  /** By the key of the host: a statement of each author. */
+  /** The statements about each host, by the host's key. There is at most one from each author. */
   readonly #statements = new Map<PeerKey, readonly HostRecord[]>();
-  /** By author. */
+  /** Each admin's list of open and cancelled invitations, by the admin's key. */
   readonly #invitations = new Map<PeerKey, InvitationsStatement>();
-  /** By invitation: the statements that name it. */
+  /** The statements about hosts that joined with each invitation, by the invitation's key. */
   readonly #uses = new Map<PeerKey, Set<HostRecord>>();
-  /** Caches. */
+  /** This field and the next three are caches, which `#index` invalidates. */
   readonly #standings = new Map<PeerKey, Standing>();
   #admins: readonly AdminRecord[] | undefined;
   #dismissals: ReadonlyMap<PeerKey, string> | undefined;
@@ -62,7 +66,7 @@ export class Membership {
     this.#recoveryKey = recoveryKey;
   }
 
-  /** Follows the record set. */
+  /** Applies a change of the record set to the indexes. */
   update(added: Iterable<MemberRecord>, removed: Iterable<MemberRecord> = []): void {
     for (const record of removed) this.#index(record, false);
     for (const record of added) this.#index(record, true);
@@ -78,7 +82,7 @@ export class Membership {
       this.#dismissals = undefined;
       this.#standings.clear();
     } else {
-      const statements = (this.#statements.get(value.peer) ?? []).filter((other) => other.author !== author);
+      const statements = (this.#statements.get(value.peer) ?? []).filter((statement) => statement.author !== author);
       if (isAdded) statements.push(record as HostRecord);
       put(this.#statements, value.peer, statements.length > 0 && statements);
       this.#standings.delete(value.peer);
@@ -94,7 +98,7 @@ export class Membership {
     return this.#appointments.get(peer)?.value.dismissed === false;
   }
 
-  /** Once true, it stays true. */
+  /** Whether the host is an admin or a dismissed admin. Once true, it stays true. */
   wasAdmin(peer: PeerKey): boolean {
     return this.#appointments.has(peer);
   }
@@ -104,7 +108,7 @@ export class Membership {
     return state === "admin" || state === "member";
   }
 
-  /** Whether an admin ever spoke about the host. Once true, it stays true. */
+  /** Whether any record about the host exists. Once true, it stays true. */
   wasMember(peer: PeerKey): boolean {
     return this.wasAdmin(peer) || this.#statements.has(peer);
   }
@@ -115,7 +119,11 @@ export class Membership {
     return getOrCreate(this.#standings, peer, () => this.#findStanding(peer));
   }
 
-  /** An ejection wins, then the host's latest notice. The oldest admission names the admin that admitted the host first. */
+  /**
+   * Finds the statement that decides the host's state. An ejection wins, then the statement that answers the host's
+   * latest notice of leaving or returning. Among admissions the oldest wins, so that the proof names the admin that
+   * admitted the host first.
+   */
   #findStanding(peer: PeerKey): Standing {
     const appointment = this.#appointments.get(peer);
     const statements = this.statementsAbout(peer);
@@ -134,7 +142,9 @@ export class Membership {
       return admission ? { state: "member", proof: [admission], terms: noTerms } : unknown;
     }
     const { ejected, left } = first.statement.value;
-    return { state: ejected ? "ejected" : left ? "unknown" : "member", proof: [first.admin, first.statement], terms };
+    const proof = [first.admin, first.statement];
+    if (ejected) return { state: "ejected", proof, terms };
+    return { state: left ? "unknown" : "member", proof, terms };
   }
 
   /** Whether the host has left by its own notice, and has not returned. */
@@ -143,12 +153,18 @@ export class Membership {
     return state === "unknown" && proof.length > 0;
   }
 
-  /** The number of the host's latest notice that an admin has honoured; 0: none. */
+  /**
+   * Returns the sequence number of the host's latest notice of leaving or returning (notice.ts) that an admin has acted
+   * on, or 0 if there is none.
+   */
   sequenceOf(peer: PeerKey): number {
     return Math.max(0, ...this.statementsAbout(peer).map(({ statement }) => statement.value.sequence));
   }
 
-  /** The admin that admitted the host at its latest return, or else at first. Undefined: no admin's admission is left. */
+  /**
+   * Returns the admin that admitted the host at its latest return, or else the admin that admitted it first.
+   * Undefined if no current admin's statement about the host is an admission.
+   */
   admitterOf(peer: PeerKey): PeerKey | undefined {
     return this.statementsAbout(peer)
       .flatMap(({ statement }) => (statement.value.ejected || statement.value.left ? [] : statement))
@@ -156,8 +172,8 @@ export class Membership {
   }
 
   /**
-   * The invitation and terms that the next statement about a host must repeat. If no admin has signed one, those of
-   * dismissed admins count here: a host that lost its admission must not return with more rights.
+   * Returns the invitation and terms that the next statement about a host must repeat. If no current admin has signed
+   * any terms, those of dismissed admins count: a host that lost its admission must not return with more rights.
    */
   originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms" | "revision" | "sequence"> {
     const all = this.#statementsWithTerms(peer);
@@ -172,29 +188,32 @@ export class Membership {
     };
   }
 
-  /** False if no record shows on which terms the host was a member: the key is new, or its admission has not arrived here. */
+  /**
+   * False if no record shows on which terms the host was a member: the key is new, or its admission has not arrived
+   * here.
+   */
   knowsTermsOf(peer: PeerKey): boolean {
     return this.wasAdmin(peer) || this.#statementsWithTerms(peer).length > 0;
   }
 
-  /** Includes the statements of dismissed admins. */
+  /** Returns the statements about the host that carry its terms, including those of dismissed admins. */
   #statementsWithTerms(peer: PeerKey): readonly HostRecord[] {
     return (this.#statements.get(peer) ?? []).filter(({ value }) => !value.termsUnknown);
   }
 
-  /** The signed name; empty: unknown. */
+  /** Returns the host's signed name, or an empty string if it is unknown. */
   nameOf(peer: PeerKey): string {
     return this.namingOf(peer).name;
   }
 
   /**
-   * The newest name, which the next statement about a host must repeat. Names that only dismissed admins signed count if there
-   * is no other one.
+   * Returns the host's newest name, which the next statement about the host must repeat. A name that only dismissed
+   * admins signed counts only if there is no other name.
    */
   namingOf(peer: PeerKey): Pick<HostStatement, "name" | "renames"> {
     const appointment = this.#appointments.get(peer);
     const records = [...(this.#statements.get(peer) ?? []), ...(appointment ? [appointment] : [])];
-    const counts = ({ author }: MemberRecord) => Number(this.isAdmin(author) || !this.wasAdmin(author));
+    const counts = ({ author }: MemberRecord) => (this.isAdmin(author) || !this.wasAdmin(author) ? 1 : 0);
     const renamesIn = ({ value }: MemberRecord) => (value.kind === "host" ? value.renames : 0);
     const [newest] = records.toSorted(
       (a, b) =>
@@ -204,17 +223,17 @@ export class Membership {
   }
 
   /**
-   * `wanted`, or a similar name if another member has it. Nodes of `cluster` do not count: a Node's new key needs the name
-   * while its former key is still a member. O(hosts).
+   * Returns `wanted`, or a similar name if another member has that name. Nodes of `cluster` do not count, because a
+   * Kubernetes node that gets a new key needs its name while its former key is still a member. Cost: O(hosts).
    */
   freeNameFor(peer: PeerKey, wanted: string, cluster?: string): string {
-    const counts = (other: PeerKey) => cluster === undefined || this.standingOf(other).terms.cluster !== cluster;
-    const others = [...this.hosts()].filter((other) => other !== peer && this.isMember(other) && counts(other));
-    const taken = new Set(others.map((other) => this.nameOf(other).toLowerCase()));
+    const counts = (host: PeerKey) => cluster === undefined || this.standingOf(host).terms.cluster !== cluster;
+    const others = [...this.hosts()].filter((host) => host !== peer && this.isMember(host) && counts(host));
+    const taken = new Set(others.map((host) => this.nameOf(host).toLowerCase()));
     return freeName(wanted, (name) => taken.has(name));
   }
 
-  /** The statements of current admins, each with the admin's appointment. */
+  /** Returns the statements of current admins about the host, each with its author's appointment. */
   statementsAbout(peer: PeerKey): readonly { readonly admin: AdminRecord; readonly statement: HostRecord }[] {
     return this.admins().flatMap((admin) => {
       const statement = this.#statementOf(admin.value, peer);
@@ -222,7 +241,7 @@ export class Membership {
     });
   }
 
-  /** The admission that the host signed itself, with the key of the password. */
+  /** Returns the admission that the host signed itself, with the recovery key that is derived from the password. */
   passwordAdmissionOf(peer: PeerKey): HostRecord | undefined {
     return this.#statements.get(peer)?.find(({ author }) => author === this.#recoveryKey);
   }
@@ -248,7 +267,10 @@ export class Membership {
     );
   }
 
-  /** The ejection or the departure with the shortest grace period. Undefined: the host is not ejected, and has not left. */
+  /**
+   * Returns the record of the host's ejection or departure; of several, the one with the shortest quarantine of its
+   * addresses. Undefined if the host is not ejected and has not left.
+   */
   ejectionOf(peer: PeerKey): HostRecord | undefined {
     const { state, proof } = this.standingOf(peer);
     return state === "ejected" || state === "unknown" ? (proof.at(-1) as HostRecord) : undefined;
@@ -259,7 +281,10 @@ export class Membership {
     return new Set([...this.#appointments.keys(), ...this.#statements.keys()]);
   }
 
-  /** Invitations that are not cancelled and may admit a host, now or after an ejection. The caller checks their expiry. */
+  /**
+   * Returns the invitations that are not cancelled, including those that are used up until an ejection frees a use. The
+   * caller checks their expiry.
+   */
   invitations(): readonly OpenInvitation[] {
     this.#open ??= this.#findInvitations();
     return this.#open;
@@ -267,12 +292,16 @@ export class Membership {
 
   #findInvitations(): readonly OpenInvitation[] {
     const issuers = this.admins().map(({ value }) => value.peer);
-    // Cancellations of dismissed admins count: a successor that missed one must not make a leaked token valid again.
+    // Cancellations that dismissed admins signed still count. Otherwise a leaked token would become valid again if the
+    // admin's successor had missed its cancellation.
     const cancelled = new Set(this.#cancelledBy(this.#invitations.keys()).map(({ key }) => key));
     return issuers.flatMap((issuer) =>
       (this.invitationsOf(issuer)?.open ?? [])
-        // An admin with a restored disk may list a used one as open.
-        .filter((one) => !cancelled.has(one.key) && !(endsWithUse(one) && this.#uses.has(one.key)))
+        // An admin with a restored disk may list a single-use invitation as open although it was used.
+        .filter(
+          (invitation) =>
+            !cancelled.has(invitation.key) && !(endsWithUse(invitation) && this.#uses.has(invitation.key)),
+        )
         .map((invitation) => ({ issuer, ...invitation, used: this.#used(invitation.key) })),
     );
   }
@@ -280,7 +309,7 @@ export class Membership {
   #used(invitation: PeerKey): number {
     const holdsPlace = ({ peer, sequence }: HostStatement) => {
       if (this.standingOf(peer).state === "unknown" || this.ejectionOf(peer)?.value.keepsToken) return false;
-      // The host may have returned with another token.
+      // An older statement does not count if the host has since returned with another invitation.
       return sequence >= this.sequenceOf(peer) || this.originOf(peer).invitation === invitation;
     };
     const statements = Array.from(this.#uses.get(invitation) ?? [], ({ value }) => value);
@@ -289,17 +318,19 @@ export class Membership {
 
   /** Returns the invitation unless it is unknown, used up or cancelled. The caller checks its expiry. */
   invitation(key: PeerKey): OpenInvitation | undefined {
-    const open = this.invitations().find((one) => one.key === key && one.used < one.uses);
+    const open = this.invitations().find((listed) => listed.key === key && listed.used < listed.uses);
     const reusesPlaces = open?.terms.cluster !== undefined || open?.terms.ephemeralSeconds !== undefined;
     return reusesPlaces && (this.#uses.get(key)?.size ?? 0) >= clusterKeysMax ? undefined : open;
   }
 
-  /** Whether an admin lists the invitation as open, although another one may have cancelled it. */
+  /** Whether any admin lists the invitation as open, even if another admin has cancelled it. */
   isListed(key: PeerKey): boolean {
-    return this.admins().some(({ value }) => this.invitationsOf(value.peer)?.open.some((one) => one.key === key));
+    return this.admins().some(({ value }) =>
+      this.invitationsOf(value.peer)?.open.some((invitation) => invitation.key === key),
+    );
   }
 
-  /** The invitations of other admins that these admins cancelled. */
+  /** Returns the invitations that other admins list as open and that one of `admins` has cancelled. */
   cancelledOfOthers(admins: ReadonlySet<PeerKey>): readonly Invitation[] {
     const cancelled = new Set(this.#cancelledBy(admins).map(({ key }) => key));
     return this.admins()
@@ -315,13 +346,13 @@ export class Membership {
     return this.#invitations.get(admin);
   }
 
-  /** The lowest key first. */
+  /** Returns the admins that are among the `present` peers, sorted by key. */
   presentAdmins(present: ReadonlySet<PeerKey>): readonly PeerKey[] {
     const admins = this.admins().map(({ value }) => value.peer);
     return admins.filter((peer) => present.has(peer));
   }
 
-  /** Includes the records of dismissed admins. */
+  /** Returns the records of all current and dismissed admins, sorted by key. */
   appointments(): readonly AdminRecord[] {
     // Sorted, so that all hosts name the same admin whatever the order of arrival.
     return [...this.#appointments.values()].toSorted((a, b) => (a.value.peer < b.value.peer ? -1 : 1));
@@ -336,13 +367,16 @@ function revisionOf(statements: readonly HostStatement[]): number {
   return Math.max(0, ...statements.map(({ revision }) => revision));
 }
 
-/** A change replaces the terms that its author knew. Of two changes that did not know each other, the stricter one holds. */
+/**
+ * Returns the terms with the highest revision: a change replaces the terms that its author knew.
+ * Concurrent changes have the same revision, and the stricter terms then apply.
+ */
 function newestTerms(statements: readonly HostStatement[]): Terms {
   const newest = revisionOf(statements);
   return strictestOf(statements.flatMap(({ revision, terms }) => (revision === newest ? terms : [])));
 }
 
-/** False deletes the entry. */
+/** Sets a map entry, or deletes it if `value` is false. */
 function put<T>(map: Map<PeerKey, T>, key: PeerKey, value: T | false): void {
   if (value === false) map.delete(key);
   else map.set(key, value);

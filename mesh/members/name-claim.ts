@@ -1,6 +1,7 @@
 /**
- * The name of a host that has just admitted itself with a password. It signed the name before it knew the members, so it takes
- * another one if a member has the same. A minute after it met the first member its name stays.
+ * Finds a unique name for a host that has just admitted itself with a password. The host signed its name before it knew
+ * the members, so it takes another name if a member has the same. The name is final a minute after the host met its
+ * first member.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -8,7 +9,10 @@ import { freeName } from "./host-name.ts";
 import type { Membership } from "./membership.ts";
 
 const yieldsForMs: Millis = 60_000;
-/** The host that was admitted first waits this long for the others to yield. They may not, if its clock is behind. */
+/**
+ * Of hosts with the same name, the first that was admitted waits this long for the others to rename themselves, and
+ * then renames itself. The others may never do so, if this host only seems to be first because its clock is behind.
+ */
 const patienceMs: Millis = 5_000;
 
 export class NameClaim {
@@ -26,7 +30,10 @@ export class NameClaim {
     return this.#yieldsAt;
   }
 
-  /** The name that this host must sign now; undefined: it keeps its name. Call it when members changed, and at `wakeAt`. O(hosts). */
+  /**
+   * Returns the new name that this host must sign now, or undefined if it keeps its name.
+   * Call it when members changed, and at `wakeAt`. Cost: O(hosts).
+   */
   reconcile(now: Millis, membership: Membership): string | undefined {
     const members = now < this.#endsAt ? [...membership.hosts()].filter((peer) => membership.isMember(peer)) : [];
     if (members.length > 1) this.#endsAt = Math.min(this.#endsAt, now + yieldsForMs);
@@ -39,7 +46,8 @@ export class NameClaim {
     this.#yieldsAt = rank === 0 ? Math.min(this.#yieldsAt, now + patienceMs) : never;
     if (rank === -1 || (rank === 0 && now < this.#yieldsAt)) return undefined;
     this.#yieldsAt = never;
-    // Each rival skips the names that those before it take, so that many hosts agree in one round.
+    // Skip the names that the hosts ranked before this one will take, so that many hosts with the same name all get
+    // different names in one round.
     const taken = new Set(members.map(nameOf));
     const next = () => freeName(this.#wanted, (name) => taken.has(name));
     for (let skipped = 1; skipped < rank; skipped++) taken.add(next().toLowerCase());

@@ -1,6 +1,7 @@
 /**
- * The upper limit that this host sets to its own networks (decision 0160). It begins as the networks of the host's first admission, and
- * only the host's root raises it. Admins grant and withdraw networks within it.
+ * This host's own limit on the networks that it uses (mesh/members/README.md#limits-set-by-root). The limit begins as
+ * the networks of the host's first admission, and only the host's root user raises it. Admins grant and withdraw
+ * networks within the limit.
  */
 import * as v from "valibot";
 import { decodeSafely } from "../../base/bytes.ts";
@@ -14,7 +15,10 @@ const storeKey = "members/network-limit";
 
 export class NetworkLimit {
   #networks: Terms["networks"];
-  /** By the signed terms. Readers remember their verdicts by the list of networks, so it must stay the same object. */
+  /**
+   * Caches the result of `appliedTo` for each signed terms object. Callers use the list of networks as a cache key,
+   * compared by reference, so the same terms must give the same list object.
+   */
   #applied = new WeakMap<Terms, Terms>();
 
   constructor(durable: DurableState) {
@@ -22,7 +26,7 @@ export class NetworkLimit {
     this.#networks = stored && networksIn(stored);
   }
 
-  /** Undefined: the host uses all networks that admins grant. */
+  /** The networks within the limit. Undefined if there is no limit, and the host uses all that admins grant. */
   get networks(): Terms["networks"] {
     return this.#networks;
   }
@@ -35,7 +39,7 @@ export class NetworkLimit {
     return getOrCreate(this.#applied, signed, () => strictestOf([{ ...noTerms, networks: limit }, signed]));
   }
 
-  /** Returns the limit with these networks too. They replace those of the same name. Undefined stands for all networks. */
+  /** Returns the limit extended by `more`, which replace networks of the same name. Undefined means all networks. */
   raisedBy(more: Terms["networks"]): Terms["networks"] {
     if (this.#networks === undefined || more === undefined) return undefined;
     const kept = this.#networks.filter(({ name }) => !more.some((network) => network.name === name));
@@ -51,7 +55,7 @@ export class NetworkLimit {
   }
 }
 
-/** A limit that cannot be read allows no network. */
+/** Decodes the stored limit. A limit that cannot be read allows no network. */
 function networksIn(stored: Uint8Array): readonly GrantedNetwork[] {
   const decoded = decodeSafely(stored, (bytes) => wire.Terms.decode(bytes));
   const read = decoded.ok ? v.safeParse(termsField, decoded.value) : undefined;

@@ -1,6 +1,6 @@
 /**
- * A notice is an ephemeral host's own request to leave the mesh, or to return. The host numbers and signs its notices. An admin's
- * record repeats the number, and admins honour only higher ones, so a replayed notice does nothing.
+ * A notice is an ephemeral host's own request to leave the mesh, or to return. The host numbers and signs its notices.
+ * An admin's record repeats the number, and admins honour only higher ones, so a replayed notice does nothing.
  */
 import { concatBytes, utf8Encode } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
@@ -8,9 +8,9 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 
 export interface Notice {
-  /** From 1 to 2^32 - 1. */
+  /** The notice's sequence number, from 1 to 2^32 - 1. */
   readonly sequence: number;
-  /** False: the host returns. */
+  /** True if the host asks to leave, and false if it asks to return. */
   readonly leaves: boolean;
   readonly signature: Uint8Array;
 }

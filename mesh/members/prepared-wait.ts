@@ -1,16 +1,19 @@
 /**
- * The wait of a prepared admin whose disk is empty (docs/design/protocol-members.md#prepared-admins).
+ * The wait of a prepared admin, one whose key and appointment come from `weave prepare`, when it starts with an empty
+ * disk (docs/design/protocol-members.md#prepared-admins).
  *
- * An earlier machine may have had the same key. Its records are then only on other hosts, and a new record would replace them. So the
- * admin signs no membership records and assigns no addresses until one of these holds:
+ * An earlier machine may have had the same key. Its records are then only on other hosts, and a new record would
+ * replace them. So the admin signs no membership records and assigns no addresses until one of these holds:
  *
- * - The mesh has run, and every member has sent its records. At least one of them took part, so it is no other new admin.
- * - Nothing shows that the mesh has run, the data is less than a day old, and another new machine has arrived.
+ * - The mesh has run before, and every member has sent its records. At least one of these members took part in the
+ *   running mesh, and so is not just another newly prepared admin.
+ * - Nothing shows that the mesh has run, the preparation is less than a day old, and another new machine has arrived.
  * - The user ends the wait with `weave found`.
  *
- * Meanwhile it tells the members that it waits, so that another admin admits and ejects hosts in its place.
+ * Meanwhile the admin tells the members that it waits, so that another admin admits and ejects hosts in its place.
  *
- * A first start looks exactly like a second one that reaches no host of the mesh. The second rule accepts this risk for one day.
+ * The first start of a mesh looks exactly like a later start that reaches no host of the mesh. The second rule accepts
+ * this risk for one day.
  */
 
 import { utf8Encode } from "../../base/bytes.ts";
@@ -37,7 +40,7 @@ export interface PreparedWaitDeps {
   members(): Pick<MembersStatus, "recoveryKey" | "hosts" | "invitations">;
   /** Whether a host was ejected or has left. `members` omits those that have left. */
   hasFormerMembers(): boolean;
-  /** Whether the host has ever written a record of its addresses, which each host does before it assigns one. */
+  /** Whether the host has ever written a record of its addresses, which each host does before it assigns an address. */
   hasRun(host: PeerKey): boolean;
   /** Whether the host is reachable now, and has sent its records of the ring since this launch. */
   hasAnswered(host: PeerKey): boolean;
@@ -48,10 +51,10 @@ export interface PreparedWaitDeps {
 export type PreparedWaitInput =
   | Wake
   | ({ readonly kind: "credentials"; readonly credentials: Uint8Array } & NamedPeer)
-  /** The source is an admin that waits. The payload is empty. */
+  /** A message by which the admin `source` announces that it still waits. The payload is empty. */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   | { readonly kind: "unix-time"; readonly unixMs: number }
-  /** The user ends the wait. */
+  /** The user ends the wait with `weave found`. */
   | { readonly kind: "found" };
 
 export type PreparedWaitOutput =
@@ -60,15 +63,16 @@ export type PreparedWaitOutput =
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
   /** The wait of this host is over. */
   | { readonly kind: "caught-up" }
-  /** `isWaitingAdmin` answers differently for some host. */
+  /** The result of `isWaitingAdmin` has changed for some host. */
   | { readonly kind: "waiting-changed" };
 
-/** Undefined: this host does not wait. */
+/** What this prepared admin waits for. Undefined if this host does not wait. */
 export type PreparedWaitStatus =
   | {
       /**
-       * `members`: the mesh has run. `machine`: it may begin when another machine has arrived. `user`: this admin knows no member that
-       * could have the records, and may not assume a first start.
+       * `members`: the mesh has run before, so the members' records must arrive. `machine`: this looks like a first
+       * start, which may proceed when another machine has arrived. `user`: this admin knows no member that could have
+       * the records and may not assume a first start, so the user must decide.
        */
       readonly awaits: "members" | "machine" | "user";
       /** Names of the members that have not sent their records. */
@@ -80,25 +84,34 @@ interface Survey {
   readonly meshHasRun: boolean;
   /** Names of the members that have not sent their records. */
   readonly missing: readonly string[];
-  /** Another member has sent its records. */
+  /** Whether at least one other member has sent its records. */
   readonly hasAnswer: boolean;
-  /** A member that took part in the running mesh has sent its records. A former member shows only the record about itself. */
+  /**
+   * Whether a member that took part in the running mesh has sent its records.
+   * A former member does not count, because it shows only the record about itself.
+   */
   readonly hasWitness: boolean;
 }
 
-/** Its value is the time of the preparation, in decimal milliseconds since 1970. */
+/** The store key that makes this admin wait. Its value is the preparation's Unix time, in decimal milliseconds. */
 const waitKey = "members/prepared-wait";
 const firstDayMs = 86_400_000;
-/** Longer than the longest pause between two dials of a running member (mesh/connections/destination.ts). */
+/**
+ * How long an admin waits before it assumes the mesh's first start. It exceeds the longest back-off between two dials
+ * of a running member (mesh/connections/destination.ts), so that such a member has time to connect.
+ */
 export const firstStartMs: Millis = 75_000;
-/** Time for the membership records of the last host that answered to be compared, also through other hosts. */
+/**
+ * The extra wait after the last host has answered. It lets gossip compare that host's membership records with ours,
+ * also through other hosts.
+ */
 const settleMs: Millis = 3_000;
 const checkEveryMs: Millis = 500;
 const tellEveryMs: Millis = 2_000;
-/** Two messages may be lost. */
+/** How long another admin counts as waiting after its last message. It allows for two lost messages. */
 const toldForMs: Millis = 3 * tellEveryMs + checkEveryMs;
 
-/** The write that makes a router wait. `preparedAt`: milliseconds since 1970. */
+/** Returns the write that makes a prepared admin's router wait. `preparedAt` is a Unix time in milliseconds. */
 export function preparedWaitWrite(preparedAt: number): DurableWrite {
   return { key: waitKey, value: utf8Encode(String(preparedAt)) };
 }
@@ -106,11 +119,11 @@ export function preparedWaitWrite(preparedAt: number): DurableWrite {
 export class PreparedWait implements Machine<PreparedWaitInput, PreparedWaitOutput, PreparedWaitStatus> {
   readonly #deps: PreparedWaitDeps;
   readonly #self: PeerKey;
-  /** Undefined: the wait is over, or this host was not prepared. */
+  /** The Unix time of the preparation in milliseconds. Undefined if the wait is over, or this host was not prepared. */
   #preparedAt: number | undefined;
   #unixMs: number | undefined;
   #launchedAt: Millis | undefined;
-  /** Since when no member has been missing. */
+  /** The time since which all awaited members have sent their records. Undefined while any is missing. */
   #completeSince: Millis | undefined;
   #hasMetNewHost = false;
   #checksAt: Millis = 0;
@@ -195,7 +208,8 @@ export class PreparedWait implements Machine<PreparedWaitInput, PreparedWaitOutp
     const differing = new Set(deps.differingNeighbours());
     const hasSentAll = (peer: PeerKey) => deps.hasAnswered(peer) && !differing.has(peer);
     const tookPart = ({ peer, state }: (typeof hosts)[number]) => state !== "admin" || deps.hasRun(peer);
-    // Later, an admin without records may have run after all, while the members that have answered were off.
+    // After the first day, admins without address records are awaited too. Such an admin may have run after all, while
+    // the members that have answered were powered off.
     const awaited = others.filter((host) => tookPart(host) || !this.#isFirstDay);
     return {
       meshHasRun: hosts.some(tookPart) || deps.hasFormerMembers(),
@@ -205,13 +219,16 @@ export class PreparedWait implements Machine<PreparedWaitInput, PreparedWaitOutp
     };
   }
 
-  /** A clock that is far behind, as before its first synchronization, does not count as the first day. */
+  /** Whether the preparation was within a day of now. A clock far behind, as before its first sync, gives false. */
   get #isFirstDay(): boolean {
     if (this.#unixMs === undefined || this.#preparedAt === undefined) return false;
     return Math.abs(this.#unixMs - this.#preparedAt) < firstDayMs;
   }
 
-  /** A host that returns after a power-off shows an invitation too, but its records then show that the mesh has run. */
+  /**
+   * Whether the peer proves that it has the token of an open invitation, which is a sign of a new machine. A host that
+   * returns after a power-off presents an invitation too, but its records then show that the mesh has run.
+   */
   #provesInvitation(peer: PeerKey, credentials: Uint8Array): boolean {
     const shown = decodeCredentials(credentials).invitation;
     const { recoveryKey, invitations } = this.#deps.members();

@@ -17,10 +17,16 @@ export function newRecoveryPhrase(
   return { phrase, recoveryKey: recoveryKeyOf(crypto, phrase) as Identity };
 }
 
-/** The Secret with which a cluster founds a mesh. The public key is not secret, so an attacker can try guesses offline. */
+/**
+ * Matches the random text in a Kubernetes Secret, which a cluster that founds a mesh uses in place of a phrase. The
+ * text must be long, because the public recovery key is not secret, so an attacker can test guesses offline.
+ */
 const randomText = /^\S{32,}$/;
 
-/** `phrase`: 12 words, or a cluster's Secret. Undefined: a word is not in the list, or the words are not in their order. */
+/**
+ * Derives the recovery key from 12 words or from a cluster's Secret.
+ * Returns undefined if a word is not in the BIP-39 list, or if the checksum fails, as it does for swapped words.
+ */
 export function recoveryKeyOf(crypto: Crypto, phrase: string): Identity | undefined {
   if (randomText.test(phrase.trim()))
     return identityOf(crypto, crypto.sha256(utf8Encode(`weave cluster recovery key\0${phrase.trim()}`)));

@@ -5,7 +5,10 @@ import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-reco
 import { decodeCredentials, encodeCredentials } from "./credentials.ts";
 import type { MemberRecords } from "./member-records.ts";
 
-/** `credentials`: from the peer's handshake. `secondsOn`: a host's Unix time. */
+/**
+ * Returns why the peer may not connect, or undefined if it may. `credentials` come from the peer's hello.
+ * `secondsOn` returns the Unix time by a host's clock.
+ */
 export function whyRefuse(
   mesh: MemberRecords,
   self: PeerKey,
@@ -16,18 +19,22 @@ export function whyRefuse(
   const { membership } = mesh;
   if (membership.isMember(peer)) return undefined;
   if (membership.standingOf(peer).state === "ejected") return "ejected";
-  // We do not know the mesh's members yet, or its credentials are on their way into our records: it dials again soon.
+  // This host does not know the mesh's members yet, or the peer's credentials are still on their way into our records.
+  // The peer dials again soon.
   if (membership.standingOf(self).state === "unknown") return "admission-pending";
   const { records, invitation } = decodeCredentials(credentials);
   if (mesh.admitsDirectly(peer, records)) return undefined;
   const open = invitation && membership.invitation(invitation.invitation);
-  // The issuer's clock has dated the invitation.
+  // The expiry is judged by the issuer's clock, because that clock has set it.
   if (open) return open.expires > secondsOn(open.issuer) ? "admission-pending" : "invitation-expired";
   if (invitation) return "invitation-invalid";
   return mesh.lacks(withoutDismissed(mesh, records)) ? "admission-pending" : "not-a-member";
 }
 
-/** Gives the time by the issuer's clock, and the `seconds` that this host's shows. The peer is no member, so it names no host. */
+/**
+ * Returns the message for an expired invitation, with the expiry by the issuer's clock and this host's time `seconds`.
+ * The message names no host, because the peer that receives it is not a member.
+ */
 export function expiryText(
   { membership }: MemberRecords,
   credentials: Uint8Array,
@@ -40,7 +47,10 @@ export function expiryText(
   return `the invitation expired at ${time(open.expires)} by the clock of the admin that made it; the clock of the refusing host shows ${time(seconds)}`;
 }
 
-/** Credentials with the host's ejection, and with dismissals of itself or of the admin that admitted it; empty: there is none. */
+/**
+ * Returns the records that prove a refusal to the peer, encoded as credentials: its ejection, and dismissals of the
+ * peer or of the admin that admitted it. The result is empty if there are no such records.
+ */
 export function refusalProof({ membership }: MemberRecords, peer: PeerKey, credentials: Uint8Array): Uint8Array {
   const signers = new Set(decodeRecords(decodeCredentials(credentials).records)?.map(authorOf));
   const ofSigners = membership.appointments().filter(({ value }) => value.dismissed && signers.has(value.peer));
@@ -52,8 +62,8 @@ export function refusalProof({ membership }: MemberRecords, peer: PeerKey, crede
 }
 
 /**
- * The records of credentials without those of dismissed admins. A thief of such a key can sign any number, and each would make all
- * members write to their disks.
+ * Removes the records of dismissed admins from the records in a peer's credentials. A thief of a dismissed admin's key
+ * can sign any number of records, and each would make all members write to their disks.
  */
 export function withoutDismissed({ membership }: MemberRecords, records: Uint8Array): Uint8Array {
   const isDismissed = (author: PeerKey) => membership.wasAdmin(author) && !membership.isAdmin(author);

@@ -2,7 +2,8 @@
  * The content of the signed membership records. All hosts keep the same ones (gossip/record-set.ts).
  *
  *   admin         by the recovery key: a host is an admin, or is dismissed
- *   host          by an admin: a host is admitted, is ejected, or has left. By the recovery key: a host has admitted itself (password.ts)
+ *   host          by an admin: a host is admitted, is ejected, or has left.
+ *                 By the recovery key: a host has admitted itself (password.ts)
  *   invitations   by an admin: its open invitations, and those of others that it cancelled
  *
  * The versions of one author rise with each record, so its oldest records are those with the lowest version.
@@ -26,23 +27,35 @@ export type InvitationsChange = (open: readonly Invitation[]) => readonly Invita
 
 export const membersKindName = "member";
 export const hostNameBytesMax = 63;
-/** The limit of `renames` and `revision`. At this count the later of two names holds, and the stricter of two terms. */
+/**
+ * The maximum of the counters `renames` and `revision`. A counter that has reached it cannot order further changes, so
+ * of two names the later wins, and of two terms the stricter.
+ */
 export const changesMax = 0xffff_ffff;
 export const invitationsMax = 1_024;
-/** Dismissed ones too. */
+/** The maximum number of admins in the life of a mesh. Dismissed admins count too. */
 export const adminsMax = 256;
 const adminsLimit = { group: "admins", records: adminsMax, bytes: 65_536 };
-/** The limit per admin. Beyond it the oldest statements are lost, so an admin stops admitting at half and can always eject. */
+/**
+ * The maximum number of statements by one admin. Beyond it the oldest are lost, so an admin stops admitting hosts at
+ * half of this number, and always has room to eject.
+ */
 const statementsMax = 131_072;
 export const admissionsMax = statementsMax / 2;
-/** Keys that one invitation of a cluster or of ephemeral hosts admits in its life, so that a thief cannot use up an admin's admissions. */
+/**
+ * The most keys that one invitation for a cluster or for ephemeral hosts admits in its life. The limit keeps a thief of
+ * the token from using up the `admissionsMax` hosts that an admin can admit.
+ */
 export const clusterKeysMax = admissionsMax / 4;
-/** As `releaseSeconds`: the author never takes the addresses, and leaves them to the admin that admitted the host. */
+/**
+ * A special value of `releaseSeconds`: the statement's author never reclaims the host's addresses,
+ * and leaves that to the admin that admitted the host.
+ */
 export const deferredRelease = 0xffff_ffff;
 const authorBytesMax = 67_108_864;
 const clocksDifferSeconds = 86_400;
 
-/** `recoveryKey`: the only author of statements about admins. */
+/** Defines the membership records for gossip. `recoveryKey` is the only key that may sign statements about admins. */
 export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
   return {
     name: membersKindName,
@@ -61,7 +74,10 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
   };
 }
 
-/** The recovery key appoints and admits. Ejections and invitations need an admin, which acts on them later. */
+/**
+ * Whether the author may sign this kind of statement. The recovery key only appoints, dismisses and admits.
+ * Ejections and invitations need an admin as author, because their author has to act on them later.
+ */
 function maySign(isRecoveryKey: boolean, statement: Statement): boolean {
   if (!isRecoveryKey) return statement.kind !== "admin";
   return statement.kind === "admin" || (statement.kind === "host" && !statement.ejected && !statement.left);
@@ -90,31 +106,37 @@ export function admissionOf({ peer, name }: Pick<HostStatement, "peer" | "name">
   };
 }
 
-/** Whether a substitute ended the membership of an ephemeral host, and left its addresses to the admin that admitted it. */
+/** Whether a substitute admin ended an ephemeral host's membership, and left the addresses to the admitting admin. */
 export function isDeferred({ releaseSeconds, terms }: HostStatement): boolean {
   return releaseSeconds === deferredRelease && terms.ephemeralSeconds !== undefined;
 }
 
-/** Whether the invitation ends with its first host. Others stay open, because an ejection may free one of their uses. */
+/**
+ * Whether the invitation ends when it has admitted its first host. Other invitations stay open even when they are used
+ * up, because an ejection may free one of their uses.
+ */
 export function endsWithUse({ uses, terms }: Invitation): boolean {
   return uses === 1 && terms.ephemeralSeconds === undefined && terms.cluster === undefined;
 }
 
-/** An admin's next statement about invitations, without those that expired. `seconds`: since 1970. */
+/** Returns an admin's next list of invitations, without the expired ones. `seconds` is the current Unix time. */
 export function changedInvitations(
   known: InvitationsStatement | undefined,
   { seconds, isListed }: { readonly seconds: number; readonly isListed: (key: PeerKey) => boolean },
   change: InvitationsChange,
   alsoCancelled: readonly Invitation[],
 ): InvitationsStatement {
-  const cancelled = new Map([...(known?.cancelled ?? []), ...alsoCancelled].map((one) => [one.key, one]));
+  const cancelled = new Map(
+    [...(known?.cancelled ?? []), ...alsoCancelled].map((invitation) => [invitation.key, invitation]),
+  );
   return {
     kind: "invitations",
     open: change(known?.open ?? []).filter(({ expires }) => expires > seconds),
-    // Cancellations are kept while the issuer lists the invitation, because its clock may be days behind ours.
+    // A cancellation is kept while the issuer lists the invitation, even if that has expired by our clock. The issuer's
+    // clock decides the expiry, and may be days behind ours.
     cancelled: [...cancelled.values()]
       .filter(({ key, expires }) => isListed(key) || expires + clocksDifferSeconds > seconds)
-      .map((one) => ({ ...one, terms: noTerms })),
+      .map((invitation) => ({ ...invitation, terms: noTerms })),
   };
 }
 
@@ -139,7 +161,7 @@ export function encodeStatement(statement: Statement): Uint8Array {
 
 function fieldsOf(statement: Statement): object {
   if (statement.kind === "invitations") {
-    const fields = (one: Invitation) => ({ ...one, key: keyBytes(one.key), terms: termsOut(one.terms) });
+    const fields = (listed: Invitation) => ({ ...listed, key: keyBytes(listed.key), terms: termsOut(listed.terms) });
     return { open: statement.open.map(fields), cancelled: statement.cancelled.map(fields) };
   }
   const named = { ...statement, key: keyBytes(statement.peer), name: printable(statement.name, hostNameBytesMax) };
@@ -150,7 +172,7 @@ function fieldsOf(statement: Statement): object {
 
 // Times are in seconds since 1970.
 const aboutHost = { key: keyField, name: printableUpTo(hostNameBytesMax), at: v.number() };
-/** `key` follows from the token's secret. `uses`: how many hosts may be members by it. */
+/** A list of invitations. `key` is derived from the token's secret, and `uses` is how many members it may admit. */
 const invitations = listOf(
   v.object({ key: keyField, uses: v.number(), expires: v.number(), terms: termsField }),
   invitationsMax,
@@ -171,15 +193,15 @@ const statements = {
       /** The public key of the invitation with which the host joined. */
       invitation: v.fallback(v.undefinedable(keyField), undefined),
       terms: termsField,
-      /** How often an admin changed the terms. It orders them as `renames` orders names. */
+      /** How often an admin changed the terms. Among the statements of several admins, the highest revision wins. */
       revision: v.number(),
-      /** For an ejected host: another host may reuse its invitation. */
+      /** For an ejected host: true if its invitation stays valid, so that another host may join in its place. */
       keepsToken: v.boolean(),
-      /** For an ejected host: the author had received no admission of the host, so `terms` says nothing. */
+      /** For an ejected host: true if the author had not received the host's admission, so `terms` is meaningless. */
       termsUnknown: v.boolean(),
       /** The number of the host's latest notice (notice.ts). It orders departures and returns. */
       sequence: v.number(),
-      /** The host has left by that notice. Unlike an ejected host, it may return. */
+      /** Whether the host has left the mesh by its own notice. Unlike an ejected host, it may return. */
       left: v.boolean(),
     }),
     v.transform(({ key, ...others }) => ({ peer: key, ...others })),

@@ -6,7 +6,7 @@ import type { MemberRecords } from "./member-records.ts";
 import type { HostStatus, MembersStatus } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
 
-/** `secondsOn`: a host's Unix time. */
+/** Lists the hosts and the unexpired invitations. `secondsOn` returns the Unix time by a host's clock. */
 export function statusOf(
   crypto: Crypto,
   mesh: MemberRecords | undefined,
@@ -28,7 +28,8 @@ function hostStatus(crypto: Crypto, membership: Membership, peer: PeerKey): Host
   const { state, proof, terms } = membership.standingOf(peer);
   const record = proof.at(-1);
   if (state === "unknown" || !record || record.value.kind === "invitations") return undefined;
-  const [name, { at }] = [membership.nameOf(peer), record.value];
+  const name = membership.nameOf(peer);
+  const { at } = record.value;
   const id = hostIdOf(crypto, keyBytes(peer));
   const { invitation, releaseSeconds } = record.value.kind === "host" ? record.value : {};
   const wasRenamed = membership.namingOf(peer).renames > 0;

@@ -1,6 +1,6 @@
 /**
- * The statements with which an admin succeeds others. Records of a dismissed admin do not count, because an attacker may have
- * its key. So the successor first signs the state of every host itself (docs/decisions/0036-members.md).
+ * The statements with which an admin succeeds others. Records of a dismissed admin do not count, because an attacker
+ * may have its key. So the successor first signs the state of every host itself (docs/decisions/0036-members.md).
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Membership } from "./membership.ts";
@@ -10,16 +10,19 @@ export interface Succession {
   readonly self: PeerKey;
   readonly dismissed: ReadonlySet<PeerKey>;
   readonly present: ReadonlySet<PeerKey>;
-  /** The current Unix time. */
+  /** The current Unix time, in seconds. */
   readonly seconds: number;
 }
 
-/** The time for the user to undo an ejection that they did not ask for, before the host loses its addresses. */
+/** The quarantine of an ejected host's addresses. It gives the user time to undo an ejection they did not ask for. */
 export const releaseSeconds = 86_400;
-/** Hosts that only dismissed admins know. An attacker could otherwise use up the successor's records with invented keys. */
+/**
+ * The most hosts for which a successor signs a statement although only dismissed admins have vouched for them. An
+ * attacker with a dismissed admin's key could otherwise invent hosts until the successor can sign no more records.
+ */
 const inheritedMax = 16_384;
 
-/** A statement for each member and each ejected host. Dismissed admins stay members. */
+/** Returns the successor's statement about each member and each ejected host. Dismissed admins stay members. */
 export function successionOf(
   membership: Membership,
   { self, dismissed, present, seconds }: Succession,
@@ -28,7 +31,7 @@ export function successionOf(
   const inherited: HostStatement[] = [];
   for (const peer of membership.hosts()) {
     const statements = membership.statementsAbout(peer).map(({ statement }) => statement);
-    // An appointment hides an ejection, and does not undo it.
+    // The ejection of a host that was later appointed admin is kept: it has no effect only while the host is an admin.
     const ejection = statements.find(({ author, value }) => value.ejected && (author === self || dismissed.has(peer)));
     const record = ejection ?? membership.standingOf(peer).proof.at(-1);
     if (!record || record.value.kind === "invitations") continue;
@@ -36,7 +39,8 @@ export function successionOf(
     const isDoubtful = (statement.ejected || statement.left) && dismissed.has(record.author) && !isDeferred(statement);
     const grace = isDoubtful ? releaseSeconds : statement.releaseSeconds;
     const isCertain = peer === self || present.has(peer) || statements.some(({ author }) => !dismissed.has(author));
-    (isCertain ? certain : inherited).push({
+    const group = isCertain ? certain : inherited;
+    group.push({
       ...statement,
       releaseSeconds: grace,
       ...membership.originOf(peer),
@@ -49,8 +53,9 @@ export function successionOf(
 }
 
 /**
- * Ejections of the hosts that lost their admission with a dismissal. A new recovery key needs them, because hosts accept
- * address records only from keys about which an admin signed a statement.
+ * Returns ejections for the hosts that lost their admission when an admin was dismissed. They must be signed under a
+ * new recovery key, or these hosts' address records would become invalid: hosts accept address records only from keys
+ * about which an admin has signed a statement.
  */
 export function formerMembersOf(membership: Membership, seconds: number): readonly HostStatement[] {
   return [...membership.hosts()]

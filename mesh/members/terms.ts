@@ -1,6 +1,7 @@
 /**
- * The terms on which a host is a member (decision 0060). An invitation sets them, an admin may change them (decision 0120), and
- * every other record that an admin signs about the host repeats them. The host itself signs none of this.
+ * The terms on which a host is a member (mesh/members/README.md#terms-of-membership). An invitation sets them, an admin
+ * may change them (mesh/members/README.md#demoting-a-server), and every other record that an admin signs about the host
+ * repeats them. The host itself signs none of this.
  */
 import * as v from "valibot";
 import type { NetworksView } from "../../api/members.ts";
@@ -8,30 +9,30 @@ import { type Cidr, formatCidr, networkOf } from "../../base/address.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { numberIn, printableUpTo, unlessDefault } from "../../base/wire-fields.ts";
 
-/** A network as the admin knew it when it granted it. */
+/** A network that a host may use, as the admin knew the network at the time of the grant. */
 export interface GrantedNetwork {
   readonly name: string;
   readonly number: number;
-  /** The host gets addresses only from here. */
+  /** The subnet from which the host may get addresses in this network. */
   readonly subnet: Cidr;
 }
 
 export interface Terms {
-  /** The host is confined to these networks. Undefined: it may use all. */
+  /** The networks to which the host is confined. Undefined if it may use all networks. */
   readonly networks: readonly GrantedNetwork[] | undefined;
-  /** An admin ejects the host after it has been gone for this time. Undefined: never. */
+  /** An admin ejects the host after it has been absent for this time. Undefined if the host is permanent. */
   readonly ephemeralSeconds: number | undefined;
-  /** The host is a node of the Kubernetes cluster with this name. This is the only proof of that. Undefined: it is not a node. */
+  /** The Kubernetes cluster of which the host is a dedicated node, if any. The cluster's token may eject the host. */
   readonly cluster?: string | undefined;
 }
 
 export const noTerms: Terms = { networks: undefined, ephemeralSeconds: undefined };
 
-/** A host shows its record in each handshake, whose credentials are limited (mesh/wire.ts). */
+/** The limit on encoded terms. A host presents its record in each handshake, whose size is limited (mesh/wire.ts). */
 const termsBytesMax = 512;
 const nameBytesMax = 128;
 
-/** If the records of several admins differ, the host gets only the rights that all of them grant. */
+/** Combines the terms that several admins signed, so that the host gets only the rights that all of them grant. */
 export function strictestOf(all: readonly Terms[]): Terms {
   return all.reduce(stricter, noTerms);
 }
@@ -39,7 +40,7 @@ export function strictestOf(all: readonly Terms[]): Terms {
 function stricter(a: Terms, b: Terms): Terms {
   if (a === noTerms) return b;
   const times = [a.ephemeralSeconds, b.ephemeralSeconds].filter((seconds) => seconds !== undefined);
-  const isInB = (one: GrantedNetwork) => b.networks?.some((other) => isSameNetwork(one, other)) ?? true;
+  const isInB = (network: GrantedNetwork) => b.networks?.some((granted) => isSameNetwork(network, granted)) ?? true;
   return {
     networks: a.networks?.filter(isInB) ?? b.networks,
     ephemeralSeconds: times.length > 0 ? Math.min(...times) : undefined,
@@ -52,7 +53,7 @@ export function isSameNetwork(a: Omit<GrantedNetwork, "number">, b: Omit<Granted
   return a.name === b.name && a.subnet.address === b.subnet.address && a.subnet.prefixLength === b.subnet.prefixLength;
 }
 
-/** `networks`: a host's; undefined: it is not confined. */
+/** Whether a host's `networks` include the network with this number. Undefined `networks` allow every network. */
 export function grantsNetwork(networks: Terms["networks"], network: number): boolean {
   return networks?.some(({ number }) => number === network) ?? true;
 }
@@ -61,14 +62,17 @@ export function grantsDefaultNetwork(networks: Terms["networks"]): boolean {
   return grantsNetwork(networks, 0);
 }
 
-/** For the API. The number decides which network a grant opens, so the default network cannot hide behind another name. */
+/**
+ * Converts granted networks for the API. Network 0 is always shown as `weave`: the number decides which network a grant
+ * opens, so a grant of the default network must not hide behind another name.
+ */
 export function networksView(networks: Terms["networks"]): NetworksView {
   const view = ({ name, number, subnet }: GrantedNetwork) =>
     number === 0 ? { name: "weave", subnet: null } : { name, subnet: formatCidr(subnet) };
   return networks?.map(view) ?? null;
 }
 
-/** A DNS label in lower case, like the name of a namespace. */
+/** Whether the text is a valid cluster name: a DNS label in lower case, like the name of a Kubernetes namespace. */
 export function isClusterName(text: string): boolean {
   return /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(text);
 }
@@ -78,7 +82,7 @@ export function fitsRecord(terms: Terms): boolean {
   return wire.Terms.encode(termsOut(terms) ?? {}).finish().length <= termsBytesMax;
 }
 
-/** Null: there is nothing to encode. */
+/** Converts terms to their protobuf fields. Returns null if no term is set, so that nothing is encoded. */
 export function termsOut({ networks, ephemeralSeconds, cluster }: Terms): wire.Terms.$Properties | null {
   if (networks === undefined && ephemeralSeconds === undefined && cluster === undefined) return null;
   return {

@@ -1,7 +1,7 @@
 /**
  * The links of the mesh: there is an edge between two peers when both of their records list it as established. Updated
- * incrementally. Each peer has a slot, a small number, and its row lists the slots of its neighbours. A new record costs a walk
- * over its links and those of the record before, and O(neighbours) for each edge that comes or goes.
+ * incrementally. Each peer has a slot, a small number, and its row lists the slots of its neighbours. A new record
+ * costs a walk over its links and those of the record before, and O(neighbours) for each edge that comes or goes.
  *
  * Peers are ordered by id, then by key, so that routers with the same records compute the same routes.
  */
@@ -11,15 +11,15 @@ import { partitionPoint } from "../../base/lists.ts";
 import { datagramLinkIds, linkIdOf } from "../packed-links.ts";
 import { lists, type PeerRecord } from "../peer-record.ts";
 
-/** The number of a peer in the graph, as long as it has a record. */
+/** The index of a peer in the graph's arrays. It is valid as long as the peer has a record, and is then reused. */
 export type Slot = number;
 
-/** An unchanging copy of the graph. */
+/** An immutable copy of the link graph. */
 export interface GraphSnapshot {
   readonly slots: ReadonlyMap<PeerKey, Slot>;
-  /** By slot: the neighbours, in order. */
+  /** The adjacency lists: for each slot, the slots of its neighbours, sorted by host id and key. */
   readonly rows: readonly (readonly Slot[])[];
-  /** Hosts that prefer not to relay, like stub routers (RFC 6987). Undefined: none. */
+  /** The hosts that prefer not to relay, like stub routers (RFC 6987). Undefined if there are none. */
   readonly stubs: ReadonlySet<Slot> | undefined;
 }
 
@@ -27,20 +27,22 @@ const none: readonly PeerKey[] = [];
 
 export class LinkGraph {
   readonly #slots = new Map<PeerKey, Slot>();
-  /** By slot; undefined for a free one. */
+  /** The record of the peer in each slot, or undefined for a free slot. */
   readonly #records: (PeerRecord | undefined)[] = [];
-  /** By slot. A change replaces the row, because snapshots share it. */
+  /** The adjacency list of each slot. A change replaces the list instead of mutating it, because snapshots share it. */
   readonly #rows: (readonly Slot[])[] = [];
   readonly #free: Slot[] = [];
   readonly #stubs = new Set<Slot>();
 
-  /** O(peers). */
+  /** Returns an immutable copy of the graph. Cost: O(peers). */
   snapshot(): GraphSnapshot {
     const stubs = this.#stubs.size > 0 ? new Set(this.#stubs) : undefined;
     return { slots: new Map(this.#slots), rows: [...this.#rows], stubs };
   }
 
-  /** Takes the newest record of a peer, or the same record again after a peer that it links to became known. */
+  /**
+   * Updates a peer's edges from its newest record. Call it again when a peer that the record links to becomes known.
+   */
   set(record: PeerRecord): void {
     const { key } = record;
     const slot = this.#slots.get(key) ?? this.#admit(key);
@@ -63,23 +65,25 @@ export class LinkGraph {
     this.#free.push(slot);
   }
 
-  /** Peers with which `key` agrees on an established link, in order. */
+  /** Returns the peers that have an edge to `key`, which both records must list. They are sorted by host id and key. */
   neighbours(key: PeerKey): readonly PeerKey[] {
     const slot = this.#slots.get(key);
     return slot === undefined ? [] : Array.from(this.#rowOf(slot), (neighbour) => this.#keyOf(neighbour));
   }
 
   /**
-   * Whether a path leads from `a` to `b` other than the edge between them, over a neighbour of `a` that `counts`. Searches from
-   * `b`; O(links) at worst.
+   * Whether a path leads from `a` to `b` other than the direct edge. The path must begin at a neighbour of `a` for
+   * which `counts` is true. The search starts from `b`, and costs O(links) at worst.
    */
   hasDetour(a: PeerKey, b: PeerKey, counts: (neighbour: PeerKey) => boolean): boolean {
-    const [own, from] = [this.#slots.get(a), this.#slots.get(b)];
+    const own = this.#slots.get(a);
+    const from = this.#slots.get(b);
     if (own === undefined || from === undefined) return false;
     const goal = new Set(this.#rowOf(own).filter((slot) => counts(this.#keyOf(slot))));
     goal.delete(from);
     const seen = new Uint8Array(this.#records.length);
-    seen[own] = seen[from] = 1;
+    seen[own] = 1;
+    seen[from] = 1;
     const queue: Slot[] = [from];
     for (const slot of queue)
       for (const neighbour of this.#rowOf(slot)) {
@@ -92,8 +96,9 @@ export class LinkGraph {
   }
 
   /**
-   * Returns the `peers` that no chain of TCP connections reaches from `self`. A chain begins at a neighbour that `isTcp`, and passes no peer
-   * that `isSilent`. Ends when all are found; O(links) at worst.
+   * Returns the `peers` that no chain of TCP connections reaches from `self`. A chain begins at a neighbour for which
+   * `isTcp` is true, and passes no peer for which `isSilent` is true. The search ends when all `peers` are found, and
+   * costs O(links) at worst.
    */
   withoutTcpChain(
     self: PeerKey,
@@ -125,7 +130,7 @@ export class LinkGraph {
     return slot;
   }
 
-  /** No edge without its counterpart. */
+  /** Adds the edge that the record of `a` lists, but only if the record of `b` lists it too. */
   #link(a: Slot, b: Slot | undefined): void {
     if (b === undefined || b === a || !lists(claimsOf(this.#records[b]), this.#keyOf(a))) return;
     this.#insert(a, b);
@@ -133,8 +138,9 @@ export class LinkGraph {
   }
 
   #insert(into: Slot, slot: Slot): void {
-    const [row, record] = [this.#rowOf(into), this.#records[slot] as PeerRecord];
-    const at = partitionPoint(row, (other) => isBefore(this.#records[other] as PeerRecord, record));
+    const row = this.#rowOf(into);
+    const record = this.#records[slot] as PeerRecord;
+    const at = partitionPoint(row, (listed) => isBefore(this.#records[listed] as PeerRecord, record));
     this.#rows[into] = row.toSpliced(at, 0, slot);
   }
 

@@ -1,16 +1,16 @@
 /**
- * The shortest paths of our neighbours that do not lead over us. They give two things: loop-free alternates (RFC 5286),
- * which are the neighbours that lead to a peer; and our children in each broadcast tree, which are the neighbours whose
- * path to a source does lead over us.
+ * Computes our neighbours' shortest paths that do not lead through this host. They give two things: loop-free
+ * alternates (RFC 5286), which are the neighbours that reach a peer without us; and our children in each broadcast
+ * tree, which are the neighbours whose best path to the source does lead through us.
  *
  * The broadcast tree of a source consists of each router's first hop towards it (reverse path forwarding, Dalal and
  * Metcalfe 1978). Routers with the same records compute the same tree, a broadcast crosses each of its edges once, and
  * one search from each neighbour is enough for the trees of all sources. Among equally short paths, the one through the
  * first neighbour wins.
  *
- * Only `nextHopsMax` alternates are kept for each peer, because each costs memory and is measured as a relay. Behind
- * the shortest path they are drawn by a hash of both peers. Otherwise the first in order would relay for all, where
- * many are equally near.
+ * Only `nextHopsMax` alternates are kept for each peer, because each costs memory and is measured as a possible relay.
+ * The shortest path comes first, and ties among the others are broken by a hash of the neighbour and the destination.
+ * Without the hash, where many neighbours are equally near, the first of them would relay to all destinations.
  *
  * Cost: a breadth-first search from each neighbour, O(neighbours x links) at worst and O(neighbours x peers) in a dense
  * mesh.
@@ -22,21 +22,27 @@ import { nowhere, type ShortestPaths, shortestPaths, transitCost } from "./short
 /** How many next hops are kept for each destination. */
 export const nextHopsMax = 4;
 
-/** A rank is a distance times this, plus a lot below it. */
+/** The range of the pseudo-random tie-breaker. A next hop's rank is its distance times this, plus the tie-breaker. */
 const lotsMax = 1 << 12;
 
-/** The rank of a place among a peer's hops that no neighbour has taken. */
+/** The rank that marks an empty entry in a destination's list of next hops. */
 const vacant = 0xffff_ffff;
 
-/** Both methods return positions among our neighbours. */
+/** Computes alternate next hops and broadcast children. Both are returned as indexes into our list of neighbours. */
 export class NeighbourPaths {
-  /** `nextHopsMax` places for each slot, the lowest rank first. An array for each peer would take several times the memory. */
+  /**
+   * The next hops of all destinations: `nextHopsMax` entries for each slot, the lowest rank first.
+   * One flat array is used, because an array for each peer would take several times the memory.
+   */
   readonly #hops: Uint16Array;
   readonly #ranks: Uint32Array;
-  /** By slot. In a sparse mesh we are a leaf of most trees, and have no entry for them. */
+  /**
+   * Our children in the broadcast tree of each source, by the source's slot. In a sparse mesh we are a leaf of most
+   * trees, and those trees have no entry.
+   */
   readonly #children = new Map<Slot, number[]>();
 
-  /** `fromUs`: the shortest paths from `self`. */
+  /** `fromUs` holds the shortest paths that start at `self`. */
   constructor(graph: GraphSnapshot, self: Slot, fromUs: ShortestPaths) {
     const { rows } = graph;
     const overUsCost = transitCost(graph, self);
@@ -70,7 +76,7 @@ export class NeighbourPaths {
     return this.#children.get(slot) ?? [];
   }
 
-  /** An insertion sort, from which the hop with the highest rank drops out. */
+  /** Inserts a next hop into the destination's list, sorted by rank. If the list is full, its worst hop is dropped. */
   #offerHop(slot: Slot, position: number, rank: number): void {
     const first = nextHopsMax * slot;
     let at = first + nextHopsMax - 1;
@@ -84,7 +90,10 @@ export class NeighbourPaths {
   }
 }
 
-/** A number above 0 and below `lotsMax` that is fixed for these two slots. Hosts number slots differently, so they draw differently. */
+/**
+ * Returns a pseudo-random tie-breaker, above 0 and below `lotsMax`, that is fixed for these two slots.
+ * Hosts number their slots differently, so they break ties differently.
+ */
 function lot(neighbour: Slot, destination: Slot): number {
   let mixed = Math.imul(neighbour + 1, 0x9e3779b1) ^ Math.imul(destination + 1, 0x85ebca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 15), 0xc2b2ae35);

@@ -1,11 +1,11 @@
 /**
  * Routes over the link graph: shortest paths by hops. Among equally short paths, the one through the first neighbour
- * wins, in order of names and keys. A `Routes` object belongs to one state of the graph. Reachability and first hops
+ * wins, in order of host ids and keys. A `Routes` object belongs to one state of the graph. Reachability and first hops
  * are computed at once; alternative next hops and broadcast trees when they are first needed (neighbour-paths.ts).
  *
- * `nextHop` never loops while views agree, because the distance to the destination shrinks at each hop. It is for
- * gossip, so it prefers neighbours with a control connection to stale ones. Frames use `nextHops`, where a stale
- * neighbour is as good as the others, because its datapath answers.
+ * `nextHop` never loops while all hosts have the same records, because the distance to the destination shrinks at each
+ * hop. It is for gossip, so it avoids stale neighbours, whose control connection is lost. Frames use `nextHops`, where
+ * a stale neighbour is as good as the others, because its datapath answers.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { TopologyView } from "../mesh-types.ts";
@@ -23,14 +23,14 @@ export class Routes {
   readonly #search: ShortestPaths;
   #paths: NeighbourPaths | undefined;
 
-  /** `isLive`: whether a neighbour's control connection is active. */
+  /** `isLive` tells whether a neighbour's control connection is active, as opposed to stale. */
   constructor(graph: LinkGraph, self: PeerKey, isLive: (neighbour: PeerKey) => boolean) {
     this.#self = self;
     this.#isLive = isLive;
     this.#graph = graph.snapshot();
     this.#neighbours = graph.neighbours(self);
     const { slots, rows } = this.#graph;
-    // Before our first record we have no slot, and reach no peer.
+    // Before our first record is published, this host has no slot in the graph and reaches no peer.
     this.#search = shortestPaths(this.#graph, slots.get(self) ?? rows.length, undefined, rows.length);
   }
 
@@ -39,7 +39,7 @@ export class Routes {
     return this.#search.reached;
   }
 
-  /** Over established links. False for ourselves. */
+  /** Whether a path of established links leads to the peer. It is false for this host itself. */
   reaches(peer: PeerKey): boolean {
     return this.#reachedSlot(peer) !== undefined;
   }
@@ -48,7 +48,7 @@ export class Routes {
     for (const peer of this.#graph.slots.keys()) if (this.reaches(peer)) yield peer;
   }
 
-  /** For gossip and the datapath. */
+  /** Returns the interface through which gossip and the datapath look up routes. */
   view(): TopologyView["routes"] {
     return {
       peers: this.reached,

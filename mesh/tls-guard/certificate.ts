@@ -1,6 +1,7 @@
 /**
- * The certificate of a host: self-signed, X.509 version 1. Only the key and the signature differ between hosts. So a certificate
- * tells nothing else about its host, and a peer's certificate can be checked by a comparison, without a parser.
+ * The certificate of a host: self-signed, X.509 version 1. Only the key and the signature differ between hosts. So a
+ * certificate tells nothing else about its host, and a peer's certificate can be checked by a comparison, without a
+ * parser.
  */
 import { bytesEqual, concatBytes, utf8Encode } from "../../base/bytes.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -21,15 +22,15 @@ const tags = {
 
 const ed25519 = sequence(der(tags.objectId, Uint8Array.of(43, 101, 112)));
 
-/** Returns DER. `identitySeed`: the 32 secret bytes of the host's key. */
+/** Returns the host's certificate in DER encoding. `identitySeed` is the 32-byte private seed of the host's key. */
 export function certificateOf(crypto: Crypto, identitySeed: Uint8Array): Uint8Array {
   const body = bodyWith(crypto.signingPublicKey(identitySeed));
   return sequence(body, ed25519, bitString(crypto.sign(identitySeed, body)));
 }
 
 /**
- * Whether the content of a TLS Certificate message (RFC 8446, section 4.4.2) is one host's certificate and nothing else.
- * The key and the signature may have any value: the message CertificateVerify proves the key.
+ * Whether the content of a TLS Certificate message (RFC 8446, section 4.4.2) is one host's certificate and nothing
+ * else. The key and the signature may have any value: the message CertificateVerify proves the key.
  */
 export function isHostCertificateMessage(content: Uint8Array): boolean {
   const noExtensions = Uint8Array.of(0, 0);
@@ -44,7 +45,7 @@ export function isHostCertificateMessage(content: Uint8Array): boolean {
   return bytesEqual(content, concatBytes(noContext, Uint8Array.of(0, 0, entry.length), entry));
 }
 
-/** The signed part, which ends with the key. */
+/** Encodes the signed part of the certificate (TBSCertificate), which ends with the public key. */
 function bodyWith(publicKey: Uint8Array): Uint8Array {
   const commonName = der(tags.objectId, Uint8Array.of(85, 4, 3));
   const name = sequence(der(tags.set, sequence(commonName, der(tags.utf8, utf8Encode("weave")))));
@@ -64,7 +65,7 @@ function bitString(bytes: Uint8Array): Uint8Array {
   return der(tags.bits, Uint8Array.of(0), bytes);
 }
 
-/** A DER value of less than 256 bytes. */
+/** Encodes a DER value whose content is shorter than 256 bytes. */
 function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
   const content = concatBytes(...parts);
   const length = content.length < 128 ? [content.length] : [0x81, content.length];

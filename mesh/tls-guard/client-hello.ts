@@ -1,12 +1,16 @@
-/** Reads a TLS ClientHello (RFC 8446, section 4.1.2), so that a listener can check the dialer's proof before OpenSSL gets a byte. */
+/**
+ * Reads a TLS ClientHello (RFC 8446, section 4.1.2), so that a listener can check the dialer's proof before OpenSSL
+ * gets a byte.
+ */
 
 const clientHelloType = 1;
 const alpnExtension = 16;
 const versionAndRandomBytes = 2 + 32;
 
 /**
- * Returns the protocol names of the ALPN extension (RFC 7301), or an empty list if the ClientHello lacks that extension.
- * `message` is the content of a TLS record. Returns undefined unless it is exactly one ClientHello whose lengths agree.
+ * Returns the protocol names of the ALPN extension (RFC 7301), or an empty list if the ClientHello lacks that
+ * extension. `message` is the content of a TLS record. Returns undefined unless it is exactly one ClientHello whose
+ * lengths agree.
  */
 export function alpnNamesOf(message: Uint8Array): readonly Uint8Array[] | undefined {
   if (message[0] !== clientHelloType) return undefined;
@@ -42,7 +46,10 @@ function namesIn(extension: Uint8Array): readonly Uint8Array[] | undefined {
   return names;
 }
 
-/** Splits off a vector of TLS: a length of `lengthBytes` bytes, then the content. Returns undefined if `bytes` end too early. */
+/**
+ * Splits off a vector of TLS: a length of `lengthBytes` bytes, then the content. Returns undefined if `bytes` end too
+ * early.
+ */
 export function splitVector(
   bytes: Uint8Array,
   lengthBytes: number,
@@ -51,13 +58,13 @@ export function splitVector(
   return end > bytes.length ? undefined : { content: bytes.subarray(lengthBytes, end), rest: bytes.subarray(end) };
 }
 
-/** Returns the content of the vector that fills `bytes`. */
+/** Returns the content of a TLS vector, or undefined unless the vector fills `bytes` exactly. */
 function wholeVector(bytes: Uint8Array, lengthBytes: number): Uint8Array | undefined {
   const vector = splitVector(bytes, lengthBytes);
   return vector?.rest.length === 0 ? vector.content : undefined;
 }
 
-/** Big-endian. */
+/** Reads the bytes as an unsigned big-endian integer. */
 function numberIn(bytes: Uint8Array): number {
   return bytes.reduce((number, byte) => 256 * number + byte, 0);
 }

@@ -1,8 +1,8 @@
 /**
- * The stream between a TCP socket and OpenSSL. Until the mesh has authenticated the peer, the peer's bytes wait in the socket for a
- * step of a `HandshakeQueue`, and then pass a `RecordFilter`. Afterwards they pass at once and unchecked.
+ * The stream between a TCP socket and OpenSSL. Until the mesh has authenticated the peer, the peer's bytes wait in the
+ * socket for a step of a `HandshakeQueue`, and then pass a `RecordFilter`. Afterwards they pass at once and unchecked.
  *
- * Node cannot move a TLS session to another stream, so this one stays for the life of the connection.
+ * Node cannot move a TLS session to another stream, so this stream stays in place for the life of the connection.
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
@@ -10,17 +10,18 @@ import type { HandshakeQueue } from "./handshake-queue.ts";
 import { RecordFilter } from "./record-filter.ts";
 
 export interface GuardDeps {
-  /** The peer's hello has arrived. If this returns false, OpenSSL gets nothing, and the caller must close the socket. */
+  /** Checks the peer's TLS hello. If it returns false, OpenSSL gets nothing, and the callee must close the socket. */
   admitHello(message: Uint8Array): boolean;
-  /** OpenSSL gets nothing more, and the caller must close the socket. */
+  /** Called when the filter refuses a record. OpenSSL gets nothing more, and the callee must close the socket. */
   refused(reason: string): void;
   /** Wraps each delivery to OpenSSL, whose callbacks run inside `deliver`. */
   delivering(deliver: () => void): void;
 }
 
 /**
- * For this many steps a connection keeps its place in the queue; each further step waits at the end. Otherwise a peer that sends
- * its bytes one by one would run before all younger connections until its deadline. A router's handshake takes fewer steps.
+ * For this many steps a connection keeps its place in the queue; each further step waits at the end. Otherwise a peer
+ * that sends its bytes one by one would run before all younger connections until its deadline. A router's handshake
+ * takes fewer steps.
  */
 export const stepsInOrderMax = 32;
 
@@ -44,13 +45,13 @@ export class GuardedStream extends Duplex {
     socket.once("end", () => this.push(null));
     socket.once("close", () => {
       this.#queue.delete(this.#step);
-      // The TLS socket may still hold the peer's last bytes for the mesh.
+      // Destroy this stream only later, because the TLS socket may still hold the peer's last bytes for the mesh.
       setImmediate(() => this.destroy());
     });
     if (socket.readableLength > 0) this.#readable();
   }
 
-  /** See `RecordFilter.useSecret`. */
+  /** Passes the peer's handshake traffic secret to the record filter, so that it can decrypt the handshake. */
   useSecret(trafficSecret: Uint8Array): void {
     this.#filter.useSecret(trafficSecret);
   }
@@ -70,12 +71,13 @@ export class GuardedStream extends Duplex {
     this.#leaveFilter("discard");
   }
 
-  /** The mesh takes all bytes at once, so there is no backpressure. */
+  /** Does nothing: the mesh consumes all bytes at once, so there is no backpressure. */
   override _read(): void {}
 
   override _writev(chunks: readonly { readonly chunk: Buffer }[], done: (error?: Error | null) => void): void {
     this.#socket.cork();
-    // A write fails only with the socket, which reports its own error.
+    // The error is not passed to `done`, because a write fails only when the socket does, which reports the error
+    // itself.
     for (const [index, { chunk }] of chunks.entries())
       this.#socket.write(chunk, index === chunks.length - 1 ? () => done() : undefined);
     this.#socket.uncork();
@@ -93,7 +95,8 @@ export class GuardedStream extends Duplex {
   #leaveFilter(mode: "pass" | "discard"): void {
     this.#mode = mode;
     this.#queue.delete(this.#step);
-    // The caller may be a callback of OpenSSL, which must return before OpenSSL gets more.
+    // Continue only after this call, because the caller may be a callback of OpenSSL, which must return before OpenSSL
+    // gets more bytes.
     queueMicrotask(() => this.#readable());
   }
 
@@ -122,11 +125,12 @@ export class GuardedStream extends Duplex {
       } else if (next.kind === "hello" && !this.#deps.admitHello(next.message)) this.discardAll();
       else this.#deliver(next.record);
     }
-    // The mesh authenticated the peer during this step. The socket may report its end next, so the remaining bytes cannot wait.
+    // If the mesh authenticated the peer during this step, deliver the remaining bytes now. They cannot wait, because
+    // the socket may report its end next.
     if (this.#mode === "pass") this.#deliver(this.#filter.takeUnread());
   }
 
-  /** OpenSSL has processed the bytes when this returns: `read` emits what `push` has only buffered. */
+  /** Hands bytes to OpenSSL synchronously. `push` may only buffer them, so `read` is called to emit them at once. */
   #deliver(bytes: Uint8Array): void {
     if (bytes.length === 0 || this.destroyed) return;
     this.#deps.delivering(() => {

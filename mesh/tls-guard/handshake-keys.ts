@@ -1,4 +1,7 @@
-/** Decrypts a peer's handshake records (RFC 8446, sections 5.2 and 7.3), so that record-filter.ts sees them before OpenSSL does. */
+/**
+ * Decrypts a peer's handshake records (RFC 8446, sections 5.2 and 7.3), so that record-filter.ts sees them before
+ * OpenSSL does.
+ */
 import { createDecipheriv, createHmac } from "node:crypto";
 
 /** The only cipher suite of control connections. */
@@ -12,13 +15,16 @@ export class HandshakeKeys {
   readonly #iv: Buffer;
   #sequenceNumber = 0;
 
-  /** `trafficSecret`: the peer's handshake traffic secret. */
+  /** Derives the record key and IV from the peer's handshake traffic secret. */
   constructor(trafficSecret: Uint8Array) {
     this.#key = expandLabel(trafficSecret, "key", 32);
     this.#iv = expandLabel(trafficSecret, "iv", 12);
   }
 
-  /** Returns the plaintext of the peer's next record, which ends with its content type. Returns undefined if the record is forged. */
+  /**
+   * Returns the plaintext of the peer's next record, which ends with its content type. Returns undefined if the record
+   * is forged.
+   */
   open(record: Uint8Array): Uint8Array | undefined {
     if (record.length < recordHeaderBytes + tagBytes) return undefined;
     const nonce = Buffer.from(this.#iv);

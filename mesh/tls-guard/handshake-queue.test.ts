@@ -48,7 +48,7 @@ test("the oldest step runs first, and other work runs between two steps", async 
     },
   });
   const [deleted, twice] = [stepOf(0), stepOf(2)];
-  for (const step of [stepOf(3), twice, deleted, stepOf(1), twice]) queue.add(step);
+  for (const step of [twice, deleted, stepOf(1), stepOf(3), twice]) queue.add(step);
   queue.delete(deleted);
   await vi.waitUntil(() => ran.length >= 6);
   expect(ran).toEqual([1, "other", 2, "other", 3, "other"]);

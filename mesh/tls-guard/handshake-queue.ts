@@ -1,6 +1,7 @@
 /**
- * Runs the steps of handshakes within a share of the processor's time (decision 0143). A step reads what one peer has sent, and
- * includes the mesh's work on it. The queue runs one step in each turn of the event loop, so a DNS query waits for one step at most.
+ * Runs the steps of handshakes within a share of the processor's time (mesh/README.md#the-handshake-queue). A step
+ * reads what one peer has sent, and includes the mesh's work on it. The queue runs one step in each turn of the event
+ * loop, so a DNS query waits for one step at most.
  */
 import { cpuUsage } from "node:process";
 
@@ -13,11 +14,14 @@ export interface ProcessorShare {
 
 export const defaultProcessorShare: ProcessorShare = { fraction: 0.15, burstMs: 500 };
 
-/** Node fires a timer with a longer delay after 1 ms. */
+/** The longest delay that `setTimeout` supports. Node fires a timer with a longer delay after 1 ms. */
 const timerMsMax = 2 ** 31 - 1;
 
 export interface Step {
-  /** The lowest number runs first. Older connections have lower numbers, so they finish before their deadline under overload. */
+  /**
+   * The lowest number runs first. Older connections have lower numbers, so they finish before their deadline under
+   * overload.
+   */
   readonly order: number;
   run(): void;
 }
@@ -25,27 +29,27 @@ export interface Step {
 export class HandshakeQueue {
   readonly #share: ProcessorShare;
   readonly #onExhausted: () => void;
-  /** Each connection has one step at most, and the mesh limits the connections. */
+  /** The steps that wait to run. The set is bounded: a connection has one step at most, and the mesh limits them. */
   readonly #waiting = new Set<Step>();
   /** A token bucket of processor time. It is negative after a step that took more than was left. */
   #creditMs: number;
   #creditAt = performance.now();
   #isScheduled = false;
 
-  /** `onExhausted` is called for each pause. */
+  /** `onExhausted` is called whenever the queue pauses because it has used up its share of CPU time. */
   constructor(share: ProcessorShare, onExhausted: () => void) {
     this.#share = share;
     this.#onExhausted = onExhausted;
     this.#creditMs = share.burstMs;
   }
 
-  /** Does nothing for a step that waits already. */
+  /** Queues a step. Does nothing if the step is already waiting. */
   add(step: Step): void {
     this.#waiting.add(step);
     if (!this.#isScheduled) this.#schedule();
   }
 
-  /** Returns whether the step was waiting. */
+  /** Removes a step from the queue, and returns whether it was waiting. */
   delete(step: Step): boolean {
     return this.#waiting.delete(step);
   }
@@ -67,7 +71,8 @@ export class HandshakeQueue {
       startMs = processorMs();
       this.#takeOldest()?.run();
     });
-    // Streams defer some of a step's work by `process.nextTick`. Node runs that work between the two callbacks.
+    // A second callback measures the step, because streams defer some of its work by `process.nextTick`, and Node runs
+    // that work between the two callbacks.
     setImmediate(() => {
       this.#creditMs -= processorMs() - startMs;
       this.#schedule();
@@ -82,7 +87,10 @@ export class HandshakeQueue {
   }
 }
 
-/** Not wall time: a router that is suspended during a step must not pay for that time with a long pause. */
+/**
+ * Returns the process's CPU time. If steps were measured in wall time, a router that was suspended during a step would
+ * be charged for the suspension, and the queue would pause for long.
+ */
 function processorMs(): number {
   const { user, system } = cpuUsage();
   return (user + system) / 1_000;

@@ -1,8 +1,10 @@
 /**
- * The proof of the mesh's secret in a ClientHello. It travels as an ALPN protocol name, which proxies and SNI fronts pass on.
+ * The proof of the mesh's secret in a ClientHello. It travels as an ALPN protocol name, which proxies and SNI fronts
+ * pass on.
  *
- * Node fixes the name before OpenSSL makes the key share, so an eavesdropper can copy the proof into a ClientHello of its own.
- * The proof therefore only opens TLS, and the peer proves the secret again inside (connections/secret-proof.ts).
+ * Node fixes the name before OpenSSL makes the key share, so the proof cannot be bound to the key share, and an
+ * eavesdropper can copy it into a ClientHello of its own. Therefore this proof only permits the TLS handshake, and the
+ * peer proves the secret again inside TLS (connections/secret-proof.ts).
  */
 import { bytesEqual, concatBytes, fromHex, secretsEqual, toHex, utf8Encode } from "../../base/bytes.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -16,12 +18,12 @@ const prefixBytes = utf8Encode(prefix);
 /** `absent`: the client is not a router. `wrong`: the client is a router with another password or recovery key. */
 export type HelloVerdict = "right" | "wrong" | "absent";
 
-/** Returns the protocol name, with one MAC for each secret. A host has two secrets while the recovery key is replaced. */
+/** Returns the ALPN protocol name, with one MAC per secret. A host has two secrets while the recovery key changes. */
 export function helloProofOf(crypto: Crypto, secrets: readonly Uint8Array[], nonce: Uint8Array): string {
   return prefix + toHex(concatBytes(nonce, ...secrets.map((secret) => macOf(crypto, secret, nonce))));
 }
 
-/** Checks only the first name that has the prefix, so a ClientHello costs one key derivation for each of `secrets`. */
+/** Verifies the proof in a ClientHello. Only the first name with our prefix is checked, which bounds the CPU cost. */
 export function checkHelloProof(
   crypto: Crypto,
   secrets: readonly Uint8Array[],

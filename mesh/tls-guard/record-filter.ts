@@ -1,8 +1,10 @@
 /**
- * Decides which TLS records of a peer OpenSSL gets until the mesh has authenticated that peer (decision 0142).
+ * Decides which TLS records of a peer OpenSSL gets until the mesh has authenticated that peer
+ * (mesh/README.md#the-tls-guard).
  *
- * A limit on bytes is not enough: one certificate of a few hundred bytes can hold a key that takes OpenSSL very long to decode.
- * So the filter decrypts the handshake, and passes only the messages that a router sends. OpenSSL still checks all that passes.
+ * A limit on bytes is not enough: one certificate of a few hundred bytes can hold a key that takes OpenSSL very long to
+ * decode. So the filter decrypts the handshake, and passes only the messages that a router sends. OpenSSL still checks
+ * all that passes.
  */
 import { concatBytes } from "../../base/bytes.ts";
 import { isHostCertificateMessage } from "./certificate.ts";
@@ -10,11 +12,14 @@ import { splitVector } from "./client-hello.ts";
 import { HandshakeKeys, recordHeaderBytes } from "./handshake-keys.ts";
 
 export const recordLimits = {
-  /** Until the peer's Finished. A router sends under 2,000 bytes, and a server name adds at most 262. */
+  /** The most bytes up to the peer's Finished message. A router sends under 2,000, and a server name adds up to 262. */
   handshakeBytes: 2_560,
-  /** Until the peer is authenticated, including the handshake. The proof, the hello and a `close` have at most 8,192 bytes each. */
+  /**
+   * The most bytes until the peer is authenticated, including the TLS handshake.
+   * The proof, the hello and a `close` have at most 8,192 bytes each.
+   */
   bytes: 32_768,
-  /** Until the peer is authenticated. A record of 27 bytes can make OpenSSL derive new keys. */
+  /** The most records until the peer is authenticated. Even a record of 27 bytes can make OpenSSL derive new keys. */
   records: 32,
 } as const;
 
@@ -29,8 +34,8 @@ const messageTypes = {
 } as const;
 
 /**
- * `hello`: the ClientHello or the ServerHello; `message` is the content of its record. `record`: any other record that may pass.
- * `more`: the next record is incomplete. After `refused` the caller must close the connection.
+ * `hello`: the ClientHello or the ServerHello; `message` is the content of its record. `record`: any other record that
+ * may pass. `more`: the next record is incomplete. After `refused` the caller must close the connection.
  */
 export type Filtered =
   | { readonly kind: "hello"; readonly record: Uint8Array; readonly message: Uint8Array }
@@ -56,7 +61,7 @@ export class RecordFilter {
     this.#unread = concatBytes(this.#unread, bytes);
   }
 
-  /** OpenSSL derives the peer's handshake traffic secret from the hello. Pass it on before the next call of `next`. */
+  /** Sets the peer's handshake traffic secret, which OpenSSL derives from the hello. Call it before the next `next`. */
   useSecret(trafficSecret: Uint8Array): void {
     this.#keys = new HandshakeKeys(trafficSecret);
   }
@@ -83,7 +88,10 @@ export class RecordFilter {
     return problem === undefined ? { kind: "record", record } : refused(problem);
   }
 
-  /** A second hello is unexpected: routers have one group, so they need no HelloRetryRequest. */
+  /**
+   * Whether a record of this type is allowed in the current phase. A second hello is not:
+   * routers support a single key exchange group, so they need no HelloRetryRequest.
+   */
   #expects(contentType: number): boolean {
     switch (contentType) {
       case contentTypes.handshake:
@@ -99,7 +107,10 @@ export class RecordFilter {
     }
   }
 
-  /** The hello must fill its record. Otherwise OpenSSL would read the rest as further messages. */
+  /**
+   * Checks a record with a ClientHello or ServerHello. The hello must fill its record, or OpenSSL would read the rest
+   * as further messages.
+   */
   #hello(record: Uint8Array): Filtered {
     const message = record.subarray(recordHeaderBytes);
     if (splitVector(message.subarray(1), 3)?.rest.length !== 0) return refused("the hello does not fill one record");
@@ -107,7 +118,9 @@ export class RecordFilter {
     return { kind: "hello", record, message };
   }
 
-  /** Returns why an encrypted record of the handshake is refused. Each record must hold whole messages, without padding. */
+  /**
+   * Returns why an encrypted record of the handshake is refused. Each record must hold whole messages, without padding.
+   */
   #inspect(record: Uint8Array): string | undefined {
     const plaintext = this.#keys?.open(record);
     if (!plaintext) return "a record does not decrypt";
@@ -119,7 +132,7 @@ export class RecordFilter {
       const messageType = messages[0];
       const message = splitVector(messages.subarray(1), 3);
       if (!message) return "a message does not end with its record";
-      // A compressed certificate has a type of its own.
+      // This also refuses a compressed certificate, which has a message type of its own.
       if (this.#phase === "finished" || !Object.values(messageTypes).some((known) => known === messageType))
         return `message ${messageType} is unexpected`;
       if (messageType === messageTypes.certificate && !isHostCertificateMessage(message.content))

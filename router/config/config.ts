@@ -19,44 +19,47 @@ import { type Cipher, ciphers } from "../../datapath/suite.ts";
 import { nameOf } from "../../features/containers/dns-name.ts";
 import { isOrigin } from "../../features/containers/ingress-rules.ts";
 import type { NamesOptions } from "../../features/dns/mesh-names.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { carriesIpv6 } from "../../host/sysctl.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { carriesIpv6 } from "../../host/devices/sysctl.ts";
 import { meshModes } from "../../ipam-crdt/genesis.ts";
 import { asHostName, isHostName } from "../../mesh/members/host-name.ts";
 import { parseToken, type Token } from "../../mesh/members/invitation.ts";
-import { type PreparedAdmin, parsePreparedAdmin } from "../prepared-mesh.ts";
+import { type PreparedAdmin, parsePreparedAdmin } from "../joining/prepared-mesh.ts";
 import { readProxy } from "./proxy.ts";
 import { checkMetrics, choice, flag, integer, readIfAny, readPassword, readToken, Settings } from "./settings.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
 /**
- * How long other hosts keep sending to this host while its router restarts. Routing daemons use the same time (RFC 4724).
- * Only a router renews keys, and they may end 9 minutes after it stopped (datapath/session.ts).
+ * How long other hosts keep sending to this host while its router restarts. Routing daemons use the same time (RFC
+ * 4724). It must stay below 9 minutes: only a running router renews session keys, and they may expire that long after
+ * it stopped (datapath/session.ts).
  */
 const restartWindowMs = 120_000;
-/** Short, because a container may move at any time and a query is cheap. */
+/**
+ * The TTL of DNS records for containers. It is short, because a container may move at any time and a query is cheap.
+ */
 const dnsTtlSeconds = 1;
 
 export type RouterConfig = Readonly<ReturnType<typeof checked>>;
 
-/** More targets than a full mesh has. */
+/** The limit on peers given at launch. It is more than a full mesh has hosts. */
 const targetsMax = 1_000;
 const trustedNetworksMax = 256;
 
 export interface ConfigSources {
   readonly arguments: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** The configuration file's path; the usual one when absent. */
+  /** The configuration file's path. The default is `/etc/weave/weave.conf`. */
   readonly file?: string;
-  /** A text to use in place of that file's. */
+  /** The configuration as text. If it is present, the configuration file is not read. */
   readonly configuration?: string;
   /** The machine's host name, the default for `name`. */
   readonly hostName?: string;
 }
 
 /**
- * The configuration in force.
+ * Reads and validates the configuration. Flags take precedence over the configuration file.
  * @throws CONFIG_INVALID, CONFIG_FILE_UNREADABLE
  */
 export function readConfig(sources: ConfigSources): RouterConfig {
@@ -86,14 +89,17 @@ function parseArguments(args: readonly string[]): ConfigFile {
 function checked(settings: Settings, targets: readonly string[], sources: ConfigSources) {
   const role = settings.given("kubernetes");
   const tlsPort = settings.given("tls-port");
-  const [mode, identity, logFile] = [settings.given("mode"), settings.given("identity"), settings.get("log-file")];
+  const mode = settings.given("mode");
+  const identity = settings.given("identity");
+  const logFile = settings.get("log-file");
   const open = flag(settings.get("open"));
   const { join, preparedAdmin } = checkToken(settings.given("join"));
   const { password, warnings } = readPassword(settings.given("password-file"), sources.environment["WEAVE_PASSWORD"]);
   const { proxy, warnings: proxyWarnings } = readProxy(settings, sources.environment);
   if (open && password !== undefined)
     throw invalidSetting("open", "a mesh is either open or has a password; remove one of the two settings");
-  const [ipv6, mtu] = [flag(settings.get("ipv6")), mtuOf(settings.get("mtu"))];
+  const ipv6 = flag(settings.get("ipv6"));
+  const mtu = mtuOf(settings.get("mtu"));
   if (ipv6 && (mode?.value === "routed" || (mtu !== "auto" && !carriesIpv6(mtu))))
     throw invalidSetting("ipv6", "IPv6 needs a bridged mesh, an MTU of at least 1280 and a kernel with IPv6");
   const isNode = role !== undefined || flag(settings.get("expect-policy"));
@@ -107,29 +113,32 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   const nodeName = role && sources.environment["NODE_NAME"];
   const learnsRange = !rangeExplicit && (settings.given("join") !== undefined || targets.length > 0);
   return {
-    /** As the user gave them: `h1`, `10.0.0.1:6783`. */
+    /** The addresses to dial, as the user or the token gave them, such as `h1` or `10.0.0.1:6783`. */
     targets: checkTargets([...targets, ...(join?.addresses ?? [])]),
-    /** Those of `targets` that only the token names. */
+    /** The entries of `targets` that come only from the token. */
     tokenTargets: join?.addresses.filter((address) => !targets.includes(address)) ?? [],
     password,
-    /** Every host can join, and packets are not encrypted. */
+    /** If true, any host can join the mesh, and packets are not encrypted. */
     open,
     /** The invitation with which this host joins, unless it is in a mesh already. */
     join,
-    /** The file of `join` is that of an admin, from `weave prepare`. */
+    /** Set if `--join` names the file of a prepared admin, which `weave prepare` writes. */
     preparedAdmin,
-    /** A token, or the path of a file. Without `join` the file is missing or empty; only a host without a mesh needs it. */
+    /**
+     * The raw value of `--join`: a token, or the path of a file. If this is set and `join` is undefined, the file is
+     * missing or empty. That matters only to a host that is not in a mesh yet.
+     */
     joinSetting: settings.given("join"),
     cipher: checkCipher(settings.get("cipher"), open),
     range,
     rangeExplicit,
-    /** Undefined: the mesh's, `bridged` in a new one. */
+    /** Bridged or routed. If undefined, the host adopts the mesh's mode, and a new mesh is `bridged`. */
     mode: mode && choice(mode, meshModes),
-    /** Where containers that ask for no subnet get their addresses; undefined: the whole range. */
+    /** The subnet for containers that ask for no particular one. If undefined, they use the whole range. */
     defaultSubnet: checkDefaultSubnet(settings.given("ipalloc-default-subnet"), learnsRange ? undefined : range),
     /** The name that this host asks for at its first admission. */
     name: checkName(settings.given("name"), nodeName ?? sources.hostName ?? hostname()),
-    /** False: it is the machine's host name. */
+    /** Whether the user set `name`. If false, `name` comes from the machine's host name or the Node's name. */
     isNameGiven: settings.given("name") !== undefined,
     restartWindowMs,
     port: integer(settings.get("port"), 1, 65_535),
@@ -138,28 +147,34 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     /** The MTU of containers' interfaces; `auto`: derived from the underlay. */
     mtu,
     fastPath: checkFastPath(settings.get("fast-path")),
-    /** Limit for relayed unicast, in kilobits a second; 0: no relaying; undefined: no limit. */
+    /** The rate limit for relayed unicast, in kilobits per second. 0 turns relaying off; undefined means no limit. */
     relayKbits: checkRelay(settings.get("relay")),
     discovery: !flag(settings.get("no-discovery")),
     connectionLimit: connectionLimitOf(settings.get("conn-limit")),
-    /** Where metrics are served; undefined: nowhere. */
+    /** The address at which metrics are served. Undefined if they are not served. */
     metricsAt: checkMetrics(settings.get("metrics-addr")),
     metricsScope: choice(settings.get("metrics-scope"), ["host", "mesh"]),
     stateDirectory: checkPath(settings.get("state-dir")),
     logLevel: choice(settings.get("log-level"), ["debug", "info", "warn", "error"]),
-    /** Undefined: standard error. */
+    /** The path of the log file. Undefined if the log goes to standard error. */
     logFile: logFile.value === "-" ? undefined : checkPath(logFile),
-    /** The identity to use if the machine changed; undefined refuses to launch. */
+    /**
+     * Whether to keep the stored identity or make a new one when the state directory comes from another machine. If
+     * undefined, the router refuses to launch in that case.
+     */
     identity: identity && checkIdentity(identity),
-    /** Undefined: the Kubernetes agent does not run. */
+    /** Whether weave is the cluster's primary or secondary pod network. Undefined if no Kubernetes agent runs. */
     kubernetes: role && choice(role, ["primary", "secondary"]),
-    /** The cluster's domain, if the agent offers its Services. */
+    /** The cluster's DNS domain, if the agent offers the cluster's Services to other hosts. */
     offeredDomain: checkOffer(settings.given("offer-services"), role?.value),
     /** Pods wait until the Kubernetes agent has sent their policies. */
     expectPolicy: flag(settings.get("expect-policy")) || role?.value === "primary",
     /** Whether to ask the home router for a port mapping. */
     mapsPort: flag(settings.get("port-mapping")),
-    /** A Kubernetes node takes only its gateway address, and the CNI configuration alone chooses the families of its pods. */
+    /**
+     * Whether this host is a Kubernetes node. A node takes no address for itself except that of its pods' gateway, and
+     * the CNI configuration alone chooses the IP families of its pods.
+     */
     isNode,
     /** This host's containers on the default network get IPv6 addresses. */
     ipv6,
@@ -175,7 +190,10 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   };
 }
 
-/** Only `--foreground` passes the flag `--identity new` to the router (weave-cli/launch.ts). */
+/**
+ * Parses the setting `identity`. Refuses the flag `--identity new`, which would make another identity at each restart.
+ * That flag reaches the router only with `--foreground` (weave-cli/launch/launch.ts).
+ */
 function checkIdentity(setting: Setting): "keep" | "new" {
   if (setting.source === "--identity" && setting.value === "new")
     throw invalidSetting(
@@ -193,7 +211,8 @@ function checkOffer(setting: Setting | undefined, role: string | undefined): str
 }
 
 function checkDns(settings: Settings): NamesOptions {
-  const [domain, at] = [settings.get("dns-domain"), settings.given("dns-listen-address")];
+  const domain = settings.get("dns-domain");
+  const at = settings.given("dns-listen-address");
   const name = nameOf(domain.value);
   if (name === undefined || name.startsWith("*"))
     throw invalidSetting("dns-domain", `${domain.value} is not a valid domain, such as weave.internal`);
@@ -226,7 +245,7 @@ function checkTargets(targets: readonly string[]): readonly string[] {
   return [...new Set(targets)];
 }
 
-/** @throws CONFIG_INVALID unless it is a host name or address, with or without port */
+/** @throws CONFIG_INVALID unless `target` is a host name or an address, with or without a port, or a `tls://` URL */
 export function checkTarget(target: string): void {
   if (parseTarget(target, defaultPort) !== undefined) return;
   throw invalidSetting(
@@ -238,7 +257,7 @@ export function checkTarget(target: string): void {
 function checkToken(setting: Setting | undefined): { readonly join?: Token; readonly preparedAdmin?: PreparedAdmin } {
   if (setting === undefined) return {};
   const text = readToken(setting);
-  // The controller writes an empty token while its Secret is lost.
+  // An empty file is no error: the Kubernetes controller writes an empty token while its Secret is lost.
   if (text === undefined || (text === "" && setting.value !== "")) return {};
   const preparedAdmin = parsePreparedAdmin(text);
   if (preparedAdmin) {
@@ -250,24 +269,31 @@ function checkToken(setting: Setting | undefined): { readonly join?: Token; read
   throw invalidSetting(setting.source, "not a valid token: copy all that `weave invite` printed");
 }
 
-/** In an open mesh nothing is encrypted, which would surprise a user who chose a cipher. */
+/**
+ * Parses the cipher. Refuses an explicit cipher in an open mesh, because nothing is encrypted there, which would
+ * surprise a user who chose a cipher.
+ */
 function checkCipher(setting: Setting, open: boolean): Cipher {
   const cipher = choice(setting, ciphers);
   if (cipher === "auto" || !open) return cipher;
-  throw invalidSetting(setting.source, `cipher ${cipher} has no effect in an open mesh; remove it, or open`);
+  throw invalidSetting(setting.source, `cipher ${cipher} has no effect in an open mesh. Remove --cipher or --open`);
 }
 
 function checkRange({ value, source }: Setting): Cidr {
   const range = parseCidr(value);
   if (range === undefined)
     throw invalidSetting(source, `${value} is not a network such as 10.32.0.0/13 (no host bits)`);
-  // A ring needs room for an address a host; the route to a wider range would count as a piece of a VPN's default route.
+  // The range must have room for one address per host. A route to a range wider than /8 would be mistaken for a piece
+  // of a VPN's default route.
   if (range.prefixLength < 8 || range.prefixLength > 29)
     throw invalidSetting(source, `${value} has the wrong size; use a range from /8 to /29`);
   return range;
 }
 
-/** Without `range`, first-boot-options.ts compares the subnet with the mesh's. */
+/**
+ * Parses the default subnet and checks it against `range`. If the host has yet to learn the range from the mesh,
+ * `range` is undefined, and first-boot-options.ts checks the subnet later.
+ */
 function checkDefaultSubnet(setting: Setting | undefined, range: Cidr | undefined): Cidr | undefined {
   if (setting === undefined) return undefined;
   const { value, source } = setting;
@@ -297,7 +323,7 @@ function checkFastPath({ value, source }: Setting): FastPathChoice {
 }
 
 const rateKbits: Readonly<Record<string, number>> = { kbit: 1, mbit: 1_000, gbit: 1_000_000 };
-/** Below the minimum not even a text session works, and no link is faster than the maximum. */
+/** The bounds of `--relay`. Below the minimum not even a text session works, and no link is faster than the maximum. */
 const relayKbitsMin = 64;
 const relayKbitsMax = 1_000_000_000;
 
@@ -327,7 +353,7 @@ function checkPath({ value: path, source }: Setting): string {
   throw invalidSetting(source, `${JSON.stringify(path)} must be an absolute path`);
 }
 
-/** A limit of one would make pairs, not a mesh. */
+/** Parses `--conn-limit`, where 0 means no limit. A limit of 1 is refused: hosts would form pairs, not a mesh. */
 function connectionLimitOf(setting: Setting): number {
   return setting.value === "0" ? 0 : integer(setting, 2, 100_000);
 }

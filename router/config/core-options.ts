@@ -1,8 +1,8 @@
-/** Derives the options of the router's machines from the configuration, and from values drawn or looked up at each launch. */
+/** Derives the options of the router's state machines from the configuration, and from values found at each launch. */
 import { randomBytes } from "node:crypto";
 import { suitePreference } from "../../datapath/suite.ts";
-import { readHardwareAes } from "../../host/hardware-aes.ts";
-import type { RouterOptions } from "../core-types.ts";
+import { readHardwareAes } from "../../host/system/hardware-aes.ts";
+import type { RouterOptions } from "../core/core-types.ts";
 import type { RouterConfig } from "./config.ts";
 
 export function coreOptions(

@@ -1,4 +1,7 @@
-/** Options that matter only at a mesh's first boot: whether the range is free on this host, and warnings when the mesh has others. */
+/**
+ * Checks the options that take effect only at a mesh's first boot: whether the range is free on this host, and whether
+ * the mesh already has a different range or mode.
+ */
 
 import { existsSync } from "node:fs";
 import { invalidSetting } from "../../api/config-file.ts";
@@ -7,10 +10,10 @@ import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Feature } from "../../features/feature.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
-import { routesOverlapping } from "../../host/route.ts";
 import { coalesced } from "../../host/serialize.ts";
+import { routesOverlapping } from "../../host/underlay/route.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { storeIn } from "../state-dir.ts";
+import { storeIn } from "../state/state-dir.ts";
 import type { RouterConfig } from "./config.ts";
 
 type FirstBootOptions = Pick<RouterConfig, "range" | "rangeExplicit" | "defaultSubnet" | "mode">;
@@ -26,20 +29,21 @@ export function firstBootIgnored(
   const isInside =
     defaultSubnet === undefined ||
     (defaultSubnet.prefixLength >= mesh.prefixLength && cidrContains(mesh, defaultSubnet.address));
-  return [
-    ...(mode !== undefined && mode !== meshMode
-      ? [`the mesh is ${meshMode} since its first boot: --mode ${mode} of this host is not used`]
-      : []),
-    ...(isOther ? [`${fixed}: --ipalloc-range ${formatCidr(range)} of this host is not used`] : []),
-    ...(isInside
-      ? []
-      : [
-          `${fixed}, and --ipalloc-default-subnet ${formatCidr(defaultSubnet)} is outside it: attach fails unless you name a subnet`,
-        ]),
-  ];
+  const warnings: string[] = [];
+  if (mode !== undefined && mode !== meshMode)
+    warnings.push(`the mesh is ${meshMode} since its first boot: --mode ${mode} of this host is not used`);
+  if (isOther) warnings.push(`${fixed}: --ipalloc-range ${formatCidr(range)} of this host is not used`);
+  if (!isInside)
+    warnings.push(
+      `${fixed}, and --ipalloc-default-subnet ${formatCidr(defaultSubnet)} is outside it: attach fails unless you name a subnet`,
+    );
+  return warnings;
 }
 
-/** A host routes only if its own launch options choose that mode and name the range. @throws CONFIG_INVALID */
+/**
+ * Refuses to launch in a routed mesh unless this host's own options choose routed mode and the mesh's range.
+ * @throws CONFIG_INVALID
+ */
 export function assertRoutingChosen(
   { mode, range }: Pick<RouterConfig, "mode" | "range">,
   mesh: Pick<IpamStatus, "mode" | "range">,
@@ -58,12 +62,17 @@ async function overlapWith(range: Cidr): Promise<string> {
   return (await routesOverlapping(range)).map(({ destination, device }) => `${destination} on ${device}`).join(", ");
 }
 
-/** Refuses only a range that this launch decides. A host that joins a bridged mesh learns the range later. @throws ROUTE_OVERLAP */
+/**
+ * Refuses a range that overlaps a route of this host, but only if this launch decides the range. A host that joins a
+ * bridged mesh learns the range later.
+ * @throws ROUTE_OVERLAP
+ */
 export async function assertRangeFree(config: RouterConfig): Promise<void> {
   const isRouted = config.mode === "routed";
   const foundsWithDefault = !config.rangeExplicit && config.join === undefined && config.targets.length === 0;
   if (!(isRouted || foundsWithDefault) || existsSync(storeIn(config.stateDirectory))) return;
-  const [range, routes] = [formatCidr(config.range), await overlapWith(config.range)];
+  const range = formatCidr(config.range);
+  const routes = await overlapWith(config.range);
   if (routes === "") return;
   const text = isRouted
     ? `the range ${range} overlaps this host's route ${routes}, which a routed mesh does not allow. Choose another range with --ipalloc-range, the same on all hosts`
@@ -71,7 +80,10 @@ export async function assertRangeFree(config: RouterConfig): Promise<void> {
   throw apiError("ROUTE_OVERLAP", text, { range, routes });
 }
 
-/** Warns while the mesh's range overlaps routes that this host had when it learned the range. `weave doctor` finds later ones. */
+/**
+ * Warns while the mesh's range overlaps routes that this host had when it learned the range. `weave doctor` finds
+ * overlaps with routes that were added later.
+ */
 export function rangeOverlapFeature(config: RouterConfig, meshRange: () => Cidr | undefined): Feature {
   const proposed = config.join === undefined || config.rangeExplicit ? config.range : undefined;
   let found = { range: "", routes: "" };
@@ -86,7 +98,7 @@ export function rangeOverlapFeature(config: RouterConfig, meshRange: () => Cidr 
       kernelOf().watch(({ host }) => (host ? check() : undefined), 5_000);
       return check();
     },
-    // After a failure, the next change checks again.
+    // A failed check is repeated at the next change.
     ownersChanged: () => void check().catch(() => ignoreError("option-check-is-retried")),
     warningKind: "addresses",
     warnings: () =>

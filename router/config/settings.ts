@@ -13,7 +13,7 @@ import { passwordLengthMin } from "../../mesh/members/password.ts";
 const passwordBytesMax = 1_024;
 const fileBytesMax = 256 * 1_024;
 
-/** The settings that the user gave, with the defaults behind them. */
+/** The settings that the user gave, with a fallback to the defaults. */
 export class Settings {
   readonly #given: ReadonlyMap<string, Setting>;
 
@@ -37,7 +37,10 @@ interface Password {
   readonly warnings: readonly string[];
 }
 
-/** The password comes from a file or the environment, because all users of the host can read command lines. */
+/**
+ * Reads the password from a file or the environment. It is never a flag, because all users of the host can read command
+ * lines.
+ */
 export function readPassword(file: Setting | undefined, fromEnvironment: string | undefined): Password {
   if (file === undefined) {
     if (fromEnvironment === undefined || fromEnvironment === "") return { password: undefined, warnings: [] };
@@ -54,11 +57,11 @@ export function readSecret({ value: path, source }: Setting): {
 } {
   const { text, mode } = readWithMode(path, source);
   const warning = `every user of this host can read or change the password in ${path}; run chmod o= ${path}`;
-  // The owner decides about the group: a container engine or a configuration tool may need access.
+  // Warn only about access by "others". A container engine or a configuration tool may need the group's access.
   return { secret: text.split(/\r?\n/)[0] ?? "", warnings: (mode & 0o007) !== 0 ? [warning] : [] };
 }
 
-/** `file`: where a new password belongs. */
+/** Checks the password's length. `file` is the path that the error message suggests for a new password. */
 function checkPassword(password: string, source: string, file = "/etc/weave/password"): string {
   if (Buffer.byteLength(password) > passwordBytesMax)
     throw invalidSetting(source, `the password is too long; the maximum is ${passwordBytesMax} bytes`);
@@ -70,7 +73,8 @@ function checkPassword(password: string, source: string, file = "/etc/weave/pass
 }
 
 /**
- * The setting holds a token, or the absolute path of a file with one. Undefined: there is no such file.
+ * Returns the token of a setting that holds either a token or the absolute path of a token file. Returns undefined if
+ * the file does not exist.
  * @throws CONFIG_FILE_UNREADABLE
  */
 export function readToken({ value, source }: Setting): string | undefined {
@@ -78,7 +82,7 @@ export function readToken({ value, source }: Setting): string | undefined {
   return existsSync(value) ? readWithMode(value, source).text : undefined;
 }
 
-/** Empty when there is no such file. @throws CONFIG_FILE_UNREADABLE */
+/** Returns the file's text, or "" if the file does not exist. @throws CONFIG_FILE_UNREADABLE */
 export function readIfAny(path: string): string {
   try {
     return readLimited(path);
@@ -127,7 +131,7 @@ export function flag(setting: Setting): boolean {
 }
 
 export function choice<const Choice extends string>(setting: Setting, choices: readonly Choice[]): Choice {
-  const chosen = choices.find((one) => one === setting.value);
+  const chosen = choices.find((candidate) => candidate === setting.value);
   if (chosen !== undefined) return chosen;
   throw invalidSetting(
     setting.source,
@@ -135,11 +139,11 @@ export function choice<const Choice extends string>(setting: Setting, choices: r
   );
 }
 
-/** @throws CONFIG_INVALID */
+/** Parses `--metrics-addr`. Returns undefined if it is empty, which turns metrics off. @throws CONFIG_INVALID */
 export function checkMetrics(setting: Setting): Endpoint | undefined {
   if (setting.value === "") return undefined;
   const endpoint = parseHostPort(setting.value, defaultMetricsPort);
-  // Accept only addresses: the answer for a name could be forged.
+  // Accept only IP addresses, because the DNS response for a name could be forged.
   if (endpoint !== undefined && isIp(endpoint.host)) return endpoint;
   throw invalidSetting(
     setting.source,

@@ -1,25 +1,29 @@
 /**
- * Chooses the flows of this host for the map. One container can talk to thousands of outside addresses, and those flows must not take
- * the places of the flows between containers. Pure.
+ * Chooses the flows of this host for the map. One container can talk to thousands of outside addresses, and those flows
+ * must not take the places of the flows between containers. This file does no I/O.
  */
 import type { FlowEndView, MapFlowView } from "../../api/mesh-map.ts";
 import { listed } from "../../features/flows/flow-view.ts";
 
-/** An end that stands for many addresses, such as the visitors of a published port, does not count. */
+/**
+ * Whether the end of a flow is a single name or address outside the mesh. An end that stands for many addresses, such
+ * as the clients of a published port, does not count.
+ */
 function isOutside({ type, name, address }: FlowEndView): boolean {
   return type !== "container" && type !== "host" && (name ?? address) !== null;
 }
 
 /**
- * Returns at most `limit` flows, the busiest first. Flows with an outside end get the places that the others leave, and at least a
- * quarter. The rest of them become one flow for each inside end, direction and verdict, whose outside end has no name and no address.
- * @param flows the busiest first
+ * Returns at most `limit` flows, the busiest first. Flows with an end outside the mesh get the slots that the other
+ * flows leave, and at least a quarter of `limit`. The remaining outside flows are summed up into one flow per inside
+ * end, direction and verdict, whose outside end has no name and no address.
+ * @param flows must be sorted with the busiest first
  */
 export function foldedFlows(flows: readonly MapFlowView[], limit: number): readonly MapFlowView[] {
   return chosen(flows, limit).map((flow) => ({ ...flow, from: drawn(flow.from), to: drawn(flow.to) }));
 }
 
-/** Without the facts for policies, which can have kilobytes. */
+/** Returns the end of a flow without the fields that only policies need, which can take kilobytes. */
 function drawn({ type, address, name, host, ended }: FlowEndView): FlowEndView {
   return { type, address, name, host, ...(ended && { ended }) };
 }
@@ -30,7 +34,8 @@ function chosen(flows: readonly MapFlowView[], limit: number): readonly MapFlowV
     isOutside(from) || isOutside(to) ? "outside" : "inside",
   );
   const room = Math.max(limit / 4, limit - inside.length - sumsOf(outside).length);
-  // A refused name tells the user what to allow, and has no traffic that would earn it a place.
+  // Refused DNS names are ranked first. They tell the user what to allow, but have no traffic that would rank them
+  // high.
   const isRefusedName = ({ protocol }: MapFlowView) => protocol === "dns";
   const { names = [], rest = [] } = Object.groupBy(outside, (flow) => (isRefusedName(flow) ? "names" : "rest"));
   const ranked = [...inTurns(names), ...rest];
@@ -42,7 +47,7 @@ function chosen(flows: readonly MapFlowView[], limit: number): readonly MapFlowV
   return [...kept, ...listed(others, limit - kept.length)].toSorted(busiestFirst);
 }
 
-/** The first flow of each client, then the second of each, and so on. So a client with many flows does not hide those of others. */
+/** Orders the flows round-robin by client, so that a client with many flows does not hide the flows of others. */
 function inTurns(flows: readonly MapFlowView[]): readonly MapFlowView[] {
   return [...Map.groupBy(flows, ({ from }) => from.name).values()]
     .flatMap((ofClient) => ofClient.map((flow, turn) => ({ flow, turn })))
@@ -55,7 +60,9 @@ function sumsOf(flows: readonly MapFlowView[]): readonly MapFlowView[] {
     isOutside(end) ? { type: end.type === "route" ? "route" : "internet", name: null, address: null, host: null } : end;
   const sums = new Map<string, MapFlowView>();
   for (const flow of flows) {
-    const [from, to, { verdict }] = [unnamed(flow.from), unnamed(flow.to), flow];
+    const from = unnamed(flow.from);
+    const to = unnamed(flow.to);
+    const { verdict } = flow;
     const key = [from.type, from.host, from.name, to.type, to.host, to.name, verdict].join();
     const sum = sums.get(key) ?? { bytesOut: 0, bytesIn: 0, lastMs: flow.lastMs, policies: flow.policies };
     sums.set(key, {

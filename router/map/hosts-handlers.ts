@@ -1,4 +1,7 @@
-/** Asks the other hosts and probes the paths to them, because an idle mesh knows neither (decision 0082). */
+/**
+ * The API handlers that list the hosts of the mesh. They query the other hosts and probe the paths to them first,
+ * because an idle mesh has no current information about either (docs/design/diagnostics.md#status).
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Handlers } from "../../api/routes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -27,16 +30,22 @@ interface Parts extends SurveyParts {
 
 const pollMs: Millis = 100;
 const answersMsMax: Millis = 2_000;
-/** Enough to ask 1,600 hosts, and less than a client waits. */
+/** The maximum time for querying all hosts. It is enough for 1,600 hosts, and shorter than an API client's timeout. */
 const roundMsMax: Millis = 40_000;
-/** A dead host is dropped within this time after a question (decision 0089). */
+/** After a query to a dead host, the mesh drops that host within this time (mesh/README.md#pings-and-roll-calls). */
 const lossMsMax: Millis = 10_000;
 const probesMsMax: Millis = 4_000;
-/** An answer to a probe that is younger proves the path. */
+/** A path counts as working if a probe on it was answered at most this long before the request began. */
 const provenMs: Millis = 2_000;
-/** Within this time the datapath reports that it found a way through two NATs, or that a relay leads nowhere. */
+/**
+ * How long to keep probing a relayed path. Within this time the datapath reports a direct path through the NATs, or
+ * that the relay is dead.
+ */
 const relayedMs: Millis = 2_500;
-/** A probe may cost a handshake, so larger meshes show the paths as they are. */
+/**
+ * In a mesh with more hosts than this, paths are shown without probing them first, because each probe may cost a
+ * handshake.
+ */
 const probedHostsMax = 64;
 
 export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "GET /v1/hosts/containers"> {
@@ -80,8 +89,8 @@ async function descriptionsSince(parts: Parts, since: Millis): Promise<(host: Pe
 }
 
 /**
- * Asks all hosts, and waits for the `awaited` ones. Returns those that are silent, but still count as connected.
- * `roundMs`: further time for asking.
+ * Asks all hosts for their descriptions, and waits for the `awaited` hosts. Returns those that did not answer but still
+ * count as connected. `roundMs` extends the wait by the time that it takes to send all queries.
  */
 export async function askHosts(
   parts: SurveyParts,
@@ -90,7 +99,8 @@ export async function askHosts(
 ): Promise<readonly PeerKey[]> {
   const since = parts.now();
   const silent = () => {
-    const [status, { descriptions }] = [parts.drive.status(), parts.survey()];
+    const status = parts.drive.status();
+    const { descriptions } = parts.survey();
     return awaited.filter(
       (key) => isConnected(status, key) && (descriptions.get(key)?.at ?? Number.NEGATIVE_INFINITY) < since,
     );
@@ -101,14 +111,15 @@ export async function askHosts(
 }
 
 /**
- * An idle mesh may not know yet that a host is dead. Waits until each of these has answered or was dropped, for about 12 s, and
- * returns the others.
+ * Waits up to about 12 s until each of `hosts` has answered or was dropped, because an idle mesh may not know yet that
+ * a host is dead. Returns the hosts that are still silent.
  */
 async function awaitAnswersOrLoss(parts: Parts, hosts: readonly PeerKey[]): Promise<readonly PeerKey[]> {
-  // The last question must follow the loss, or a host that others still reach would count as silent.
+  // Allow for one more query after a dead connection is dropped. Otherwise a host that is reachable through other hosts
+  // would count as silent.
   const deadline = parts.now() + lossMsMax + answersMsMax + parts.drive.status().mesh.roundTripMs;
   let silent = await askHosts(parts, hosts);
-  // Questions are lost until the routes avoid a dead connection.
+  // Repeat the queries, because they are lost until the routes avoid a dead connection.
   while (silent.length > 0 && parts.now() < deadline) silent = await askHosts(parts, silent);
   return silent;
 }
@@ -121,7 +132,7 @@ async function probePaths(parts: Parts): Promise<void> {
   const since = parts.now();
   await until(parts, probesMsMax, () => {
     const open = unprovenPaths(drive.status(), since);
-    // The first probe may only have opened a session.
+    // Probe again, because the first probe may only have opened a session.
     for (const { key } of open) drive.feed({ kind: "probe", peer: key });
     return open.length === 0;
   });

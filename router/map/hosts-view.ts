@@ -1,4 +1,4 @@
-/** The rows of `weave status`: what this host measures, and what the others report about themselves. Pure. */
+/** The rows of `weave status`: what this host measures, and what the others report about themselves. No I/O. */
 
 import { type HostPath, pathTo, unmeasured } from "../../api/host-path.ts";
 import { type HostView, shownVersion } from "../../api/hosts.ts";
@@ -18,8 +18,9 @@ export function pathsIn(status: RouterStatus): (peer: RouterStatus["datapath"]["
 }
 
 /**
- * `silent`: hosts that did not answer. Only its neighbours know that a router has ended: they keep its links while packets pass.
- * `unproven`: hosts whose path did not answer its probes.
+ * Returns a row for each host. `silent` lists the hosts that did not answer a query. The router of such a host may have
+ * ended although the topology still shows it, because its neighbours keep announcing their links to it while its
+ * datapath passes packets. `unproven` lists the hosts whose path did not answer the probes.
  */
 export function hostsView(
   status: RouterStatus,
@@ -38,7 +39,8 @@ export function hostsView(
     const measured = peer && pathOf(peer);
     const connected = answering.has(host);
     const hasPath = measured !== undefined && measured.path !== "idle" && measured.path !== "unreachable";
-    // A relay that was not measured does not prove that the host runs, nor does a round trip from before it was lost.
+    // Only a current measurement proves that the host runs: not an unmeasured relay, nor a round-trip time from before
+    // the path was lost.
     const isProven =
       measured?.path === "relayed"
         ? measured.rttMicros !== null
@@ -61,8 +63,9 @@ export function hostsView(
 }
 
 /**
- * A direct path is a control connection, which can also carry packets, or a path that answers one of its ends. Only hosts that have
- * described their paths are named as dependent.
+ * Returns a lookup of the pairs of hosts that depend on a given host to reach each other. Two hosts are directly linked
+ * if they have a control connection, which can also carry packets, or if either reports a working direct path. Only
+ * hosts that have described their paths are named as dependent.
  */
 function dependentsIn(
   status: RouterStatus,
@@ -71,10 +74,10 @@ function dependentsIn(
 ): (host: PeerKey) => HostView["dependents"] {
   const { peers, key: self } = status.mesh;
   const neighbours = new Map(hosts.map(({ key }) => [key, new Set<PeerKey>()]));
-  const join = (one: PeerKey, other: PeerKey | undefined) => {
-    if (other === undefined || !neighbours.has(one) || !neighbours.has(other)) return;
-    neighbours.get(one)?.add(other);
-    neighbours.get(other)?.add(one);
+  const join = (host: PeerKey, peer: PeerKey | undefined) => {
+    if (peer === undefined || !neighbours.has(host) || !neighbours.has(peer)) return;
+    neighbours.get(host)?.add(peer);
+    neighbours.get(peer)?.add(host);
   };
   const keys = new Map<string, PeerKey>(hosts.map(({ key, id }) => [id, key]));
   for (const { key } of hosts) {
@@ -82,7 +85,7 @@ function dependentsIn(
     for (const { to, path } of descriptionOf(key)?.paths ?? [])
       if (path === "sleeve" || path === "fast") join(key, keys.get(to));
   }
-  // A description has only the busiest paths.
+  // Add all of this host's own direct paths, because a description lists only the busiest.
   const pathOf = pathsIn(status);
   for (const peer of status.datapath.peers) if (pathOf(peer).path === "direct") join(self, peer.key);
   const described = [...neighbours.keys()].filter((key) => descriptionOf(key) !== undefined);

@@ -1,8 +1,9 @@
 /**
  * Access to the map: a browser needs a link from the router. Each link works once and within `linkMs`, and opens a
- * session for `sessionMs`. A session has two secrets: a cookie, which scripts cannot read, but which browsers send to
- * every port of a host; and a word that the page keeps for its own port. Each contains the session's end, authenticated
- * with a key that stays on the host, so sessions survive a restart of the router.
+ * session for `sessionMs`. A session has two secrets. The first is a cookie, which scripts cannot read, but which
+ * browsers send to every port of a host. The second, `word`, is a bearer token that the page stores for its own port
+ * only. Both are bound to the session's expiry by an HMAC whose key stays on the host, so sessions survive a restart of
+ * the router.
  */
 
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
@@ -10,10 +11,10 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { setLatest } from "../../base/maps.ts";
 
-/** Enough to open an ssh tunnel first. */
+/** How long a link is valid. It leaves the user time to open an SSH tunnel first. */
 const linkMs = 300_000;
 const sessionMs = 12 * 3_600_000;
-/** Unused links; the oldest is dropped first. */
+/** The maximum number of unused links. The oldest is dropped first. */
 const linksMax = 16;
 const secretBytes = 32;
 
@@ -27,7 +28,7 @@ export interface MapSession {
 
 export class MapAccess {
   readonly #key: Uint8Array;
-  /** Wall time in milliseconds, because sessions outlive the process. */
+  /** Returns the wall-clock time in milliseconds. A monotonic clock would not do: sessions outlive the process. */
   readonly #now: () => number;
   /** Each link with the time when it expires. */
   readonly #links = new Map<string, number>();
@@ -44,7 +45,7 @@ export class MapAccess {
     return link;
   }
 
-  /** Opens a session for a link, which cannot be used again. Undefined: the link was used before, or has expired. */
+  /** Uses up a link and opens a session for it. Returns undefined if the link was used before, or has expired. */
   exchange(link: string): MapSession | undefined {
     const end = this.#links.get(link);
     this.#links.delete(link);
@@ -65,17 +66,18 @@ export class MapAccess {
 }
 
 function isSame(given: string, right: string): boolean {
-  const [one, other] = [Buffer.from(given), Buffer.from(right)];
-  return one.length === other.length && timingSafeEqual(one, other);
+  const givenBytes = Buffer.from(given);
+  const rightBytes = Buffer.from(right);
+  return givenBytes.length === rightBytes.length && timingSafeEqual(givenBytes, rightBytes);
 }
 
-/** Reads the key from a file that only root can read, or creates it. Without the old key all sessions end. */
+/** Reads the HMAC key from a file that only root can read, or creates the file. A new key invalidates all sessions. */
 export function mapKeyIn(file: string): Uint8Array {
   try {
     const key = readFileSync(file);
     if (key.length === secretBytes) return key;
   } catch {
-    // The first map since the host started.
+    // The file does not exist before the first `weave map` after a boot.
     ignoreError("map-key-is-created");
   }
   const key = randomBytes(secretBytes);

@@ -1,7 +1,7 @@
 /**
  * Serves the map to browsers on this host. The page's files are public; the mesh's data needs a session
- * (`map-access.ts`). Nothing can be changed over it: it answers only GET, and of the API's routes only `shown`. The
- * port is open from the first link until the last session has ended.
+ * (`map-access.ts`). The server is read-only: it answers only GET, and only the API routes listed in `shown`. The port
+ * is open from the first link until the last session has ended.
  *
  * Limits: `connectionsMax` at a time, a request within `requestMs`.
  */
@@ -16,7 +16,7 @@ import type { MapLinkView } from "../../api/mesh-map.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { answererOf } from "../../api/server/http.ts";
 import { closeNow, isAskedByAddress, listenAt } from "../../api/server/loopback.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
+import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
 import { installation } from "../../host/program.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import { linkSeconds, MapAccess, mapKeyIn, sessionSeconds } from "./map-access.ts";
@@ -24,13 +24,19 @@ import { linkSeconds, MapAccess, mapKeyIn, sessionSeconds } from "./map-access.t
 const { createServer } = process.getBuiltinModule("node:http");
 
 export interface MapOptions {
-  /** On 127.0.0.1; 0: any. */
+  /** The TCP port on 127.0.0.1. With 0, the kernel chooses a free port. */
   readonly port: number;
-  /** This router's name: one browser may look at the maps of several hosts, all at 127.0.0.1. */
+  /** Identifies this router in the cookie's name: one browser may show the maps of several hosts, all at 127.0.0.1. */
   readonly self: string;
-  /** Has the key that authenticates sessions; made when there is none. Its time is that of the last link. */
+  /**
+   * The file with the key that authenticates sessions. It is created if missing. Its mtime records when the last link
+   * to the map was issued.
+   */
   readonly keyFile: string;
-  /** Keeps local users from answering at the ports that open pages ask, and remembers these over a restart. */
+  /**
+   * Keeps local users from posing as this server at the ports that open browser pages still poll, and remembers these
+   * ports over a restart.
+   */
   readonly guard?: { mapPorts(): readonly number[]; setMapPorts(ports: readonly number[]): Promise<void> };
 }
 
@@ -39,11 +45,11 @@ const folder = `${installation}/build/map`;
 const shown = ["GET /v1/map", "GET /v1/members", "GET /v1/routes"] as const;
 const connectionsMax = 64;
 const guardedPortsMax = 16;
-/** After a link, its session may last this long. */
+/** How long the map is served after a link was issued: the link's validity plus the lifetime of its session. */
 const servedMs = 1_000 * (linkSeconds + sessionSeconds);
 const requestMs = 5_000;
 
-/** Everything that the page needs comes from here, and nothing else may run or be fetched in it. */
+/** Security headers. The page loads everything from this server, and may neither run nor fetch anything else. */
 const pageHeaders = {
   "content-security-policy":
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -91,7 +97,7 @@ export class MapServer {
     else await this.#expire();
   }
 
-  /** @throws MAP_NOT_SERVED */
+  /** Starts the server if necessary, and returns a new single-use link to the map. @throws MAP_NOT_SERVED */
   async link(): Promise<MapLinkView> {
     const { server, access } = await this.#serveFor(servedMs);
     utimesSync(this.#options.keyFile, new Date(), new Date());
@@ -105,7 +111,7 @@ export class MapServer {
     this.#listening = undefined;
   }
 
-  /** The last session has ended. */
+  /** Closes the server and stops guarding its ports. It is called when the last session has ended. */
   async #expire(): Promise<void> {
     this.close();
     await this.#options.guard?.setMapPorts([]).catch(() => ignoreError("map-port-stays-guarded"));
@@ -118,7 +124,9 @@ export class MapServer {
       this.#closing = setTimeout(() => void this.#expire(), ms).unref();
       const { guard } = this.#options;
       const { port } = this.#listening.server.address() as AddressInfo;
-      await guard?.setMapPorts([...guard.mapPorts().filter((one) => one !== port), port].slice(-guardedPortsMax));
+      await guard?.setMapPorts(
+        [...guard.mapPorts().filter((guarded) => guarded !== port), port].slice(-guardedPortsMax),
+      );
       return this.#listening;
     });
   }
@@ -136,7 +144,7 @@ export class MapServer {
     );
     server.maxConnections = connectionsMax;
     const listen = (at: number) => listenAt(server, { host: "127.0.0.1", port: at });
-    // The link names the port, so any free one will do if another program has ours.
+    // If another program has the port, take any free one: the link tells the browser which.
     await listen(guard?.mapPorts().at(-1) ?? port)
       .catch(() => listen(0))
       .catch(({ message }: Error) => {
@@ -155,20 +163,24 @@ interface Answers {
 
 async function answer(request: IncomingMessage, response: ServerResponse, answers: Answers): Promise<void> {
   for (const [name, value] of Object.entries(pageHeaders)) response.setHeader(name, value);
-  if (!isAskedByAddress(request.headers.host)) return refuse(response, 421, "ask by address, or for localhost");
+  if (!isAskedByAddress(request.headers.host))
+    return refuse(response, 421, "the Host header must be an IP address or localhost");
   if (request.method !== "GET") return refuse(response, 405, "GET only");
   const path = (request.url ?? "").split("?", 1)[0] ?? "";
   if (path === "/session") return openSession(request, response, answers);
   if (!path.startsWith("/v1/")) return sendFile(response, path);
   if (!answers.access.admits({ cookie: cookieIn(request, answers.cookie), word: wordIn(request) }))
-    return refuse(response, 401, "the map needs a link: weave map");
+    return refuse(response, 401, "there is no valid session. Run weave map, and open the link that it prints");
   answers.answerRoute(request, response);
 }
 
-/** A link's secret comes in a header, which no log and no history keeps. */
+/**
+ * Exchanges a link's secret for a session. The secret comes in a header, so that no log or browser history keeps it.
+ */
 function openSession(request: IncomingMessage, response: ServerResponse, { access, cookie }: Answers): void {
   const session = access.exchange(wordIn(request));
-  if (session === undefined) refuse(response, 401, "the link was used, or is too old: weave map makes another");
+  if (session === undefined)
+    refuse(response, 401, "the link was already used, or has expired. Run weave map for a new link");
   else {
     const attributes = `Path=/; Max-Age=${sessionSeconds}; HttpOnly; SameSite=Strict`;
     response.writeHead(200, {
@@ -183,7 +195,10 @@ function openSession(request: IncomingMessage, response: ServerResponse, { acces
 /** Serves `/`, and `/assets/NAME`, whose names change with their content. */
 async function sendFile(response: ServerResponse, path: string): Promise<void> {
   const name = path === "/" ? "index.html" : /^\/(assets\/[\w-]+\.[a-z]+)$/.exec(path)?.[1];
-  const content = name === undefined ? undefined : await readFile(join(folder, name)).catch(() => undefined);
+  const content =
+    name === undefined
+      ? undefined
+      : await readFile(join(folder, name)).catch(fallBackTo(undefined, "map-file-is-unreadable"));
   if (name === undefined || content === undefined)
     return refuse(response, 404, path === "/" ? "the page is not built yet; weave map builds it" : "no such file");
   response.writeHead(200, {
@@ -199,7 +214,7 @@ function refuse(response: ServerResponse, status: number, text: string): void {
   response.end(`${text}\n`);
 }
 
-/** The secret of a link or a session. A page of another site cannot send this header. */
+/** Returns the bearer token: the secret of a link or a session. A page of another site cannot send this header. */
 function wordIn({ headers: { authorization = "" } }: IncomingMessage): string {
   return authorization.replace(/^Bearer /, "");
 }

@@ -1,6 +1,6 @@
 /**
  * The whole mesh as this router sees it: its own topology and directory, and the latest descriptions from the other
- * hosts (`gossip/survey/`). Pure, O(hosts + descriptions).
+ * hosts (`gossip/survey/`). This file does no I/O. Cost: O(hosts + descriptions).
  */
 
 import type { MapFlowView, MapHostView, MapView } from "../../api/mesh-map.ts";
@@ -14,9 +14,9 @@ import type { Overview } from "../status/overview.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 
 export interface MapFacts {
-  /** Wall time. */
+  /** The wall-clock time, in milliseconds since 1970. */
   readonly time: number;
-  /** On the machines' clock. */
+  /** The current time on the monotonic clock of the router's state machines. */
   readonly now: Millis;
   /** Undefined if this host could not describe itself. */
   readonly own: Description | undefined;
@@ -24,13 +24,13 @@ export interface MapFacts {
   readonly overview: Pick<Overview, "hosts" | "containers">;
 }
 
-/** A host's description. */
+/** A host's id, with that host's description of itself. */
 interface Report {
   readonly host: string;
   readonly description: Description;
 }
 
-/** The limit of flows. */
+/** The maximum number of flows on the map. */
 const listedMax = 500;
 
 export function mapView(status: RouterStatus, facts: MapFacts): MapView {
@@ -72,7 +72,10 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
   };
 }
 
-/** The hosts of both ends report a flow, and it is listed once. A report about two other hosts is ignored, and hides nothing. */
+/**
+ * Merges the flows of all reports. A flow that the hosts of both ends report is listed once. A flow that another host
+ * reports without being one of its ends is ignored, so that it cannot displace the true report.
+ */
 function flowsIn(reports: readonly Report[], status: RouterStatus): readonly MapFlowView[] {
   const reported = reports.flatMap(({ host, description }) => description.flows.map((flow) => ({ host, flow })));
   const bytesOf = ({ flow }: (typeof reported)[number]) => flow.bytesOut + flow.bytesIn;
@@ -108,7 +111,7 @@ const nothingSaid = {
   behindNat: false,
 };
 
-/** A stale one counts as reached until its restart window ends. */
+/** Returns a host's state on the map. A peer whose router is down but may be restarting is `stale`, not yet `away`. */
 function stateOf(peer: PeerView | undefined): MapHostView["state"] {
   if (peer?.stale) return "stale";
   return peer?.reachable ? "reachable" : "away";

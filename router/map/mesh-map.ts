@@ -1,6 +1,7 @@
-/** The map of the mesh, and this host's part of others' maps. */
+/** Provides the map of the mesh, and describes this host for the maps of other hosts. */
 import type { MapView } from "../../api/mesh-map.ts";
 import { cached } from "../../base/cached.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyInput, SurveyStatus } from "../../gossip/survey/survey-types.ts";
@@ -17,7 +18,7 @@ export interface MapParts {
   readonly overview: MapFacts["overview"];
 }
 
-/** Several pages and commands may ask at the same time. */
+/** How long this host's own description is cached, because several pages and commands may ask at the same time. */
 const freshMs: Millis = 200;
 
 export function meshMap(parts: MapParts) {
@@ -37,9 +38,9 @@ export function meshMap(parts: MapParts) {
       const { descriptions } = parts.survey();
       return mapView(parts.status(), { time: Date.now(), now: parts.now(), own, descriptions, overview });
     },
-    /** Does not use the cache, which may lack the last change. */
+    /** Describes this host for other hosts that ask. It bypasses the cache, which may lack the latest change. */
     async describe(): Promise<void> {
-      const description = await describeSelf().catch(() => undefined);
+      const description = await describeSelf().catch(fallBackTo(undefined, "host-description-is-retried"));
       if (description !== undefined) parts.feed({ kind: "description", description });
     },
   };

@@ -7,7 +7,7 @@ export function publishedPorts(
   rows: readonly EndpointRow[],
   publications: readonly Pick<PublicationView, "name" | "hostPorts" | "ports" | "target" | "problem">[],
 ): readonly MapPortView[] {
-  // Each row of a container has all its ports.
+  // Read only the first row of each container, because each of its rows lists all its published ports.
   const ofDocker = Array.from(Map.groupBy(rows, idOf).values(), ([row]) => (row ? portsOf(row) : [])).flat();
   const ofWeave = publications.map(({ name, hostPorts, ports, target = null, problem }) => {
     return { address: null, hostPorts, ports, name, target, dead: problem !== undefined };
@@ -17,7 +17,7 @@ export function publishedPorts(
   );
 }
 
-/** Docker lists each port of a range by itself, and once for each IP family. */
+/** Returns a container's Docker ports, merged into ranges. Docker lists each port singly, and once per IP family. */
 function portsOf(row: EndpointRow): readonly MapPortView[] {
   const all = (row.published ?? []).map(({ hostAddress, ...port }) => {
     return { ...port, address: hostAddress === "0.0.0.0" || hostAddress === "::" ? null : hostAddress };

@@ -1,4 +1,7 @@
-/** The hosts for a scrape of the metrics, from the same sources as the map (decision 0186). */
+/**
+ * The hosts for a scrape of the metrics, from the same sources as the map
+ * (docs/design/diagnostics.md#metrics-of-the-whole-mesh).
+ */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
@@ -6,12 +9,21 @@ import { askHosts, type SurveyParts } from "./hosts-handlers.ts";
 
 export type OwnReport = Pick<Description, "version" | "warningCounts" | "published" | "traffic" | "cutOff">;
 
-/** Asking 1,000 hosts takes 25 seconds, and a scrape must not wait for that. So it also uses the answers to earlier scrapes. */
+/**
+ * How long a host's description is used for scrapes. Querying 1,000 hosts takes 25 seconds, and a scrape must not wait
+ * for that, so it also uses the answers to earlier scrapes.
+ */
 const describedMsMax: Millis = 180_000;
-/** A scrape waits, for 2 seconds, only for hosts whose last answer is older. So a host that has just failed does not delay it. */
+/**
+ * A scrape waits, for up to 2 seconds, only for hosts whose last answer is older than this. So a host that has just
+ * failed does not delay the scrape.
+ */
 const freshMs: Millis = 45_000;
 
-/** With the scope `host`, only this host has details, and nothing is sent. With `mesh`, the call asks all hosts. */
+/**
+ * Returns all hosts for a scrape. With the scope `host`, only this host has details, and no other host is queried. With
+ * the scope `mesh`, all hosts are queried for their details.
+ */
 export async function scrapedHosts(parts: SurveyParts, scope: "host" | "mesh", own: OwnReport) {
   const { overview } = parts;
   const self = parts.drive.status().mesh.key;
@@ -26,8 +38,9 @@ export async function scrapedHosts(parts: SurveyParts, scope: "host" | "mesh", o
     if (scope === "host" && host.key !== self) return host;
     const last = descriptions.get(host.key);
     const isCurrent = last !== undefined && host.downSince === null && parts.now() - last.at <= describedMsMax;
-    const current = host.key === self ? own : isCurrent ? last.description : undefined;
-    // The ports of a host that is down must show as dead, and not vanish.
+    const recent = isCurrent ? last.description : undefined;
+    const current = host.key === self ? own : recent;
+    // For a host that is down, use its last description, so that its published ports show as dead and do not vanish.
     const known = current ?? (host.downSince === null ? undefined : last?.description);
     const details = {
       version: known?.version,

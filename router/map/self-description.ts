@@ -17,18 +17,20 @@ export type SelfFacts = Pick<ShellFacts, "fastPath"> &
 type Peer = ReturnType<typeof datapathPeerView>;
 
 interface Reading {
-  /** When the datapath process counted. */
+  /** When the datapath process read these counters. */
   readonly at: Millis;
-  /** By the peer's id, since its counters began. */
+  /** The total numbers of probes sent and lost, by the peer's id. */
   readonly probes: ReadonlyMap<string, { readonly sent: number; readonly lost: number }>;
 }
 
-/** The window for losses. A shorter one would show bursts, and a longer one would not be current. */
+/**
+ * The window over which packet loss is measured. A shorter one would show bursts, and a longer one would lag behind.
+ */
 const countingMs = { least: 900, wanted: 2_000, most: 60_000 };
 
-/** Describes this host repeatedly: everything is current, and losses are those of the last two seconds. */
+/** Describes this host on each request. All values are current, except packet loss, which covers the last 2 seconds. */
 export class SelfDescription {
-  /** Oldest first. Only the first may be older than `countingMs.wanted`. */
+  /** Recent readings of the probe counters, oldest first. Only the first may be older than `countingMs.wanted`. */
   #readings: readonly Reading[] = [];
 
   describe(status: RouterStatus, now: Millis, facts: SelfFacts): Description {
@@ -42,14 +44,17 @@ export class SelfDescription {
     const losses = this.#losses({ at, probes: new Map(peers.map((peer) => [peer.id, probesOf(peer)])) });
     const paths = peers.toSorted(mostImportantFirst).map((peer): MapPathView => {
       const { id: to, path: last } = peer;
-      // As in `weave status`: an idle pair may have found a direct path since its last packet.
+      // Show the path that the next packet would take, as `weave status` does: an idle pair of hosts may have found a
+      // direct path since its last packet.
       const { path: next, rttMicros, endpoint, interface: device, loss: measuredLoss } = pathTo(peer);
       const isFound = next === "direct" && last === "relay";
-      const path = next === "tcp" ? "tcp" : isFound ? "sleeve" : last;
+      const udpPath = isFound ? "sleeve" : last;
+      const path = next === "tcp" ? "tcp" : udpPath;
       const via = path === "relay" ? peer.via : null;
       const why = isFound ? "the direct path works again" : peer.why;
       const encrypted = status.datapath.encrypted && path !== "fast";
-      // Heartbeats show the present state of a direct path, also without traffic, but they do not take relays.
+      // Heartbeats show the current loss of a direct path, even without traffic. They are not sent through relays, so a
+      // relayed path shows the loss that `weave status` reports.
       const loss = path === "relay" ? measuredLoss : (losses.get(to) ?? null);
       return { to, path, via, why, rttMicros, loss, endpoint, interface: device, encrypted };
     });
@@ -69,7 +74,7 @@ export class SelfDescription {
     };
   }
 
-  /** From 0 to 1, for the peers that were probed in the window. */
+  /** Stores the reading, and returns the loss ratio, from 0 to 1, of each peer that was probed in the window. */
   #losses(reading: Reading): ReadonlyMap<string, number> {
     const { least, wanted, most } = countingMs;
     const last = this.#readings.at(-1);
@@ -78,12 +83,13 @@ export class SelfDescription {
       const first = readings.findLastIndex(({ at }) => at <= reading.at - wanted);
       this.#readings = readings.slice(Math.max(0, first));
     }
-    const [from, to] = [this.#readings[0] as Reading, this.#readings.at(-1) as Reading];
+    const from = this.#readings[0] as Reading;
+    const to = this.#readings.at(-1) as Reading;
     const losses = new Map<string, number>();
     if (to.at - from.at < least) return losses;
     for (const [peer, { sent, lost }] of to.probes) {
       const then = from.probes.get(peer);
-      // The counters of a new path start at zero.
+      // The counters can go backwards, because those of a new path start at zero.
       if (then !== undefined && sent > then.sent)
         losses.set(peer, Math.min(1, Math.max(0, lost - then.lost) / (sent - then.sent)));
     }
@@ -95,7 +101,7 @@ function probesOf({ probes, probesLost, fast }: Peer) {
   return { sent: probes + (fast?.probes ?? 0), lost: probesLost + (fast?.probesLost ?? 0) };
 }
 
-/** A description has room only for some paths: those in use, and of these the busiest. */
+/** Sorts paths in use before idle ones, and then the busiest first, because a description has room for only some. */
 function mostImportantFirst(a: Peer, b: Peer): number {
   const bytesOf = ({ bytesIn, bytesOut, fast }: Peer) =>
     bytesIn + bytesOut + (fast?.bytesIn ?? 0) + (fast?.bytesOut ?? 0);

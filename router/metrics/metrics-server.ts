@@ -1,9 +1,10 @@
 /**
  * Serves metrics and readiness over HTTP for monitors and probes that cannot open the API's socket: `GET /metrics` and
- * `GET /ready` (200 or 503), and `GET /ready/node` for kubelet. It is read-only and serves no secret, but names every host of the mesh, so it listens on
- * this host only by default. A port that is taken does not keep the router from running: it is a warning.
+ * `GET /ready` (200 or 503). It is read-only and serves no secret, but names every host of the mesh, so it listens on
+ * this host only by default. If the port is taken, the router still runs, and shows a warning.
  *
- * Limits: `connectionsMax` at a time, a request within `requestMs`; one scrape is made at a time, others share it.
+ * Limits: `connectionsMax` connections at a time, and a request must arrive within `requestMs`. Concurrent scrapes
+ * share one snapshot.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -21,12 +22,10 @@ const { createServer } = process.getBuiltinModule("node:http");
 export interface MetricsSources {
   readonly reading: () => Promise<Reading>;
   readonly ready: () => Promise<ReadyView>;
-  /** The router runs with `--kubernetes`. */
-  readonly isNode: boolean;
 }
 
 export interface MetricsServer {
-  /** Why metrics cannot be scraped; undefined: they can. */
+  /** Why metrics cannot be scraped. Undefined if they can, or if they are turned off. */
   readonly warning: string | undefined;
   close(): void;
 }
@@ -34,7 +33,7 @@ export interface MetricsServer {
 const connectionsMax = 16;
 const requestMs = 5_000;
 
-/** Never throws: the router must run even if its metrics cannot be read. */
+/** Serves the metrics at `at`, unless it is undefined. Never throws: the router must run even without its metrics. */
 export async function serveMetrics(at: Endpoint | undefined, sources: MetricsSources): Promise<MetricsServer> {
   if (at === undefined) return { warning: undefined, close: () => {} };
   const server = createServer({
@@ -70,29 +69,26 @@ export async function serveMetrics(at: Endpoint | undefined, sources: MetricsSou
   }
 }
 
-interface Answers extends Pick<MetricsSources, "ready" | "isNode"> {
+interface Answers extends Pick<MetricsSources, "ready"> {
   scraped(): Promise<ReturnType<typeof metricsText>>;
-  /** It listens for this host only. */
+  /** Whether the server listens on a loopback address only. */
   readonly isOwnOnly: boolean;
 }
 
 async function answer(request: IncomingMessage, response: ServerResponse, answers: Answers): Promise<void> {
   if (answers.isOwnOnly && !isAskedByAddress(request.headers.host))
-    return send(response, 421, "text/plain", "ask by address, or for localhost\n");
+    return send(response, 421, "text/plain", "the Host header must be an IP address or localhost\n");
   const path = (request.url ?? "").split("?", 1)[0];
   if (request.method !== "GET" && request.method !== "HEAD") return send(response, 405, "text/plain", "GET only\n");
   if (path === "/metrics") {
     const { type, text } = await answers.scraped();
     return send(response, 200, type, text);
   }
-  // The router's pod shares the machine's ports, so kubelet's probe reaches the machine's own router if one runs.
-  if (path === "/ready/node" && !answers.isNode)
-    return send(response, 503, "text/plain", "this port belongs to a router that does not run as a Kubernetes node\n");
-  if (path === "/ready" || path === "/ready/node") {
+  if (path === "/ready") {
     const ready = await answers.ready();
     return send(response, ready.ready ? 200 : 503, "application/json", `${JSON.stringify(ready)}\n`);
   }
-  send(response, 404, "text/plain", "here are /metrics and /ready\n");
+  send(response, 404, "text/plain", "not found. Use /metrics or /ready\n");
 }
 
 function send(response: ServerResponse, status: number, type: string, text: string): void {
@@ -118,7 +114,7 @@ function labelsText(names: readonly string[], given: Readonly<Record<string, str
   return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
 }
 
-/** A name is a user's text. */
+/** Escapes a label's value, which may be a name that a user chose. */
 function escaped(value: string): string {
   return value.replaceAll("\\", "\\\\").replaceAll("\n", "\\n").replaceAll('"', '\\"');
 }

@@ -177,7 +177,6 @@ test("over HTTP: metrics, readiness as a status, nothing else; a port that is ta
     metrics,
     reading: async () => reading([peerView(1)]),
     ready: async () => ({ ready, checks: [] }),
-    isNode: true,
   };
   const server = await serveMetrics(at, sources);
   expect(server.warning).toBeUndefined();
@@ -187,9 +186,7 @@ test("over HTTP: metrics, readiness as a status, nothing else; a port that is ta
   };
   expect((await ask("/metrics"))[1]).toContain("# HELP weave_ready ");
   expect((await ask("/ready"))[0]).toBe(503);
-  expect((await ask("/ready/node"))[0]).toBe(503);
   ready = true;
-  expect((await ask("/ready/node"))[0]).toBe(200);
   expect(await ask("/ready")).toEqual([200, '{"ready":true,"checks":[]}\n']);
   expect((await ask("/v1/status"))[0]).toBe(404);
   const asks = (host: string) =>

@@ -1,10 +1,11 @@
 /**
  * The metrics for Prometheus: one table of name, kind, help, labels and how to read it from the status that the API
- * shows. Pulled: nothing is counted here, a scrape reads one snapshot. Names begin with `weave_`, units are base units
- * (seconds, bytes), and counters end in `_total`. A counter begins anew with the process that counts it.
+ * shows. Nothing is counted here: a scrape reads one snapshot. Names begin with `weave_`, units are base units
+ * (seconds, bytes), and counters end in `_total`. A counter restarts at zero with the process that counts it.
  *
- * Each member and each container in `--metrics-scope` has a few series. Those of paths exist for the `peersMax` peers with most
- * traffic (`weave_peers_omitted` counts the rest), likewise for rules of policies; reasons and events come from catalogues.
+ * The number of series is bounded. Each member and each container in `--metrics-scope` has a few. Series for paths
+ * exist only for the `peersMax` peers with the most traffic (`weave_peers_omitted` counts the rest), and those for
+ * policy rules have a similar limit. Reasons and event names come from fixed lists.
  */
 
 import {
@@ -26,7 +27,7 @@ import type { Reading } from "./reading.ts";
 
 const connectionStates = ["connecting", "pending", "established", "retrying", "failed", "stale", "not-needed"];
 const ipamStates = ["idle", "awaiting-ring", "confirming", "ready", "quarantined", "unconfirmed", "left"];
-/** Totals that have a metric of their own. */
+/** The datapath's counters that have a metric of their own, and so are left out of `datapath_events_total`. */
 const namedTotals = new Set(["bytesFromTap", "bytesToTap", "bytesIn", "bytesOut"]);
 
 export const metrics: readonly Metric<Reading>[] = [
@@ -53,7 +54,10 @@ export const metrics: readonly Metric<Reading>[] = [
     Array.from(ignoredErrors, ([reason, count]) => [count, { reason }]),
   ),
   gauge("connections", "Control connections by state.", ["state"], ({ status }) =>
-    connectionStates.map((state) => [status.connections.filter((one) => one.state === state).length, { state }]),
+    connectionStates.map((state) => [
+      status.connections.filter((connection) => connection.state === state).length,
+      { state },
+    ]),
   ),
   gauge("ipam_state", "1 for the current state of address management.", ["state"], ({ status }) =>
     ipamStates.map((state) => [Number(status.ipam.state === state), { state }]),

@@ -1,6 +1,7 @@
 /**
- * The metrics of the members, and of their containers, published ports and warnings. They show the rows of `weave status`,
- * `weave ps --all` and the map. Other hosts write many of the labels' values, so each value is checked or truncated.
+ * The metrics of the members, and of their containers, published ports and warnings. They show the rows of
+ * `weave status`, `weave ps --all` and the map. Other hosts write many of the labels' values, so each value is checked
+ * or truncated.
  */
 import { hostLabels } from "../../api/host-label.ts";
 import { shownVersion } from "../../api/hosts.ts";
@@ -11,7 +12,7 @@ import type { HostDetails, Reading } from "./reading.ts";
 
 type Host = Reading["hosts"][number];
 
-/** As for the name of a container in the directory. */
+/** The length at which a container's name is truncated. The directory of containers has the same limit. */
 const nameBytesMax = 253;
 const portsPattern = /^\d{1,5}(-\d{1,5})?\/(tcp|udp|sctp)$/;
 
@@ -84,7 +85,7 @@ function rolesOf({ ephemeral, confined }: Host) {
   return { ephemeral: String(ephemeral), confined: String(confined) };
 }
 
-/** A series for each member but this host. */
+/** Returns a gauge with one series for each member except this host. */
 function hostGauge(name: string, help: string, read: (host: Host) => number | null): Metric<Reading> {
   return gauge(name, help, ["peer", "name", "ephemeral", "confined"], ({ status, hosts }) =>
     hosts
@@ -93,7 +94,10 @@ function hostGauge(name: string, help: string, read: (host: Host) => number | nu
   );
 }
 
-/** Reads each host that has details, and adds the label `host`. A host may repeat an item, and Prometheus refuses a repeated series. */
+/**
+ * Returns a reader that collects the samples of each host in `--metrics-scope`, and adds the label `host`. It removes
+ * duplicates, because a host may report an item twice and Prometheus refuses a repeated series.
+ */
 function inScope(read: (details: HostDetails, host: Host) => readonly Sample[]): Metric<Reading>["read"] {
   return ({ hosts }) => {
     const label = hostLabels(hosts);

@@ -69,7 +69,10 @@ export const peerMetrics: readonly Metric<Reading>[] = [
   ),
 ];
 
-/** Makes metrics with a series for each peer, or several. They get the labels `peer` and `name` before their own. */
+/**
+ * Wraps `gauge` or `counter`, so that it defines a metric with one or more series for each peer. Each series gets the
+ * labels `peer` and `name`, followed by the metric's own labels.
+ */
 function perPeer(metric: typeof gauge<Reading>) {
   return (name: string, help: string, labels: readonly string[], read: (peer: DatapathPeerView) => readonly Sample[]) =>
     metric(name, help, ["peer", "name", ...labels], ({ status }) =>

@@ -6,7 +6,7 @@ import type { WarningCount } from "../../api/warning-kinds.ts";
 import type { Metric } from "../../base/metric.ts";
 
 export interface HostDetails extends Pick<HostContainersView, "containers" | "published"> {
-  /** Undefined: the host has not answered. */
+  /** The host's release of weave. Undefined if the host has not answered. */
   readonly version: string | undefined;
   readonly warningCounts: readonly WarningCount[];
 }
@@ -15,7 +15,7 @@ export interface HostDetails extends Pick<HostContainersView, "containers" | "pu
 export interface Reading {
   readonly status: StatusView;
   readonly ready: ReadyView;
-  /** All members. Those in `--metrics-scope` have details. */
+  /** All members of the mesh. Only the hosts in `--metrics-scope` have `details`. */
   readonly hosts: readonly (Omit<HostContainersView, "containers" | "published"> & {
     readonly details?: HostDetails;
   })[];

@@ -1,8 +1,11 @@
-/** The facts about a host's containers that are not in the directory. Other hosts ask for them with the survey. */
+/**
+ * Reports the traffic of this host's containers, and which of them are cut off. The directory of containers has
+ * neither, so other hosts ask for this report with the survey (gossip/survey/).
+ */
 import { addressesOn, type EndpointRow, idOf } from "../../features/containers/endpoint-row.ts";
 import type { Refusal } from "../../features/containers/refused-senders.ts";
 import type { Description } from "../../gossip/survey/description.ts";
-import { isClosed, readPortCounts } from "../../host/attachment.ts";
+import { isClosed, readPortCounts } from "../../host/containers/attachment.ts";
 
 export type ContainerReport = Pick<Description, "traffic" | "cutOff">;
 

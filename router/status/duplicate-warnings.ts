@@ -3,7 +3,7 @@ import { formatIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { DuplicateAddress } from "../../ipam-crdt/ipam-types.ts";
 
-/** More would hide the other warnings. */
+/** The maximum number of duplicate addresses that get a warning of their own. More would hide the other warnings. */
 const namedMax = 20;
 
 export function duplicateWarnings(

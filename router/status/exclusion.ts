@@ -7,14 +7,14 @@ const joinAgain = {
   open: "run `weave reset`, then `weave launch --open HOST`",
 };
 
-/** Undefined: this host is a member, or waits for its admission. */
+/** Returns why the mesh refuses this host, with a remedy. Undefined if it is a member, or waits for its admission. */
 export function exclusionOf({ members, mesh }: Pick<RouterStatus, "members" | "mesh">): string | undefined {
   const own = members.hosts.find(({ peer }) => peer === mesh.key);
   if (own?.state === "ejected") {
     const admin = members.hosts.find(({ peer }) => peer === own.by)?.name || "an admin";
     return `${admin} ejected this host from the mesh. To join again, ${joinAgain[members.admission]}. After a mistake, run \`weave host rm --undo ${own.id}\` on ${admin}`;
   }
-  // Only signed records count against a member: any host can send a refusal.
+  // A member ignores refusals, because any host can send one. Only a signed ejection counts.
   if (own !== undefined || mesh.refusedAs === undefined) return undefined;
   if (members.joinsByKey && mesh.refusedAs.code !== "not-a-member")
     return "the mesh refuses the cluster's token: it has expired or was cancelled, or its admin was dismissed. Run `weave invite --cluster NAME` on an admin host, and `helm upgrade` with the value join that it prints";

@@ -150,7 +150,7 @@ function peerAnswer(status: RouterStatus, key: PeerKey): ExplainView {
   const { ipam, mesh, gossip } = status;
   const { ranges, addresses, used, disputed, quarantined } = ipam.explainPeer(key);
   const name = labelsIn(status)(key);
-  const otherMesh = ipam.foreignPeers.find((one) => one.key === key)?.meshId;
+  const otherMesh = ipam.foreignPeers.find((foreign) => foreign.key === key)?.meshId;
   const percent = ipam.owners.find((owner) => owner.key === key)?.percent ?? 0;
   const share =
     addresses === 0 ? "no addresses" : `${addresses} addresses (${percent.toFixed(1)}% of the range, ${used} in use)`;

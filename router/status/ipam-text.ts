@@ -36,7 +36,7 @@ export function describeIpam({
   }
 }
 
-/** For a prepared admin that waits: the reason, and a remedy. */
+/** Returns what a prepared admin that started with an empty disk is waiting for, with a remedy. */
 export function preparedWaitText({ awaits, missing }: NonNullable<RouterStatus["preparedWait"]>): string {
   const state = "this admin has started with an empty disk, and does not assign addresses or act as an admin yet";
   const remedy = "Only if no machine has run in this mesh, or all are lost for good, run `weave found` here";
@@ -48,7 +48,7 @@ export function preparedWaitText({ awaits, missing }: NonNullable<RouterStatus["
   return `${state}. It waits for the records of ${abridged(missing, 16)}. Start these hosts, or remove them with \`weave host rm\` on another admin. To continue without their records, run \`weave found\` here, and then check \`weave host ls\``;
 }
 
-/** For an admin without a ring. `missing`: the members that it waits for. */
+/** Returns the message for an admin that has lost the address ring. `missing` names the members that it waits for. */
 export function lostRingText(missing: readonly string[]): string {
   const remedy =
     missing.length > 0

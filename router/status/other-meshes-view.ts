@@ -1,6 +1,7 @@
 /**
- * Other meshes that this host can reach, and how to make one mesh of two. A mesh has one row, whether it was met at handshakes
- * (mesh/connections/failed-connections.ts) or through connected hosts (ipam-crdt/messages.ts). Pure, O(rows).
+ * Other meshes that this host can reach, and how to merge two meshes. Each mesh has one row, whether this host learned
+ * of it from a failed handshake (mesh/connections/failed-connections.ts) or from connected hosts
+ * (ipam-crdt/messages.ts). Pure, O(rows).
  */
 import { hostLabel } from "../../api/host-label.ts";
 import type { OtherMeshView } from "../../api/status.ts";
@@ -11,7 +12,10 @@ import type { Named } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const hostsShownMax = 8;
-/** Hosts with different secrets never learn each other's mesh, so the other mesh admits hosts as ours does. */
+/**
+ * The command that joins the other mesh, by this mesh's way of admitting hosts. The other mesh uses the same way,
+ * because hosts with different secrets never learn of each other's mesh.
+ */
 const join = {
   invitation: "weave join TOKEN (TOKEN: from weave invite on an admin of the other mesh)",
   password: "weave launch --password-file FILE ADDRESS (FILE: as before; ADDRESS: of a host of the other mesh)",
@@ -24,7 +28,7 @@ export function otherMeshesView(
 ): readonly OtherMeshView[] {
   const met = [
     ...ipam.foreignPeers.map(({ key, meshId }) => ({ meshId, host: hostLabel(named(key)) })),
-    ...mesh.otherMeshes.map((one) => ({ meshId: one.meshId, host: `${hostLabel(one)} at ${one.address}` })),
+    ...mesh.otherMeshes.map((seen) => ({ meshId: seen.meshId, host: `${hostLabel(seen)} at ${seen.address}` })),
   ];
   const advice = `on each host of the smaller mesh (its containers must be attached again) run weave reset --force, then ${join[members.admission]}`;
   return Array.from(
@@ -33,8 +37,8 @@ export function otherMeshesView(
   );
 }
 
-/** `ownId`: this mesh's. */
+/** Returns the warning that this host can reach another mesh. `ownId` is the id of this host's own mesh. */
 export function otherMeshWarning(ownId: string, { meshId, hosts, advice }: OtherMeshView): string {
-  const other = `${meshId.slice(0, 8)}, with ${abridged(hosts, hostsShownMax)}`;
-  return `two separate meshes meet here. This one: ${ownId.slice(0, 8)}. The other: ${other}. To join them: ${advice}`;
+  const otherMesh = `${meshId.slice(0, 8)}, with ${abridged(hosts, hostsShownMax)}`;
+  return `two separate meshes meet here. This one: ${ownId.slice(0, 8)}. The other: ${otherMesh}. To join them: ${advice}`;
 }

@@ -1,24 +1,25 @@
 /**
- * The hosts and containers of the mesh, as `weave status`, `weave ps --all`, the map and the metrics show them (decision 0132). Hosts
- * come from the members, and containers from the directory. Both outlast a host's absence, unlike the topology.
+ * The hosts and containers of the mesh, as `weave status`, `weave ps --all`, the map and the metrics show them
+ * (docs/design/diagnostics.md#the-overview). Hosts come from the list of members, and containers from the mesh's
+ * directory of containers. Both keep their entries while a host is down, unlike the topology.
  */
 import * as v from "valibot";
 import type { MapContainerView } from "../../api/mesh-map.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import { jsonIn } from "../../base/fields.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { jsonIn } from "../../base/json/values.ts";
 import type { Directory } from "../../features/containers/directory.ts";
 import type { RecordEntry } from "../../features/containers/record-entry.ts";
 import type { FeatureContext } from "../../features/feature.ts";
 import type { Networks } from "../../features/networks/host-networks.ts";
-import { bridgeOf } from "../../host/network-devices.ts";
+import { bridgeOf } from "../../host/devices/network-devices.ts";
 import type { ContainerReport } from "./container-report.ts";
 import { isConnected, knownHosts, type Named } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 export interface OverviewHost extends Named {
   readonly key: PeerKey;
-  /** When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does. */
+  /** When the local router first found the listed host unreachable, in milliseconds since 1970. Null if reachable. */
   readonly downSince: number | null;
   readonly ephemeral: boolean;
   readonly confined: boolean;
@@ -37,10 +38,10 @@ export class Overview {
   readonly name = "overview";
   readonly tasks = [{ everyMs: 5_000, run: async () => this.#store() }];
   readonly #deps: Deps;
-  /** By the keys of the hosts that are down. */
+  /** For each host that is down, by its key: since when, in milliseconds since 1970. */
   #downSince: Readonly<Record<string, number>>;
   #stored: string;
-  /** As it was when the task last listed the hosts. */
+  /** The set of present hosts when the periodic task last listed the hosts. */
   #present: ReadonlySet<PeerKey> | undefined;
 
   constructor(deps: Deps) {
@@ -49,7 +50,7 @@ export class Overview {
     this.#stored = JSON.stringify(this.#downSince);
   }
 
-  /** With this host, sorted by name. A host that is down stays in the list until it is removed. */
+  /** Returns all hosts, including this one, sorted by name. A host that is down stays listed until it is removed. */
   hosts(): readonly OverviewHost[] {
     const status = this.#deps.status();
     const members = new Map(status.members.hosts.map((host) => [host.peer, host]));
@@ -68,7 +69,10 @@ export class Overview {
     return hosts.sort(byName);
   }
 
-  /** Sorted by name. A container with several interfaces is listed once. `report`: of that host, if it has answered. */
+  /**
+   * Returns a host's containers, sorted by name. A container with several interfaces is listed once. `report` is that
+   * host's own report of traffic and faults, if it has answered.
+   */
   containers(host: OverviewHost, report?: ContainerReport): readonly MapContainerView[] {
     const { directory, networks } = this.#deps;
     const displaced = directory.displaced(host.key);
@@ -77,10 +81,10 @@ export class Overview {
       ...displaced,
     ];
     const current = host.downSince === null ? report : undefined;
-    const traffic = new Map(current?.traffic.map((one) => [one.id, one]));
+    const traffic = new Map(current?.traffic.map((counts) => [counts.id, counts]));
     const healthOf = (interfaces: readonly RecordEntry[]): MapContainerView["health"] => {
       const has = (address: string) => interfaces.some(({ addresses }) => addresses.includes(address));
-      if (interfaces.some((one) => displaced.includes(one))) return "address-lost";
+      if (interfaces.some((entry) => displaced.includes(entry))) return "address-lost";
       if (host.downSince !== null) return "unknown";
       if (current?.cutOff.some(({ address }) => has(address))) return "cut-off";
       return interfaces.some(({ isUnhealthy }) => isUnhealthy) ? "unhealthy" : "ok";
@@ -93,18 +97,24 @@ export class Overview {
         name: interfaces[0].name ?? id,
         addresses: [...new Set(interfaces.flatMap(({ addresses }) => addresses))],
         networks: [...new Set(interfaces.map(({ network }) => networks.find(network)?.name ?? bridgeOf(network)))],
-        names: [...new Set(own.flatMap(({ names }) => names.map((one) => one.name)))],
+        names: [...new Set(own.flatMap(({ names }) => names.map((record) => record.name)))],
         health: healthOf(interfaces),
         bytesIn: traffic.get(id)?.bytesIn ?? null,
         bytesOut: traffic.get(id)?.bytesOut ?? null,
       };
     });
-    return containers.sort(byName).map((one) => ({ ...one, name: one.name === one.id ? null : one.name }));
+    return containers
+      .sort(byName)
+      .map((container) => ({ ...container, name: container.name === container.id ? null : container.name }));
   }
 
-  /** Also dates the hosts that fail while no user looks. @throws STORE_FULL */
+  /**
+   * Stores the time at which each unreachable host went down. It runs periodically, so that the start of an outage is
+   * recorded even if no user asks for the status.
+   * @throws STORE_FULL
+   */
   #store(): void {
-    // The list needs the whole status, so an idle router does not make it.
+    // List the hosts only if the present ones have changed, because the list needs the router's whole status.
     const present = this.#deps.present();
     if (present !== this.#present) this.hosts();
     this.#present = present;
@@ -116,5 +126,6 @@ export class Overview {
 }
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {
-  return a.name < b.name ? -1 : Number(a.name > b.name);
+  if (a.name === b.name) return 0;
+  return a.name < b.name ? -1 : 1;
 }

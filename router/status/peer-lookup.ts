@@ -6,8 +6,8 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 /**
- * As `findHost`. An ejected host's name is free, so a name means an
- * ejected host only if no member has it, or if `isEjected` asks for one.
+ * Returns the key of the host that a user names, in any form that `findHost` accepts. An ejected host's name can be
+ * reused, so a name means an ejected host only if no member has it, or if `isEjected` asks for an ejected host.
  * @throws PEER_UNKNOWN, PEER_AMBIGUOUS
  */
 export function peerKeyOf(status: RouterStatus, peer: string, isEjected = false): PeerKey {
@@ -33,7 +33,7 @@ export function knownHosts({ members, mesh, ipam }: RouterStatus): ReadonlyMap<P
   return known;
 }
 
-/** Whether the host's router can answer this one. */
+/** Whether the router of the host `key` is running and reachable from this router. True for this host itself. */
 export function isConnected({ mesh }: RouterStatus, key: PeerKey): boolean {
   const peer = mesh.peers.get(key);
   return key === mesh.key || (peer?.reachable === true && !peer.stale);
@@ -41,6 +41,6 @@ export function isConnected({ mesh }: RouterStatus, key: PeerKey): boolean {
 
 export interface Named {
   readonly id: string;
-  /** Empty: unknown. */
+  /** The host's name. Empty if it is unknown. */
   readonly name: string;
 }

@@ -6,7 +6,7 @@
  * - `addresses`: this host can give out addresses, or will once the first one is asked for;
  * - `peers`: at least one host with an established control connection has a path that works. A host without connections
  *   is ready: otherwise hosts that start together would wait for each other;
- * - `protection`: the kernel has accepted all rules and settings that protect containers (host/protections.ts);
+ * - `protection`: the kernel has accepted all rules and settings that protect containers (host/filter/protections.ts);
  * - `policy`: the rules of NetworkPolicy are in force, if there are any;
  * - `names`: the DNS server answers, also in the Docker containers that ran before the router started.
  *
@@ -18,14 +18,14 @@ import { cached } from "../../base/cached.ts";
 import type { Millis } from "../../base/time.ts";
 import { eagerPeersMax } from "../../datapath/control-peer.ts";
 import { isRoutedTap } from "../../datapath/kernel/routed.ts";
-import { overlayBridge } from "../../host/bridge.ts";
+import { overlayBridge } from "../../host/devices/bridge.ts";
+import { overlayTap } from "../../host/devices/tap.ts";
 import { getLink } from "../../host/netlink/link.ts";
-import { overlayTap } from "../../host/tap.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-/** Three intervals of the packet thread's reports. */
+/** How long the packet thread may be silent before the host is not ready: three of its report intervals. */
 const answerMsMax: Millis = 3_000;
 
 type Check = ReadyView["checks"][number];
@@ -38,7 +38,7 @@ export interface Problems {
   readonly names: string | undefined;
 }
 
-/** `now`: of the clock that drives the machines. */
+/** Runs all readiness checks. `now` must be from the monotonic clock that drives the state machines. */
 export function readiness(status: RouterStatus, now: Millis, problems: Problems): ReadyView {
   const { bridge, protection, policy, names } = problems;
   const checks: readonly Check[] = [
@@ -85,7 +85,8 @@ function peersCheck({ mesh, datapath }: RouterStatus): Check {
     ({ key, candidates }) => connected.has(key) && candidates.some(({ state }) => state === "in-use"),
   ).length;
   const detail = `${working} of ${connected.size} connected hosts answer probes`;
-  // With many neighbours there is a session only where there is traffic, so none may have been probed.
+  // With many neighbours, the datapath opens a session only to a host with traffic, and probes only hosts with a
+  // session. So an idle host may have no probed path, and is still ready.
   const idle = datapath.peers.filter(({ key, session, handshaking }) => connected.has(key) && !session && !handshaking);
   const isIdle = idle.length === connected.size && connected.size > eagerPeersMax;
   return { name, ok: working > 0 || isIdle, detail: isIdle ? "no path is in use" : detail };
@@ -103,7 +104,7 @@ async function checkBridge(): Promise<string | undefined> {
       [overlayBridge, bridge],
       [overlayTap, tap],
     ] as const) {
-      if (link === undefined) return `the interface ${name} is gone; launch the router again to make it`;
+      if (link === undefined) return `the interface ${name} is gone; launch the router again to create it`;
       if (!link.isUp) return `the interface ${name} is down: ip link set dev ${name} up`;
     }
     return tap?.master === overlayBridge || isRoutedTap(tap?.alias)

@@ -9,7 +9,7 @@ import type { PreparedWaitStatus } from "../../mesh/members/prepared-wait.ts";
 import type { MeshStatus, TopologyView } from "../../mesh/mesh-types.ts";
 
 export interface RouterStatus {
-  /** Undefined before the first step. */
+  /** The mesh's topology. Undefined before the core's first step. */
   readonly topology: TopologyView | undefined;
   readonly members: MembersStatus;
   readonly founding: FoundingStatus;
@@ -19,6 +19,6 @@ export interface RouterStatus {
   readonly ipam: IpamStatus;
   readonly datapath: DatapathStatus;
   readonly values: RecordSetStatus;
-  /** The most inner messages that one input caused. */
+  /** The largest number of messages between the state machines that a single input has caused. */
   readonly innerMessagesMost: number;
 }

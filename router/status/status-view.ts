@@ -27,7 +27,7 @@ import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { isLoopback } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
-import { abridgedLines } from "../../base/lists.ts";
+import { abridgedLines, compare } from "../../base/lists.ts";
 import { dropsIn } from "../../base/metric.ts";
 import type {
   DatapathPeerStatus,
@@ -45,10 +45,10 @@ import { otherMeshesView, otherMeshWarning } from "./other-meshes-view.ts";
 import { knownHosts, type Named } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-/** Heartbeats of control connections fail after seconds. */
+/** A stall of at least this length causes a warning, because control connections time out within seconds. */
 const longStallMs = 1_000;
 
-/** Facts that the shell knows and the machines do not. */
+/** The parts of the status that the state machines do not know, and that the code with I/O supplies. */
 export interface ShellFacts
   extends Required<
     Pick<
@@ -58,15 +58,15 @@ export interface ShellFacts
   > {
   readonly sharedAddresses?: StatusView["sharedAddresses"];
   readonly uplinks?: StatusView["uplinks"];
-  /** The current time on the machines' clock. Ages are relative to it, not to a machine's last step. */
+  /** The current time on the state machines' clock. Ages are relative to it, not to a state machine's last step. */
   readonly now: number;
   readonly warnings: readonly Warning[];
   readonly datapathStarts: number;
-  /** The longest time of the last ten minutes that the router was held up. */
+  /** The longest time for which the router was blocked in the last ten minutes. */
   readonly longestStallMs: number;
   readonly kernelDrops: Readonly<Record<string, number>> | undefined;
   readonly floodFilter: FloodFilterView;
-  /** Null without a guard. */
+  /** The kernel's traffic counters of the fast path. Null in routed mode, or without the fast path's rules. */
   readonly fastPath: FastPathCounters | null;
 }
 
@@ -87,20 +87,24 @@ export function statusView(status: RouterStatus, facts: ShellFacts): StatusView 
   };
 }
 
-/** An unknown peer is shown by the beginning of its key. */
+/** Returns a lookup of a host's id and name by its key. An unknown host gets the beginning of its key as its id. */
 export function namesIn(status: RouterStatus): (key: PeerKey) => Named {
   const known = knownHosts(status);
   return (key) => known.get(key) ?? { id: key.slice(0, 12), name: "" };
 }
 
-/** For sentences that ask the user to act on a host: with its id if another host has the same name. */
+/** Returns a lookup of a host's label for messages: its name, with its id if another host has the same name. */
 export function labelsIn(status: RouterStatus): (key: PeerKey) => string {
   const named = namesIn(status);
   const label = hostLabels([...status.mesh.peers.values(), ...status.ipam.owners.map(({ key }) => named(key))]);
   return (key) => label(named(key));
 }
 
-/** From another machine such a connection may come from the dialler's proxy, which never sends the line. */
+/**
+ * Whether a connection came through a reverse proxy on this host without a PROXY protocol header. Only a proxy on
+ * loopback counts. A proxy on another machine may be the dialling host's own forward proxy, which never sends the
+ * header.
+ */
 function lacksProxyLine({ state, outbound, through, isForwarded }: ConnectionStatus): boolean {
   return state === "established" && !outbound && through !== undefined && isLoopback(through) && !isForwarded;
 }
@@ -113,7 +117,11 @@ function warningsOf(
   const { mesh, ipam } = status;
   const warnings = [...facts.warnings];
   const add = (kind: WarningKind, ...texts: readonly string[]) => warnings.push(...warningsOfKind(kind, texts));
-  add("members", ...otherMeshes.map((other) => otherMeshWarning(mesh.meshId ?? "", other)), ...quarantineTexts(status));
+  add(
+    "members",
+    ...otherMeshes.map((otherMesh) => otherMeshWarning(mesh.meshId ?? "", otherMesh)),
+    ...quarantineTexts(status),
+  );
   if (status.members.otherKeySeen)
     add(
       "members",
@@ -128,7 +136,7 @@ function warningsOf(
   if (mesh.connections.some(lacksProxyLine))
     add(
       "connections",
-      "the front on this host does not report its clients' addresses, so one stranger can lock out all of them. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
+      "the reverse proxy on this host does not report its clients' addresses, so one stranger can lock out all hosts that connect through it. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
     );
   add("addresses", ...duplicateWarnings(ipam.duplicates(), labelsIn(status)));
   if (ipam.takeoverAwaits.length > 0) add("addresses", takeoverWaitText(ipam.takeoverAwaits.map(labelsIn(status))));
@@ -181,7 +189,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
   };
 }
 
-/** Invalid records are harmless, but the host that sends them needs a check. */
+/** Returns warnings about invalid records. They are harmless, but the host that sends them should be checked. */
 function quarantineTexts(status: RouterStatus): readonly string[] {
   const { ipam, mesh } = status;
   const named = namesIn(status);
@@ -205,8 +213,8 @@ function flappingTexts(status: RouterStatus): readonly string[] {
   const label = labelsIn(status);
   const host = (key: PeerKey | undefined) => (key === undefined ? "this host" : label(key));
   return status.datapath.flapping.map(
-    ({ mac, between: [one, other] }) =>
-      `${host(one)} and ${host(other)} both have a container with MAC ${mac}, so packets do not reliably reach either; change one of the two MACs`,
+    ({ mac, between: [first, second] }) =>
+      `${host(first)} and ${host(second)} both have a container with MAC ${mac}, so packets do not reliably reach either; change one of the two MACs`,
   );
 }
 
@@ -233,8 +241,8 @@ function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): Peer
       reachable: peer.reachable || peer.key === mesh.key,
       stale: peer.stale,
       underlay: peer.underlay ? formatEndpoint(peer.underlay) : null,
-      connections: peer.connections.map(({ peer: other, outbound, remote }) => ({
-        ...named(other),
+      connections: peer.connections.map(({ peer: neighbour, outbound, remote }) => ({
+        ...named(neighbour),
         remote,
         outbound,
       })),
@@ -244,7 +252,8 @@ function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): Peer
 
 function connectionView(connection: ConnectionStatus, now: number, known: ReadonlyMap<PeerKey, Named>): ConnectionView {
   const { peer, reason, failedAt } = connection;
-  // The topology soon forgets a host that is gone, and a host that is not a member has only the name that it asks for.
+  // Prefer the name from the known hosts. The topology soon forgets a host that is gone, and the name in the connection
+  // is only the one that the host asks for.
   const called = (peer && known.get(peer)) || connection;
   return {
     remote: connection.address,
@@ -271,7 +280,7 @@ export function reasonOf({ reason }: ConnectionStatus): string {
 function targetView(target: string, { connections, ejectedTargets }: RouterStatus["mesh"]): TargetView {
   if (ejectedTargets?.has(target))
     return { target, state: "ejected", reason: "not dialled, because its host was ejected", retryInMs: null };
-  const connection = connections.find((one) => one.target === target);
+  const connection = connections.find((candidate) => candidate.target === target);
   if (!connection) return { target, state: "connected otherwise", reason: "", retryInMs: null };
   return { target, state: connection.state, reason: reasonOf(connection), retryInMs: connection.retryInMs ?? null };
 }
@@ -332,7 +341,7 @@ function datapathView({ datapath }: RouterStatus, facts: ShellFacts, named: (key
     pid: datapath.process?.pid ?? null,
     starts: facts.datapathStarts,
     macs: datapath.macs,
-    // The flood filter's count includes its XDP program.
+    // The flood filter's own count replaces the kernel's, because it also includes the drops of its XDP program.
     drops: { ...dropsIn(datapath.totals), ...facts.kernelDrops, flood: facts.floodFilter.dropped },
     floodFilter: facts.floodFilter,
     suites: datapath.suites,
@@ -361,7 +370,7 @@ export function datapathPeerView(
     suite: suiteOf(peer, datapath),
     // An earlier refusal does not matter while a session works.
     refusal: session === undefined ? (peer.refusal?.code ?? null) : null,
-    // The underlay's MTU counts until something was sent directly.
+    // Until a packet was sent on the direct path there is no path MTU, so show the underlay's MTU.
     mtu: session === undefined ? null : (peer.mtu?.bytes ?? datapath.process?.underlayMtu ?? null),
     mtuState: session === undefined ? null : (peer.mtu?.state ?? null),
     rttMicros: peer.rttMicros ?? null,
@@ -393,7 +402,8 @@ function fastTrafficOf(
   { address, rttMicros, probes, probesLost }: FastPathProbes,
   counters: FastPathCounters | null,
 ): FastTrafficView {
-  const [received, sent] = [counters?.received.get(address), counters?.sent.get(address)];
+  const received = counters?.received.get(address);
+  const sent = counters?.sent.get(address);
   return {
     bytesIn: received?.bytes ?? null,
     bytesOut: sent?.bytes ?? null,
@@ -403,7 +413,7 @@ function fastTrafficOf(
   };
 }
 
-/** The session encrypts only traffic on the sleeve. The kernel's path is not encrypted. */
+/** Returns the cipher suite in use. The session encrypts only traffic on the sleeve; the fast path is plaintext. */
 function suiteOf(peer: DatapathPeerStatus, { encrypted }: DatapathStatus): string | null {
   if (peer.path.kind === "fast" && encrypted) return "plaintext";
   return peer.session?.suite ?? null;
@@ -413,8 +423,4 @@ function pathOf(peer: DatapathPeerStatus): DatapathPeerView["path"] {
   if (peer.path.kind === "none" || peer.path.kind === "fast") return peer.path.kind;
   if (peer.session === undefined) return "idle";
   return peer.path.kind === "relay" ? "relay" : "sleeve";
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -1,6 +1,7 @@
 /**
- * The path from this host to another, and the reasons for it, for `weave trace` and `weave doctor`. The reasons are those of the
- * datapath's control machine (`datapath/path-candidates.ts`) and the connection maker; nothing is decided here.
+ * The path from this host to another, and the reasons for it, for `weave trace` and `weave doctor`. The reasons come
+ * from the state machines that choose paths (`datapath/path-candidates.ts`) and make connections; nothing is decided
+ * here.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,10 +14,10 @@ import type { RouterStatus } from "./router-status.ts";
 import { datapathPeerView, namesIn, reasonOf } from "./status-view.ts";
 
 interface Question {
-  /** On the machines' clock. */
+  /** The current time on the monotonic clock of the router's state machines. */
   readonly now: Millis;
   readonly host: PeerKey;
-  /** From `readiness.ts`; undefined: none. */
+  /** The problem with this host's bridge or TAP device, from `readiness.ts`. Undefined if there is none. */
   readonly bridgeProblem: string | undefined;
 }
 
@@ -53,9 +54,9 @@ export function traceView(status: RouterStatus, { now, host, bridgeProblem }: Qu
   return { ...known, rttMicros, path: used.path, via: used.via, sentence: `packets to ${name} go ${way}` };
 }
 
-/** Why this host has no control connection to the other. */
-function connectionNotes({ mesh }: RouterStatus, other: PeerKey): readonly string[] {
-  const own = mesh.connections.filter(({ peer }) => peer === other);
+/** Returns why this host has no control connection to `host`: a line for each attempt. Empty if it has a connection. */
+function connectionNotes({ mesh }: RouterStatus, host: PeerKey): readonly string[] {
+  const own = mesh.connections.filter(({ peer }) => peer === host);
   if (own.some(({ state }) => state === "established")) return [];
   return own.map((connection) => {
     const reason = reasonOf(connection);
@@ -64,7 +65,9 @@ function connectionNotes({ mesh }: RouterStatus, other: PeerKey): readonly strin
   });
 }
 
-/** A handshake, a heartbeat, and the report of it a second later. */
+/**
+ * How long a trace waits for the peer: enough for a handshake, a heartbeat, and the datapath's report a second later.
+ */
 const patienceMs: Millis = 4_000;
 const pollMs = 100;
 

@@ -1,11 +1,16 @@
 /** Trials for the rules about the router's own ports: port-guard.ts and own-traffic.ts. */
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { droppedWith, type Layout, type Packet, type SetUp, setUpOf, trials } from "../../host/testing/packet-bench.ts";
-import { ownTrafficRules } from "../own-traffic.ts";
-import { portGuardRules } from "../port-guard.ts";
+import { ownTrafficRules } from "../network/own-traffic.ts";
+import { portGuardRules } from "../network/port-guard.ts";
 
-const [port, vxlanPort, tlsPort] = [6783, 6784, 443];
-const [host, peer, pod, remote] = ["192.168.5.1", "192.168.5.9", "10.32.0.5", "10.33.0.5"];
+const port = 6783;
+const vxlanPort = 6784;
+const tlsPort = 443;
+const host = "192.168.5.1";
+const peer = "192.168.5.9";
+const pod = "10.32.0.5";
+const remote = "10.33.0.5";
 const layout: Layout = {
   links: {
     eth0: { machines: [peer, "fd05::9"] },
@@ -16,11 +21,12 @@ const layout: Layout = {
   script: "",
 };
 
-const [syn, ack] = [0x02, 0x10];
+const syn = 0x02;
+const ack = 0x10;
 const sent: Packet = { from: "host", source: host, target: peer, sourcePort: port };
 const passesWith = (...changes: readonly Partial<Packet>[]) => changes.map((change) => [change, "eth0"] as const);
 
-/** `others`: sources from which the port is free. */
+/** Trials in which a local user accepts a connection at a guarded port. At the addresses `others`, that is allowed. */
 function accepts(sourcePort: number, source: string, ...others: readonly string[]) {
   const target = source.includes(":") ? "fd05::9" : peer;
   return trials(
@@ -28,7 +34,7 @@ function accepts(sourcePort: number, source: string, ...others: readonly string[
     { ...sent, source, target, sourcePort, protocol: "tcp", tcpFlags: syn | ack, isOfUser: true },
     "dropped",
     ...passesWith({ isOfUser: false }, { sourcePort: 999 }, { tcpFlags: syn }, { tcpFlags: ack }),
-    ...passesWith(...others.map((other) => ({ source: other }))),
+    ...passesWith(...others.map((address) => ({ source: address }))),
     ...droppedWith({ port: vxlanPort }),
   );
 }

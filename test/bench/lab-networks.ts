@@ -4,7 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { run, runInBackground } from "../../host/run.ts";
 import { entryInto, labRun } from "../../weave-cli/lab/exec.ts";
 import { labStart } from "../../weave-cli/lab/power.ts";

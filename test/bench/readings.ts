@@ -1,5 +1,5 @@
 /** Parses the output of iperf3 (JSON of 3.12) and of iputils' ping. */
-import { fieldsIn } from "../../base/fields.ts";
+import { fieldsIn } from "../../base/json/values.ts";
 
 /** The end of iperf3's JSON. */
 export type Sums = Partial<

@@ -60,8 +60,6 @@ export interface ClusterOptions {
   readonly images?: (folder: string) => Promise<readonly string[]>;
   /** Fields of a KubeletConfiguration, such as `maxPods`. */
   readonly kubelet?: object;
-  /** The nodes' folder of CNI plugins is empty at first. */
-  readonly withoutPlugins?: boolean;
   /** Instead of runc. It needs less processor time for each `exec`. */
   readonly runtime?: "crun";
   /** Fields of a KubeProxyConfiguration. Without `mode`, h1 uses iptables and the other nodes nftables. */
@@ -143,7 +141,6 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
       images,
       kubeconfig: controlPlane.kubeconfig,
       kubelet: options.kubelet,
-      withoutPlugins: options.withoutPlugins,
       runtime: options.runtime,
     };
     await Promise.all(

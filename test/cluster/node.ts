@@ -27,7 +27,6 @@ export interface NodeOptions {
   readonly configureNetwork: (host: string) => Promise<void>;
   /** Fields of a KubeletConfiguration, which replace ours. */
   readonly kubelet?: object | undefined;
-  readonly withoutPlugins?: boolean | undefined;
   readonly runtime?: "crun" | undefined;
 }
 
@@ -55,7 +54,7 @@ for place in /opt /var; do
 done
 [ -e "$own/booted" ] || rm -rf /opt/cni
 mkdir -p /opt/cni/bin && touch "$own/booted"
-[ -z "$plugins" ] || cp "$plugins"/* /opt/cni/bin/
+cp "$plugins"/* /opt/cni/bin/
 cd "$own/sys" && find . -type f | while read -r file; do mount --bind "$file" "/proc/sys/$file"; done`;
 
 const crunConfiguration = `[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
@@ -87,7 +86,7 @@ async function boot(lab: MeshLab, host: string, options: NodeOptions): Promise<O
     await writeFile(join(own, "sys", file), `${value}\n`);
   }
   await options.configureNetwork(host);
-  await lab.ok(host, "sh", "-c", mounts, "sh", own, options.withoutPlugins ? "" : standardPlugins);
+  await lab.ok(host, "sh", "-c", mounts, "sh", own, standardPlugins);
   const file = async (name: string, content: object | string) => {
     const path = join(own, name);
     await writeFile(path, typeof content === "string" ? content : JSON.stringify(content));

@@ -16,8 +16,16 @@ import { isInFocus, type Result, record } from "./results.ts";
 const e2e = join(root, "build/go/e2e.test");
 export const logs = join(root, "build/conformance");
 
+/** A cluster of three nodes, as Kubernetes' tests reach it. */
+export interface UpstreamTarget extends Pick<Cluster, "folder" | "kubeconfig"> {
+  /** The primary family. */
+  readonly ipFamily: "ipv4" | "ipv6";
+  /** Runs a program to its end on a machine that reaches the API server, and appends its output to the file `log`. */
+  runLogged(log: string, ...command: string[]): Promise<unknown>;
+}
+
 /** With weave and DNS installed before the file's tests. `agnhostNames`: image names that another suite asks for. */
-export function conformanceCluster(families: Families, agnhostNames: readonly string[] = []): Cluster {
+export function conformanceCluster(families: Families, agnhostNames: readonly string[] = []): Cluster & UpstreamTarget {
   const dnsAddress = families === "ipv6" ? "fd96::a" : "10.96.0.10";
   const running = cluster({
     families,
@@ -46,7 +54,11 @@ export function conformanceCluster(families: Families, agnhostNames: readonly st
     const copy = 'rm -rf "$2"; mkdir -p "$2"; cd "$1" && cp -r --parents -t "$2" */*.log */pod-logs/weave_* || true';
     await run("sh", ["-c", copy, "sh", running.folder(), kept], longBuild);
   });
-  return running;
+  return {
+    ...running,
+    ipFamily: families === "ipv6" ? "ipv6" : "ipv4",
+    runLogged: (log, ...command) => startDaemon(running.lab, outside, log, ...command).ended,
+  };
 }
 
 /** Nodes forward to pods only from the origins in `expose-from`. Returns the file. */
@@ -85,7 +97,10 @@ interface Spec {
 let runs = 0;
 
 /** Runs the tests that both `focus` and `./test/run --focus` choose, and records their results. */
-export async function upstreamTests(running: Cluster, { name, focus, processes = 12 }: UpstreamRun): Promise<void> {
+export async function upstreamTests(
+  running: UpstreamTarget,
+  { name, focus, processes = 12 }: UpstreamRun,
+): Promise<void> {
   const { stdout } = await run(e2e, ["--list-tests"], longBuild);
   const all = [...stdout.matchAll(/^ +\S+:\d+: (\[sig-network\] .*)$/gm)].map(([, test = ""]) => test);
   if (!all.some((test) => focus.test(test))) throw new Error(`${e2e} has no test that matches ${focus}`);
@@ -104,7 +119,12 @@ export async function upstreamTests(running: Cluster, { name, focus, processes =
   record(name, results);
 }
 
-async function ginkgo(running: Cluster, tests: readonly string[], processes: number, folder: string): Promise<Spec[]> {
+async function ginkgo(
+  running: UpstreamTarget,
+  tests: readonly string[],
+  processes: number,
+  folder: string,
+): Promise<Spec[]> {
   await rm(folder, { recursive: true, force: true });
   await mkdir(folder, { recursive: true });
   const [log, report] = [join(folder, "ginkgo.log"), join(folder, "report.json")];
@@ -125,7 +145,7 @@ async function ginkgo(running: Cluster, tests: readonly string[], processes: num
     "--provider=skeleton",
     `--num-nodes=${nodes.length}`,
     `--kubectl-path=${join(root, "build/kubernetes-clients/kubectl")}`,
-    `--ip-family=${isIPv6(running.addressOf(outside)) ? "ipv6" : "ipv4"}`,
+    `--ip-family=${running.ipFamily}`,
   ];
   console.log(`running ${tests.length} tests; their output is in ${log}`);
   const progress = async () => {
@@ -133,7 +153,7 @@ async function ginkgo(running: Cluster, tests: readonly string[], processes: num
     console.log(`${ended} of ${tests.length} tests have ended`);
   };
   const timer = setInterval(() => void progress(), 60_000);
-  await startDaemon(running.lab, outside, log, ...command).ended.finally(() => clearInterval(timer));
+  await running.runLogged(log, ...command).finally(() => clearInterval(timer));
   if (!existsSync(report)) throw new Error(`ginkgo wrote no report: ${(await readFile(log, "utf8")).slice(-3_000)}`);
   const [suite] = JSON.parse(await readFile(report, "utf8")) as { readonly SpecReports: Spec[] | null }[];
   return suite?.SpecReports ?? [];

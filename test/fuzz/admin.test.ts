@@ -23,9 +23,9 @@ import { deltasOf } from "../../mesh/topology.ts";
 import { credentialsBytesMax } from "../../mesh/wire.ts";
 import { readConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
+import type { RouterInput, RouterOptions, RouterRequest } from "../../router/core/core-types.ts";
+import { validateValue } from "../../router/core/shared-values.ts";
 import { createRouterCore, type RouterCore } from "../../router/core.ts";
-import type { RouterInput, RouterOptions, RouterRequest } from "../../router/core-types.ts";
-import { validateValue } from "../../router/shared-values.ts";
 import { Disk } from "../simulation/durable.ts";
 import { Member } from "./member.ts";
 

@@ -9,9 +9,9 @@ import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { openKeyOf } from "../../mesh/members/password.ts";
 import { readConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
+import type { RouterInput } from "../../router/core/core-types.ts";
+import { validateValue } from "../../router/core/shared-values.ts";
 import { createRouterCore } from "../../router/core.ts";
-import type { RouterInput } from "../../router/core-types.ts";
-import { validateValue } from "../../router/shared-values.ts";
 import { Disk } from "../simulation/durable.ts";
 import { Member } from "./member.ts";
 

@@ -1,4 +1,7 @@
-/** Runs one test file in an emulated machine, with one of Debian's kernels and weave's Debian package (decision 0096). */
+/**
+ * Runs one test file in an emulated machine, with one of Debian's kernels and weave's Debian package
+ * (docs/design/kernel.md#kernel-options).
+ */
 import { execFileSync, spawn } from "node:child_process";
 import { copyFileSync, mkdtempDisposableSync, realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,7 +1,9 @@
 /** Which routers the controller has admitted and ejected. The Nodes are in a real API server; the router only records the calls. */
-import { afterAll, beforeAll, expect } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import type { WeaveClient } from "../../api/client.ts";
+import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import type { EventOutput } from "../../base/machine.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { ApiServer } from "../../kube/api-server.ts";
 import { Admissions } from "../../kube/controller/admissions.ts";
@@ -22,6 +24,7 @@ const member = (name: string, more: object = {}) => ({
   state: "member",
   cluster: "shop",
   reachable: false,
+  invitation: "ours",
   at: 5,
   ...more,
 });
@@ -48,13 +51,18 @@ const settled = {
   knownFromMs: 0,
   /** The node with which the cluster began. */
   first: "a" as string | undefined,
+  /** The nodes whose keys the controller has stored. */
+  named: "abc" as string | undefined,
+  isReportRefused: false,
+  /** The code with which the router fails to eject a member. */
+  ejectionError: undefined as "ADMIN_UNREACHABLE" | "NOT_AN_ADMIN" | undefined,
   /** The time of each round. */
   roundsMs: [0],
 };
 type Facts = typeof settled;
 
 /** The calls that change the mesh, the thing for which the last round waits, and the code of an error. */
-async function actions(facts: Facts): Promise<readonly string[]> {
+async function actions(facts: Facts, report = (_event: EventOutput) => {}): Promise<readonly string[]> {
   const nodes = facts.nodes.split("").map((name) => ({
     metadata: {
       name,
@@ -72,7 +80,7 @@ async function actions(facts: Facts): Promise<readonly string[]> {
   let now = 0;
   const call = async (
     route: string,
-    body: { key?: string; peer?: string; dismiss?: string[]; ejects?: boolean; cluster?: string } = {},
+    body: { key?: string; peer?: string; dismiss?: string[]; ejects?: boolean; cluster?: string; keys?: string[] } = {},
   ) => {
     if (route === "GET /v1/members")
       return {
@@ -84,19 +92,30 @@ async function actions(facts: Facts): Promise<readonly string[]> {
     const ipam = { meshId: facts.hasRing ? "id" : null, state: facts.ringState };
     if (route === "GET /v1/status")
       return { router: { key: keyOf("a") }, ipam, connections: [{ state: facts.connection }], targets: [] };
+    if (route === "PUT /v1/cluster/intruders" && facts.isReportRefused) throw new WeaveError("SHARED_VALUES_FULL", "");
+    if (route === "PUT /v1/cluster/intruders") return done.push(...(body.keys ?? []).map((key) => `reports ${key[0]}`));
+    if (body.ejects && facts.ejectionError) throw new WeaveError(facts.ejectionError, "");
     const key = body.key ?? body.peer ?? body.dismiss?.[0];
     done.push([route.replace(/.*\//, ""), body.ejects && "ejects", key?.[0], body.cluster].filter(Boolean).join(" "));
     if (body.ejects || body.peer) Object.assign(members.find((one) => one.key === key) ?? {}, { state: "ejected" });
     return {};
   };
-  const config = { first: facts.first && keyOf(facts.first), setFirst: async () => void done.push("is first") };
+  const config = {
+    first: facts.first && keyOf(facts.first),
+    setFirst: async () => void done.push("is first"),
+    named: facts.named?.split("").map((name) => name.repeat(24)) as readonly string[] | undefined,
+    async setNamed(keys: readonly string[]) {
+      done.push(...keys.filter((key) => !config.named?.includes(key)).map((key) => `stores ${key[0]}`));
+      config.named = keys;
+    },
+  };
   const server = new ApiServer({ url: api.url, authority: undefined, token: () => undefined });
   const options = {
     server,
     router: { call } as unknown as WeaveClient,
     reclaimAfterMs: 100,
     now: () => now,
-    report: () => {},
+    report,
   };
   const admissions = new Admissions(options, config as unknown as MeshConfig);
   const secret = {
@@ -111,7 +130,7 @@ async function actions(facts: Facts): Promise<readonly string[]> {
     for (now of facts.roundsMs) awaited = await admissions.reconcile(secret, nodes.map(factsOf));
     return awaited === undefined ? done : [...done, waitsFor(/^(\S+ ?){1,4}/.exec(awaited)?.[0].trim())];
   } catch (error) {
-    expect(error).toHaveProperty("code", "KUBE_CONFIG_INVALID");
+    if ((error as WeaveError).code !== "KUBE_CONFIG_INVALID") throw error;
     return [...done, "refuses"];
   } finally {
     for (const { metadata } of nodes) api.store.delete(`/api/v1/nodes/${metadata.name}`);
@@ -159,6 +178,74 @@ testVariants(
   [waitsFor("new keys of a,")],
   [["isAdmin", true, ["nodes a shop", itsRouter]]],
 );
+
+const withRole = { cluster: null, nodeRole: { cluster: "shop", state: "approved" } };
+
+testVariants(
+  "a host with the node role stays a host, also as an admin and after its Node is gone",
+  actions,
+  { ...settled, a: withRole, b: withRole, roundsMs: [0, 100] },
+  [],
+  [
+    ["nodes", "a", []],
+    ["hasToken", false, []],
+    ["a", { ...withRole, nodeRole: { cluster: "shop", state: "ended" } }, []],
+    ["b", { ...withRole, nodeRole: { cluster: "bank", state: "approved" } }, [waitsFor("new keys of b,")]],
+  ],
+);
+
+testVariants(
+  "a new installation stores the keys of its Nodes",
+  actions,
+  { ...settled, named: undefined },
+  ["stores b", "stores a"],
+  [],
+);
+
+const thief = member("d", { reachable: true });
+
+testVariants(
+  "a member that no Node ever named is reported and ejected at once",
+  actions,
+  { ...settled, others: [thief] },
+  ["reports d", "vouch ejects d"],
+  [
+    ["named", "abd", [theTime]],
+    // A new installation may be the second cluster with this name.
+    ["named", undefined, ["reports d", "refuses"]],
+    ["isReportRefused", true, ["vouch ejects d"]],
+    ["nodes", "abd", ["stores d"]],
+    ["hasToken", false, [theTime]],
+    ["ringState", "checking", ["reports d"]],
+    ["ejectionError", "ADMIN_UNREACHABLE", ["reports d"]],
+    ["roundsMs", [0, 100], ["reports d", "vouch ejects d", "reports d"]],
+    ["others", [{ ...thief, cluster: "bank" }], []],
+    ["others", [{ ...thief, at: 4 }], ["reports d", "refuses"]],
+  ],
+);
+testVariants(
+  "a key is stored before its admission, also while an intruder cannot be ejected",
+  actions,
+  { ...settled, nodes: "abe", others: [thief], ejectionError: "ADMIN_UNREACHABLE" },
+  ["reports d", "stores e", "vouch e", waitsFor("the admission of e")],
+  [],
+);
+
+test("each intruder is logged once, however many rounds its ejection takes", async () => {
+  const events: EventOutput[] = [];
+  const others = [thief, member("e", { reachable: true })];
+  const facts: Facts = { ...settled, others, ejectionError: "ADMIN_UNREACHABLE", roundsMs: [0, 1] };
+  await actions(facts, (event) => void events.push(event));
+  expect(events.filter(({ name }) => name === "token-stolen")).toMatchObject([
+    { level: "error", facts: { node: "d" } },
+    { level: "error", facts: { node: "e" } },
+  ]);
+});
+
+test("a round fails if a reachable admin refuses to eject an intruder", async () => {
+  const round = actions({ ...settled, others: [thief], ejectionError: "NOT_AN_ADMIN" });
+  await expect(round).rejects.toHaveProperty("code", "NOT_AN_ADMIN");
+});
 
 const joining = { ...settled, hasRing: false, first: undefined };
 const theAdmin = waitsFor("an admin of the");

@@ -13,7 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { WeaveClient } from "../../api/client.ts";
-import { networkFile, placePlugins } from "../../host/cni-files.ts";
+import { networkFile, placePlugins } from "../../host/runtimes/cni-files.ts";
 import { type AgentOptions, startAgent } from "../../kube/agent.ts";
 import { ApiServer } from "../../kube/api-server.ts";
 import { HostNetwork } from "../../kube/host-network.ts";

@@ -176,6 +176,21 @@ test("h1 reports another host's unhealthy container, dead port and warning", { t
   await untilSeries('absent(ALERTS{alertname=~"WeaveContainerUnhealthy|WeavePublishedPortDead"})');
 });
 
+test("a stolen token of a cluster raises its alert until the token is replaced", { timeout: patienceMs }, async () => {
+  const invite = (...flags: string[]) => lab.json<{ token: string }>("h1", "invite", "--cluster=shop", ...flags);
+  const [{ token }, key] = [await invite(), "7".repeat(64)];
+  const admin = lab.client("h1");
+  // The steps of a thief, and those of a controller on h1. node-role.slow.test.ts has a real one.
+  await lab.sh("h1", "weave cluster join shop");
+  await admin.call("POST /v1/members/vouch", { token, key, name: "thief" });
+  await admin.call("PUT /v1/cluster/intruders", { keys: [key] });
+  await admin.call("POST /v1/members/vouch", { token, key, name: "thief", ejects: true });
+  await untilSeries('ALERTS{alertname="WeaveClusterTokenStolen",alertstate="firing",cluster="shop"}');
+  await invite("--replace");
+  await untilSeries('absent(ALERTS{alertname="WeaveClusterTokenStolen"})');
+  await lab.sh("h1", "weave cluster leave");
+});
+
 test("a confined host that is off is not critical, and its port is dead", { timeout: patienceMs }, async () => {
   await lab.sh("h1", "weave host confine h3 weave");
   await untilSeries('weave_confined == 1 unless on () weave_host_up{name="h3",confined="false"}');

@@ -59,8 +59,8 @@ describe("four hosts", () => {
   }
 
   const blocked = /UDP does not pass both ways between the two hosts, so/;
-  const arrivesHere = /its datagrams arrive here, ours do not get there/;
-  const arrivesThere = /ours arrive there, its do not get here/;
+  const arrivesHere = /the peer's datagrams arrive here, but ours do not reach the peer/;
+  const arrivesThere = /our datagrams reach the peer, but the peer's do not arrive here/;
   test.each([
     { what: "UDP cut", hooks: ["input", "output"] as const, atH1: blocked, atH2: blocked },
     { what: "UDP cut from h1 to h2", hooks: ["input"] as const, atH1: arrivesHere, atH2: arrivesThere },

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { formatIpv4, parseIpv4 } from "../../base/address.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";

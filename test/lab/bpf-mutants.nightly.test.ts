@@ -1,6 +1,7 @@
 /**
- * Each condition and assignment in the BPF programs is needed for a trial to pass (decision 0154). A new survivor needs a trial, or an
- * entry here that says why no frame can tell the difference.
+ * Each condition and assignment in the BPF programs is needed for a trial to pass
+ * (docs/design/access-tests.md#bpf-trials). A new survivor needs a trial, or an entry here that says why no frame can
+ * tell the difference.
  */
 import { cpSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -18,7 +18,7 @@ import { exitStatuses } from "../../weave-cli/exit-code.ts";
 import { labRun } from "../../weave-cli/lab/exec.ts";
 import { recordOf } from "../../weave-cli/lab/process.ts";
 import { hostNamed, type LabHost, readLab } from "../../weave-cli/lab/state.ts";
-import { isAlive } from "../../weave-cli/processes.ts";
+import { isAlive } from "../../weave-cli/service/processes.ts";
 import { othersRemembered } from "../package/remembered.ts";
 import { makeAdmin } from "./admin.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
@@ -405,6 +405,11 @@ describe("stop, launch and reset", () => {
     expect(await json("version")).toMatchObject({ router: null });
     expect(await done("stop")).toBe("the router was not running\nit does not start at boot\n");
     await fails(7, "ROUTER_NOT_RUNNING", "reset");
+
+    const elsewhere = "echo last words >/etc/weave/log; echo log-file = /etc/weave/log >/etc/weave/weave.conf";
+    await inside("h1", "sh", "-c", elsewhere);
+    expect(await done("logs")).toBe("last words\n");
+    await inside("h1", "rm", "/etc/weave/log");
 
     // The configuration file supplies the options that no flag sets.
     await inside("h1", "sh", "-c", "printf 'mtu = 1200\\nconn-limit = 70\\npeers = h2\\n' >/etc/weave/weave.conf");

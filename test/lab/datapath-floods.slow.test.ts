@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
-import { allowPort, restorePorts } from "../../host/spoof.ts";
+import { allowPort, restorePorts } from "../../host/spoofing/spoof.ts";
 import { SocketIn } from "./datapath-raw-peer.ts";
 import {
   type Host,
@@ -136,7 +136,7 @@ describe("containers that disturb others", () => {
 describe("thousands of MACs behind one host", () => {
   const { hosts, h1, h2 } = testbed(2);
   const macs = 5_000;
-  /** `macsPerOwnerMax` of datapath/native/mac_table.h. */
+  /** `macsPerOwnerMax` of datapath/native/tables/mac_table.h. */
   const macsPerPeerMax = 8_192;
   const sendFrames = (host: Host, from: number, to: number, macs: string) =>
     host.inContainer(`python3 -c '${frameSender(`range(${from},${to})`, `"${macs}"%i`, "0.005*(i%50==0)")}'`);

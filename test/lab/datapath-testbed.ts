@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect } from "vitest";
 import { ensureProcess, ProcessClient } from "../../datapath/process-client.ts";
 import type { FromProcess, PeerCounters, SessionEntry, ToProcess } from "../../datapath/process-messages.ts";
 import type { DataSuite } from "../../datapath/suite.ts";
-import { bridgeOf, tapOf } from "../../host/network-devices.ts";
+import { bridgeOf, tapOf } from "../../host/devices/network-devices.ts";
 import { fileSender, hashReceiver } from "./transfer.ts";
 
 const prefix = `wt-datapath-${process.pid}-`;

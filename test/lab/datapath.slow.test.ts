@@ -8,7 +8,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { defaultMtu } from "../../api/defaults.ts";
 import type { DataSuite } from "../../datapath/suite.ts";
 import { hasBoringSsl } from "../../datapath/testing/aead.ts";
-import { tapOf } from "../../host/network-devices.ts";
+import { tapOf } from "../../host/devices/network-devices.ts";
 import { addStrangePeer, directPieces, header, SocketIn, typeData, udpFrame } from "./datapath-raw-peer.ts";
 import {
   expectTransfer,

@@ -1,9 +1,10 @@
 /**
  * The DNS server's responses find their way to containers with and without the host's own address on the mesh. Only a host that needs a
- * routing rule for them gets one, because the first rule slows all of its route look-ups (decision 0038).
+ * routing rule for them gets one, because the first rule slows all of its route look-ups
+ * (features/dns/README.md#how-queries-reach-the-server).
  */
 import { expect, test } from "vitest";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { containerLab, soon } from "./container-lab.ts";
 
 const lab = containerLab({ hosts: 3, bare: {} });

@@ -6,7 +6,7 @@ import { mkdir, rm } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { linkLocalAddress as server } from "../../host/bridge.ts";
+import { linkLocalAddress as server } from "../../host/devices/bridge.ts";
 import { run } from "../../host/run.ts";
 import { approveName } from "./admin.ts";
 import { containerLab, type Member, soon } from "./container-lab.ts";

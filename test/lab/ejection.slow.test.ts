@@ -37,7 +37,8 @@ test("hosts behind different NATs join with a token each", async () => {
     const container = `/run/netns/${lab.containers().find(({ name }) => name === `${host}c1`)?.netns}`;
     const formerId = (await statusOf(host)).router.id;
     await weave(host, "reset", "--force");
-    // Otherwise the former key stays a member, and a restarted admin waits for it before it takes addresses (decision 0146).
+    // Otherwise the former key stays a member, and a restarted admin waits for it before it takes addresses
+    // (ipam-crdt/README.md#takeovers).
     await weave("h1", "host", "rm", formerId);
     const token = await invite();
     await weave(host, "launch", `--name=${host}`, `--join=${token}`);

@@ -1,6 +1,7 @@
 /**
- * A change of policies ends the established connections that it forbids, and no others (decision 0179). The server is on h2, and has a
- * client on each host. policy-docker.slow.test.ts has connections through NAT.
+ * A change of policies ends the established connections that it forbids, and no others
+ * (features/policy/README.md#ending-forbidden-connections). The server is on h2, and has a client on each host.
+ * policy-docker.slow.test.ts has connections through NAT.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, expect, test } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * Root on other hosts, and a device on a LAN, send h1 packets that differ only in their source. h1 records which of them arrive, by which
- * port, and which of them its connection tracking sees (decision 0140). host/source-rules.test.ts has the edges of each rule.
+ * port, and which of them its connection tracking sees (features/sources/README.md#source-checks).
+ * host/spoofing/source-rules.test.ts has the edges of each rule.
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { frameMaker } from "../../host/testing/frame-maker.ts";

@@ -6,7 +6,7 @@ import { beforeAll, expect, onTestFinished, test } from "vitest";
 import type { ReportView } from "../../api/report.ts";
 import { toHex } from "../../base/bytes.ts";
 import { realCrypto } from "../../crypto/primitives.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { parseToken } from "../../mesh/members/invitation.ts";
 import { handshakeSecretOf } from "../../mesh/members/member-records.ts";
 import type { Attack } from "./handshake-program.ts";

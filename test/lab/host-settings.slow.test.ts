@@ -1,7 +1,7 @@
 /** What weave changes outside its own devices (docs/reference/host-changes.md), beside a Docker that leaves br_netfilter off. */
 import { readFile } from "node:fs/promises";
 import { beforeAll, expect, test } from "vitest";
-import { egressBridge } from "../../host/network-devices.ts";
+import { egressBridge } from "../../host/devices/network-devices.ts";
 import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { dockerRelease } from "./docker-host.ts";

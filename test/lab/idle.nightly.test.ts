@@ -1,8 +1,11 @@
-/** Paths without traffic are hardly probed, and a failure is still noticed when it matters (decisions 0087 and 0089). */
+/**
+ * Paths without traffic are hardly probed, and a failure is still noticed when it matters
+ * (docs/design/paths.md#detecting-a-dead-path and mesh/README.md#pings-and-roll-calls).
+ */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { addressOf, awaitCarried, backMsMax, cut, pathBecomes, peerOf, vxlanPort } from "./fast-path-lab.ts";
 import { counting, type MeshLab, meshLab, until } from "./mesh-lab.ts";
 import { eventually } from "./steps.ts";

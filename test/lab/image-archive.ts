@@ -9,6 +9,8 @@ const options = { timeoutMs: 300_000 };
 export interface ImageCommand {
   readonly Entrypoint?: readonly string[];
   readonly Cmd?: readonly string[];
+  /** A numeric user id. Absent: root. */
+  readonly User?: string;
 }
 
 /** Packs the folder `root` into `folder/NAME.tar`, and returns that path. `images`: the default command of each image. */

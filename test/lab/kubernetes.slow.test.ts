@@ -83,7 +83,7 @@ test("pods are kept away while packets do not pass, and those that run can be st
   await rename("weave-tap", "away");
   for (const host of ["h2", "h3"]) await isUnavailable(host).toBe("True");
   // As kubelet does.
-  expect(await lab.sh("h3", "curl -sS http://127.0.0.1:6782/ready/node")).toContain('"ready":false');
+  expect(await lab.sh("h3", "curl -sS -w '%{http_code}' http://127.0.0.1:6781/ready")).toBe("503");
   await soon(() => ["h2", "h3"].map(networkFileOf).map(existsSync)).toEqual([true, false]);
   await rename("away", "weave-tap");
   await soon(() => existsSync(networkFileOf("h3"))).toBe(true);

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { run } from "../../host/run.ts";
 import { withMeshDns } from "../../weave-cli/lab/exec.ts";
 import { startRouter } from "../../weave-cli/lab/host-process.ts";

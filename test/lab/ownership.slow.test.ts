@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { ipOf } from "../../base/ip.ts";
 import { announcementOf } from "../../features/lan/hello.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { network } from "./cni-calls.ts";
 import { type Box, containerLab, soon } from "./container-lab.ts";
 import { until } from "./mesh-lab.ts";

@@ -1,5 +1,5 @@
 /**
- * Each case of datapath/native/path-histories.test.ts once with real packets. The round trip between h2 and h3 is 20 ms directly, and
+ * Each case of datapath/native/paths/path-histories.test.ts once with real packets. The round trip between h2 and h3 is 20 ms directly, and
  * 40 ms through h1.
  */
 import { setTimeout as sleep } from "node:timers/promises";

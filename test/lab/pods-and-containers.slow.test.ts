@@ -1,6 +1,7 @@
 /**
- * The node h2 of the cluster red runs pods and Docker containers, and h1 is a plain host (decision 0166). Both policy domains have a
- * `shop/db`, a `shop/web` and a policy `shop/db`. Each test builds on the ones before it.
+ * The node h2 of the cluster red runs pods and Docker containers, and h1 is a plain host
+ * (features/policy/README.md#policy-domains). Both policy domains have a `shop/db`, a `shop/web` and a policy
+ * `shop/db`. Each test builds on the ones before it.
  */
 import { randomUUID } from "node:crypto";
 import { beforeAll, expect, test } from "vitest";

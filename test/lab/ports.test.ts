@@ -6,8 +6,8 @@
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { afterAll, assert, beforeAll, expect, test } from "vitest";
+import { egressBridge } from "../../host/devices/network-devices.ts";
 import { listNamespaces, netnsIdentityIfAny } from "../../host/netns.ts";
-import { egressBridge } from "../../host/network-devices.ts";
 import { type Box, containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { type LabProgram, programOf, until } from "./mesh-lab.ts";
 import { webImage } from "./podman-host.ts";

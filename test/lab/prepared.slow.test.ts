@@ -53,6 +53,12 @@ test("an admin waits at its first start, and the hosts form one mesh", async () 
   expect(await sh("h2", "ls /etc/weave /var/lib/weave")).not.toMatch(/token|recovery-phrase/);
 });
 
+test("the report of a prepared admin does not have its private key", async () => {
+  const report = await weave("h2", "report", "--json");
+  expect(report).not.toMatch(/seed\\?"/);
+  expect(JSON.parse(report).options).toMatchObject({ preparedAdmin: true, join: true, joinSetting: true });
+});
+
 test("the first admin is created again: it waits for a host that is off, and keeps its cancellation", async () => {
   const { router, ipam } = await statusOf("h1");
   await weave("h1", "invite", "--cancel", (await invitationsOn("h1"))[0]?.id as string);

@@ -20,6 +20,10 @@ const rows: readonly Row[] = [
   ["h2", "set --default relay"],
   ["h2", "connect 10.99.0.1"],
   ["h2", "connect --remove 10.99.0.1", ["connect --remove h9", 4]],
+  ["h2", "cluster join shop"],
+  ["h1", "cluster approve h2 shop", ["cluster approve h2", 2]],
+  ["h1", "cluster approve --undo h2", ["cluster approve --undo h9", 4]],
+  ["h2", "cluster leave"],
   ["h2", "expose"],
   ["h2", "expose --name gateway --from eth9"],
   ["h2", "hide", ["hide --network typo", 4]],
@@ -72,9 +76,9 @@ const rows: readonly Row[] = [
   ["h2", "reset --force"],
 ];
 
-/** They only read, run for ever, or make a new secret each time. `found` has a test of its own below. */
+/** They only read, run for ever, or make a new secret each time. `found` has a test of its own below, and `cluster k3s` one in test/k3s. */
 const declareNothing =
-  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|prepare|found|.* (ls|lookup|show|explain|suggest))$/;
+  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|prepare|found|cluster k3s|.* (ls|lookup|show|explain|suggest))$/;
 
 function leavesOf(command: Command): readonly string[] {
   return command.commands.flatMap((one) =>
@@ -135,6 +139,7 @@ describe("two hosts", () => {
       // With a token for all networks, `host accept` would have nothing to change.
       const { token } = await lab.client("h1").call("POST /v1/members/invitations", { networks: ["weave"] });
       writeFileSync(join(folder, "token"), token);
+      await lab.ok("h1", "weave", "invite", "--cluster=shop");
       await shell("h1", "mv /var/lib/weave/recovery-phrase phrase");
     }
     expect(await changed("h2", "reset")).toBe(false);

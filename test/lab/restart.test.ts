@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { recoveryPhraseFile } from "../../api/paths.ts";
 import { hasBoringSsl } from "../../datapath/testing/aead.ts";
-import { readHardwareAes } from "../../host/hardware-aes.ts";
+import { readHardwareAes } from "../../host/system/hardware-aes.ts";
 import { launchArguments } from "../../weave-cli/lab/host-process.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";

@@ -1,4 +1,7 @@
-/** A launch in another role is refused before it changes anything, so the policies in force stay (decision 0145). */
+/**
+ * A launch in another role is refused before it changes anything, so the policies in force stay
+ * (docs/design/router.md#a-hosts-role).
+ */
 import { readFileSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
 import { type Box, containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
@@ -12,7 +15,8 @@ let [db, api, stranger] = [] as unknown as [Box, Box, Box];
 
 const manifests = readFileSync(new URL("../../deploy/kubernetes/weave.yaml", import.meta.url), "utf8");
 const [, probePort, probePath] = /readinessProbe:.*?port: (\d+), path: (\S+) \}/s.exec(manifests) ?? [];
-const httpStatusOf = (path = "") => sh("h2", `curl -s -o /dev/null -w '%{http_code}' 127.0.0.1:${probePort}${path}`);
+/** The HTTP status that kubelet gets; 000: no answer. */
+const probe = () => sh("h2", `curl -s -o /dev/null -w '%{http_code}' 127.0.0.1:${probePort}${probePath} || true`);
 const clientsOfDb = () => Promise.all([api, stranger].map((client) => lab.pings(client, db.address)));
 const clusterToken = async (name: string) =>
   (await lab.json<{ token: string }>("h1", "invite", "--cluster", name)).token;
@@ -36,21 +40,26 @@ beforeAll(async () => {
   await lab.apply(networkPolicy("default/db", { ...selecting("db"), ingress: [{ from: [selecting("api")] }] }));
 });
 
-test("the router's pod is refused beside the router of a member or an admin, which does not pass the pod's probe", async () => {
+test("beside another pod network, the router's pod is refused on a member or an admin, whose router does not pass the pod's probe", async () => {
   await soon(clientsOfDb).toEqual([true, false]);
-  for (const host of ["h1", "h2"]) await expectRefusal(host, `--kubernetes=primary --join=${token}`, hostIsNoNode);
-  expect([await httpStatusOf("/ready"), await httpStatusOf(probePath)]).toEqual(["200", "503"]);
+  for (const host of ["h1", "h2"]) await expectRefusal(host, `--kubernetes=secondary --join=${token}`, hostIsNoNode);
+  expect(await probe()).toBe("000");
 });
 
-test("it is also refused after weave stop, and with another state directory, and the policy holds", async () => {
+test("the pod does not take the host over after weave stop, or with another state directory, and the policy holds", async () => {
   await sh("h2", "weave stop");
   // The kernel changes a link's state up to a second after the loss of its carrier (net/core/link_watch.c).
   await soon(() => sh("h2", "ip -brief link show weave-tap")).toContain("NO-CARRIER");
   // Without the elements of sets, because the kernel adds and expires those of rate limits and flows by itself.
   const snapshot = () => sh("h2", "sha256sum /var/lib/weave/*; nft --stateless --terse list ruleset; ip -brief link");
   const before = await snapshot();
-  for (const flags of ["primary", "secondary", `primary --state-dir=${lab.folder}/other-state`])
-    await expectRefusal("h2", `--join=${token} --kubernetes=${flags}`, hostIsNoNode);
+  for (const flags of [`--join=${token}`, `--join=${token} --state-dir=${lab.folder}/other-state`]) {
+    await expectRefusal("h2", `${flags} --kubernetes=secondary`, hostIsNoNode);
+    const agent = await cluster.startRouter("h2", `${flags} --kubernetes=primary`, "beside-host");
+    await soon(agent.stderr).toContain("API_UNREACHABLE");
+    expect(await probe()).toBe("503");
+    await agent.stop();
+  }
   expect(await snapshot()).toBe(before);
   await sh("h2", "weave launch");
   await soon(clientsOfDb).toEqual([true, false]);
@@ -66,10 +75,10 @@ test("after weave reset the machine becomes a node, which restarts as a node and
   await cluster.createNode("h2");
   const startNode = () => cluster.startRouter("h2", `--kubernetes=primary --join=${token}`);
   const first = await startNode();
-  await soon(() => httpStatusOf(probePath)).toBe("200");
+  await soon(probe).toBe("200");
   await first.stop();
   await expectRefusal("h2", "", /cannot run without --kubernetes: .* belongs to a Kubernetes node/);
   await expectRefusal("h2", `--kubernetes=secondary --join=${token}`, /was installed as primary/);
   await startNode();
-  await soon(() => httpStatusOf(probePath)).toBe("200");
+  await soon(probe).toBe("200");
 });

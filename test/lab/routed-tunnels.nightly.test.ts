@@ -5,7 +5,7 @@
 
 import { beforeAll, describe, expect, test, vi } from "vitest";
 import type { Tunnel } from "../../datapath/kernel/routed-tunnels.ts";
-import { tunnelDevices } from "../../host/network-devices.ts";
+import { tunnelDevices } from "../../host/devices/network-devices.ts";
 import { run } from "../../host/run.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";

@@ -1,6 +1,7 @@
 /**
- * Each rule that decides access, and each of its matches, is needed for a trial to pass (decision 0141). A new survivor needs a trial in
- * its module's folder `testing`, or an entry here that says why no packet can tell the difference.
+ * Each rule that decides access, and each of its matches, is needed for a trial to pass
+ * (docs/design/access-tests.md#rule-trials). A new survivor needs a trial in its module's folder `testing`, or an entry
+ * here that says why no packet can tell the difference.
  */
 import { describe, expect, test } from "vitest";
 import { strangerSetUps } from "../../datapath/flood-filter/testing/stranger-trials.ts";
@@ -35,7 +36,7 @@ interface Subject {
   readonly harmless: Readonly<Record<string, readonly RegExp[]>>;
 }
 
-const needsFlood = "only a flood reaches this limit, and the bench sends single packets (decision 0151)";
+const needsFlood = "only a flood reaches this limit, and the bench sends single packets";
 const acceptsOthers = "the rule then accepts only packets that no later rule drops";
 
 const subjects: readonly Subject[] = [
@@ -204,7 +205,7 @@ const subjects: readonly Subject[] = [
       "the match only saves time: the host is open to a pod without a Deny rule": [
         /^to_host: \[ct original ip6? saddr to_host[46]\] /,
       ],
-      "only SCTP to port 53 of the pod's own resolver differs, and not every kernel tracks its ports (decision 0151)": [
+      "only SCTP to port 53 of the pod's own resolver differs, and not every kernel tracks its ports": [
         /^egress: \[meta l4proto tcp,udp\] ct original proto-dst 53 /,
       ],
     },
@@ -255,7 +256,7 @@ const subjects: readonly Subject[] = [
         /\[meta nfproto ipv4\] iifname \S+ ip [sd]addr /,
         /^dnat_dns: .*\[meta nfproto ipv4\] /,
       ],
-      "only dockerd's own queries reach these rules, and the bench has no control group (decision 0151)": [
+      "only dockerd's own queries reach these rules, and the bench has no control group": [
         /^output_(zone|dnat_dns): [^[]*\[(th|meta) .* cgroup /,
       ],
     },

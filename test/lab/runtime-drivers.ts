@@ -1,7 +1,7 @@
 /** Starts the same containers with each runtime of docs/reference/runtimes.md, as its user would. All runtimes share the hosts of one lab. */
 import { cp, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import type { RunResult } from "../../host/run.ts";
 import { dockerClient, startDocker } from "./docker-host.ts";
 import { type MeshLab, until } from "./mesh-lab.ts";

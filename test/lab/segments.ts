@@ -1,7 +1,8 @@
 /** Hosts of a lab on different segments: the lab's switch also becomes a router, which has no route to containers. */
+
+import { writeSysctls } from "../../host/devices/sysctl.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
-import { writeSysctls } from "../../host/sysctl.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { switchNetns } from "../../weave-cli/lab/state.ts";
 import { switchBridge } from "../../weave-cli/lab/underlay.ts";

@@ -38,6 +38,8 @@ export async function startCluster(lab: ContainerLab, port: number) {
         status: { addresses, conditions: [{ type: "Ready", status: "True" }] },
       });
     },
+    /** The chart's hook before `helm uninstall`. */
+    uninstall: (host: string) => lab.ok(host, "weave", "kube-controller", `--server=${url}`, "--uninstall"),
     startController: (host: string, reclaimAfterSeconds: number) =>
       lab.start(
         host,
@@ -47,11 +49,11 @@ export async function startCluster(lab: ContainerLab, port: number) {
         `--secret-file=${secret}`,
         `--reclaim-after=${reclaimAfterSeconds}`,
       ),
-    /** Its plugins and their configuration go below `folder/HOST`. */
-    async startRouter(host: string, flags: string): Promise<LabProgram> {
+    /** Its plugins and their configuration go below `folder/HOST`. Returns when the log has the event `awaited`. */
+    async startRouter(host: string, flags: string, awaited = "ready"): Promise<LabProgram> {
       const variables = [`WEAVE_KUBE_SERVER=${url}`, `NODE_NAME=${host}`, `WEAVE_CNI_ROOT=${lab.folder}/${host}`];
       const router = lab.start(host, "env", ...variables, "weave", "launch", "--foreground", ...flags.split(" "));
-      await until(async () => router.stderr().includes(" ready "), { what: `the router of ${host}` });
+      await until(async () => router.stderr().includes(` ${awaited} `), { what: `the router of ${host}` });
       return router;
     },
   };

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import type { Summary } from "../../weave-cli/hosts-text.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import type { Summary } from "../../weave-cli/status/hosts-text.ts";
 import { meshLab } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 4, words: ["--nat=h2=port-restricted,h3=port-restricted,h4=udp-blocked"] });

@@ -1,6 +1,7 @@
 /**
- * What was closed stays closed (decision 0157). A host is surveyed from all sides before weave, and after each step of its user. Whatever
- * arrives only afterwards needs a permission in `openings`.
+ * What was closed stays closed (docs/design/access-tests.md#the-survey-of-open-ports). A host is surveyed from all
+ * sides before weave, and after each step of its user. Whatever arrives only afterwards needs a permission in
+ * `openings`.
  *
  *     internet ── wan ─┐               ┌─ the runtime's own networks: neighbour, database
  *          lan ── lan ─┤ surveyed host ├─ weave's networks: web on `weave`, shop on `shop`
@@ -8,8 +9,8 @@
  */
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { linkLocalAddress } from "../../host/bridge.ts";
-import { serverPorts, socketPort } from "../../host/dns-ports.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { serverPorts, socketPort } from "../../host/filter/dns-ports.ts";
 import { run } from "../../host/run.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { type ContainerLab, containerLab, soon } from "./container-lab.ts";

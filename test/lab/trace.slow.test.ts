@@ -1,6 +1,6 @@
 /** `weave trace` against `curl` from the same source. h1 is the admin, and h2 the gateway to a site. Each test builds on those before it. */
 import { beforeAll, expect, test } from "vitest";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import type { TraceResult } from "../../weave-cli/trace/trace.ts";
 import { containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";

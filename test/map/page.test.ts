@@ -160,7 +160,7 @@ test("a hidden page sends no requests", () =>
 
 test("without a link there is nothing to see, but how to get one", async () => {
   const { page, faults } = await visit(browser, new URL("/", await served.link()).href);
-  await page.getByText("Run weave map on the host for a new one").waitFor();
+  await page.getByText("Run weave map on the host for a new link").waitFor();
   expect(await page.getByRole("link", { name: /vps/ }).count()).toBe(0);
   expect(faults).toEqual([]);
 });

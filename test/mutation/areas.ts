@@ -16,8 +16,12 @@ const all = { except: [] };
 
 export const areas: Readonly<Record<string, Area>> = {
   allowlists: {
-    code: { "features/allowlists/permissions.ts": all, "features/allowlists/query-screen.ts": all },
-    tests: ["features/allowlists/permissions.access.test.ts"],
+    code: {
+      "features/allowlists/permissions.ts": all,
+      "features/allowlists/query-screen.ts": all,
+      "base/domain-pattern.ts": ["matchesDomain"],
+    },
+    tests: ["features/allowlists/permissions.access.test.ts", "base/domain-pattern.test.ts"],
   },
   leases: {
     code: {
@@ -125,19 +129,23 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   confinement: {
     code: {
-      "router/shared-values.ts": all,
-      "router/core-machines.ts": ["confinements"],
+      "router/core/shared-values.ts": all,
+      "router/core/core-machines.ts": ["confinements"],
       "features/containers/record-entry.ts": ["recordPages"],
       "features/lan/settings.ts": ["lanPorts"],
       "features/multicast/memberships.ts": ["memberships"],
       "features/networks/declaration.ts": ["declarations"],
-      "router/core-ownership.ts": all,
+      "router/core/core-ownership.ts": all,
       "features/subnet-routes/route-access.ts": all,
       "features/subnet-routes/approval.ts": all,
       "features/publish/ports.ts": ["publishersIn"],
       "datapath/ownership-table.ts": all,
     },
-    tests: ["router/ownership.access.test.ts", "router/shared-values.test.ts", "datapath/ownership-table.test.ts"],
+    tests: [
+      "router/core/ownership.access.test.ts",
+      "router/core/shared-values.test.ts",
+      "datapath/ownership-table.test.ts",
+    ],
   },
   directory: {
     code: {
@@ -218,12 +226,25 @@ export const areas: Readonly<Record<string, Area>> = {
       "features/subnet-routes/offers.test.ts",
     ],
   },
+  "node-role": {
+    code: {
+      "features/cluster/node-roles.ts": ["nodeRoleOf"],
+      "features/cluster/intruders.ts": ["intrudersFeature"],
+    },
+    tests: ["features/cluster/cluster.access.test.ts"],
+  },
   controller: {
     code: {
       "kube/controller/admissions.ts": all,
+      "kube/controller/named-keys.ts": all,
       "kube/controller/roster.ts": all,
     },
-    tests: ["kube/controller/roster.test.ts", "test/kube/admissions.access.test.ts", "test/kube/admissions.test.ts"],
+    tests: [
+      "kube/controller/named-keys.test.ts",
+      "kube/controller/roster.test.ts",
+      "test/kube/admissions.access.test.ts",
+      "test/kube/admissions.test.ts",
+    ],
   },
   map: {
     code: {
@@ -236,13 +257,13 @@ export const areas: Readonly<Record<string, Area>> = {
   gate: {
     code: {
       "features/containers/closed-ports.ts": all,
-      "host/attachment.ts": ["startsClosed", "isClosed"],
+      "host/containers/attachment.ts": ["startsClosed", "isClosed"],
       "features/networks/network-isolation.ts": all,
       "host/kernel/gate-keeper.ts": ["marking", "#marking"],
-      "router/gate.ts": ["judgedAddresses"],
-      "host/allowed-address.ts": ["isAllowed"],
+      "router/network/gate.ts": ["judgedAddresses"],
+      "host/spoofing/allowed-address.ts": ["isAllowed"],
     },
-    tests: ["host/allowed-address.test.ts", "test/gate.access.test.ts"],
+    tests: ["host/spoofing/allowed-address.test.ts", "test/gate.access.test.ts"],
   },
   "gate-order": {
     code: { "host/kernel/gate-keeper.ts": { steps: ["#attempt", "#forgetGap", "update", "writeUnlessChanged"] } },
@@ -255,26 +276,26 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   launch: {
     code: {
-      "router/membership.ts": { except: ["otherMesh"] },
-      "router/core-members.ts": { except: ["membersStatusOf"] },
-      "router/role.ts": ["assertSameRole"],
+      "router/joining/membership.ts": { except: ["otherMesh"] },
+      "router/core/core-members.ts": { except: ["membersStatusOf"] },
+      "router/state/role.ts": ["assertSameRole"],
     },
     tests: [
-      "router/membership.access.test.ts",
-      "router/membership.test.ts",
-      "router/core-members.access.test.ts",
-      "router/role.test.ts",
+      "router/joining/membership.access.test.ts",
+      "router/joining/membership.test.ts",
+      "router/core/core-members.access.test.ts",
+      "router/state/role.test.ts",
     ],
   },
   "packet-thread": {
     code: {
       "datapath/native/address.h": ["operator=="],
-      "datapath/native/assembler.cc": ["decode"],
-      "datapath/native/authenticator.cc": ["open"],
+      "datapath/native/receiving/assembler.cc": ["decode"],
+      "datapath/native/sessions/authenticator.cc": ["open"],
       "datapath/native/datapath.cc": ["setPeer"],
-      "datapath/native/delivery.cc": { except: ["isTcp", "write", "expireHeld", "noteDelivered"] },
-      "datapath/native/flooder.cc": ["sendCopies"],
-      "datapath/native/forwarder.cc": [
+      "datapath/native/receiving/delivery.cc": { except: ["isTcp", "write", "expireHeld", "noteDelivered"] },
+      "datapath/native/multicast/flooder.cc": ["sendCopies"],
+      "datapath/native/sending/forwarder.cc": [
         "isForRules",
         "asksForOwnHost",
         "forward",
@@ -282,30 +303,30 @@ export const areas: Readonly<Record<string, Area>> = {
         "forwardGroupFrame",
         "sendZeroCopy",
       ],
-      "datapath/native/frame_addresses.cc": all,
-      "datapath/native/frame_addresses.h": all,
-      "datapath/native/mac_learning.cc": ["ownerOf", "bridgeOwnerOf", "forget", "forgetMoved"],
-      "datapath/native/offload.cc": ["isBehindRules"],
-      "datapath/native/ownership.cc": all,
-      "datapath/native/peer.h": ["mayJoin"],
-      "datapath/native/peers.cc": ["isLinked", "mayFlood"],
-      "datapath/native/probes.cc": ["receive", "receiveBeacon"],
-      "datapath/native/reassembly.cc": [],
-      "datapath/native/reassembly.h": ["matches"],
-      "datapath/native/receiver.cc": { except: ["sourceMacOf"] },
-      "datapath/native/relay.cc": ["forward", "takeFree"],
-      "datapath/native/run.h": ["continues"],
-      "datapath/native/seal.h": ["open"],
-      "datapath/native/sender.cc": ["send", "sendFloodFragment", "sendPending"],
-      "datapath/native/sessions.cc": ["set", "chooseCurrent"],
-      "datapath/native/used_keys.h": ["take"],
-      "datapath/native/window.h": all,
+      "datapath/native/frames/frame_addresses.cc": all,
+      "datapath/native/frames/frame_addresses.h": all,
+      "datapath/native/tables/mac_learning.cc": ["ownerOf", "bridgeOwnerOf", "forget", "forgetMoved"],
+      "datapath/native/frames/offload.cc": ["isBehindRules"],
+      "datapath/native/tables/ownership.cc": all,
+      "datapath/native/tables/peer.h": ["mayJoin"],
+      "datapath/native/tables/peers.cc": ["isLinked", "mayFlood"],
+      "datapath/native/nat/probes.cc": ["receive", "receiveBeacon"],
+      "datapath/native/receiving/reassembly.cc": [],
+      "datapath/native/receiving/reassembly.h": ["matches"],
+      "datapath/native/receiving/receiver.cc": { except: ["sourceMacOf"] },
+      "datapath/native/paths/relay.cc": ["forward", "takeFree"],
+      "datapath/native/receiving/run.h": ["continues"],
+      "datapath/native/sessions/seal.h": ["open"],
+      "datapath/native/sending/sender.cc": ["send", "sendFloodFragment", "sendPending"],
+      "datapath/native/sessions/sessions.cc": ["set", "chooseCurrent"],
+      "datapath/native/sessions/used_keys.h": ["take"],
+      "datapath/native/sessions/window.h": all,
       "datapath/native/wire.h": all,
     },
     tests: [
-      "datapath/native/sessions.access.test.ts",
-      "datapath/native/receiving.access.test.ts",
-      "datapath/native/sending.access.test.ts",
+      "datapath/native/sessions/sessions.access.test.ts",
+      "datapath/native/receiving/receiving.access.test.ts",
+      "datapath/native/sending/sending.access.test.ts",
     ],
     runsInChild: true,
   },
@@ -314,8 +335,8 @@ export const areas: Readonly<Record<string, Area>> = {
     tests: ["test/kube/lease.access.test.ts"],
   },
   "iptables-exceptions": {
-    code: { "host/firewall-rules.ts": all },
-    tests: ["host/firewall-rules.access.test.ts"],
+    code: { "host/filter/firewall-rules.ts": all },
+    tests: ["host/filter/firewall-rules.access.test.ts"],
   },
   "api-socket": {
     code: { "api/server/http.ts": ["listenOn", "assertUnanswered", "groupId"] },

@@ -1,6 +1,7 @@
 /**
- * Mutants of the C source of a BPF program (decision 0154): each condition is dropped and inverted, and each assignment is left out.
- * Each mutant is a source of its own, because the verifier would refuse a program with switches around its bounds checks.
+ * Mutants of the C source of a BPF program (docs/design/access-tests.md#bpf-trials): each condition is dropped and
+ * inverted, and each assignment is left out. Each mutant is a source of its own, because the verifier would refuse a
+ * program with switches around its bounds checks.
  */
 import { cppSitesIn } from "./cpp-sites.ts";
 import type { Site } from "./site.ts";

@@ -1,14 +1,20 @@
-/** Builds the thread bench (datapath/testing/thread-bench.ts) once with all C++ mutants (decision 0165). */
+/**
+ * Builds the thread bench (datapath/testing/thread-bench.ts) once with all C++ mutants
+ * (docs/design/access-tests.md#packet-thread-mutants).
+ */
 import { execFileSync } from "node:child_process";
 import { cpSync, rmSync, writeFileSync } from "node:fs";
-import { basename, resolve } from "node:path";
+import { relative, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
 import { isCpp } from "./cpp-sites.ts";
 
 const folder = resolve("build/mutation");
 
 /** `sources`: the rewritten files by their URL. Without C++ among them it does nothing. @throws if the build fails */
 export function buildMutatedCpp(sources: ReadonlyMap<string, string>): void {
-  const rewritten = [...sources].filter(([url]) => isCpp(url)).map(([url, text]) => [basename(url), text] as const);
+  const rewritten = [...sources]
+    .filter(([url]) => isCpp(url))
+    .map(([url, text]) => [relative("datapath/native", fileURLToPath(url)), text] as const);
   if (rewritten.length === 0) return;
   // A copy of the folder, so that each `#include` finds the rewritten header.
   rmSync(`${folder}/native`, { recursive: true, force: true });

@@ -1,6 +1,7 @@
 /**
- * Finds the conditions in C++ source: the tests of `if` and `?:`, comparisons, and the operands of `&&` and `||` (decision 0165).
- * It reads only tokens and brackets. clang-format puts spaces around a binary operator, which tells it from `<T>` and `T &&name`.
+ * Finds the conditions in C++ source: the tests of `if` and `?:`, comparisons, and the operands of `&&` and `||`
+ * (docs/design/access-tests.md#packet-thread-mutants). It reads only tokens and brackets. clang-format puts spaces
+ * around a binary operator, which tells it from `<T>` and `T &&name`.
  */
 import type { Change, Site } from "./site.ts";
 

@@ -5,7 +5,8 @@ const batching = "Only decides how frames that have passed the checks are joined
 const pathChoice = "Only chooses the path, the MTU or the probes for a peer that may have the frame.";
 const repeats = "Only decides whether a container's solicitation is repeated.";
 const capacity = "Only bounds the memory of a table.";
-const floodRate = "Only limits the rate of floods that may pass. datapath/native/tables.test.ts tests the limit.";
+const floodRate =
+  "Only limits the rate of floods that may pass. datapath/native/tables/tables.test.ts tests the limit.";
 const zero = "0 stands for no address or no peer, and the look-up that follows finds nothing for it.";
 const guardsNull = "Guards against a state that the callers exclude, or that only ends in a drop.";
 
@@ -15,7 +16,7 @@ export const harmlessCpp: Readonly<Record<string, Readonly<Record<string, string
     "setPeer: peer->name != entry.name -> true": shortcut,
     "setPeer: peer->configured != entry.endpoint -> true": pathChoice,
   },
-  "datapath/native/delivery.cc": {
+  "datapath/native/receiving/delivery.cc": {
     "deliver: addresses.kind == FrameKind::resolution -> true": repeats,
     "deliver: addresses.kind == FrameKind::resolution -> false": repeats,
     "deliver: addresses.advertised != 0 -> true": repeats,
@@ -46,12 +47,12 @@ export const harmlessCpp: Readonly<Record<string, Readonly<Record<string, string
     "deliverHeld: ownership_.forgedIn(addresses, source->key) != 0 -> false": "`deliver` checks the frame again.",
     "hold: held_.size() >= heldFramesMax -> false": capacity,
   },
-  "datapath/native/flooder.cc": {
+  "datapath/native/multicast/flooder.cc": {
     "sendCopies: !limit_.admits(mac, length, peers_.size(), floodTime_.isLeft(began), b… -> false": floodRate,
     "sendCopies: (receivers == Receivers::withSession && peer->current == nullptr) -> false":
       "Only spares handshakes with hosts that may have the frame.",
   },
-  "datapath/native/forwarder.cc": {
+  "datapath/native/sending/forwarder.cc": {
     "receiverOf: ofMac != 0 -> true": zero,
     "receiverOf: learned > 0 -> true": zero,
     "receiverOf: peer != nullptr -> true": guardsNull,
@@ -68,41 +69,44 @@ export const harmlessCpp: Readonly<Record<string, Readonly<Record<string, string
     "sendZeroCopy: isTooBig(offload, frame, length, mtu) -> true":
       "Only tells a container that its packet is too long for the peer.",
   },
-  "datapath/native/frame_addresses.cc": {
+  "datapath/native/frames/frame_addresses.cc": {
     "readArp: found.kind != FrameKind::announcement -> true": "No code reads the destination of an announcement.",
   },
-  "datapath/native/ownership.cc": {
+  "datapath/native/tables/ownership.cc": {
     "forgedIn: frame.source != 0 -> true": zero,
     "forgedIn: frame.sourceMac != 0 -> true": zero,
   },
-  "datapath/native/peers.cc": {
+  "datapath/native/tables/peers.cc": {
     "mayFlood: hops == nullptr -> false": guardsNull,
   },
-  "datapath/native/receiver.cc": {
+  "datapath/native/receiving/receiver.cc": {
     "receive: length > headerBytes -> true": "`Probes::receive` checks the length again.",
     "receiveHop: !isRelayedHeartbeat(content, length) -> true": pathChoice,
     "receiveHop: !isRelayedHeartbeat(content, length) -> false": pathChoice,
     "receiveFlood: hops == nullptr -> true": floodRate,
     "receiveFlood: !peer->floodLimit.admits(sourceMacOf(content, length), length, copies,… -> false": floodRate,
   },
-  "datapath/native/relay.cc": {
+  "datapath/native/paths/relay.cc": {
     "forward: hop == nullptr -> false": pathChoice,
     "forward: mtu == 0 || hop->mtuAsIpv6() < mtu -> true": pathChoice,
     "forward: mtu == 0 -> false": pathChoice,
     "forward: hop->mtuAsIpv6() < mtu -> false": pathChoice,
   },
-  "datapath/native/run.h": {
+  "datapath/native/receiving/run.h": {
     "continues: source_ == &source && fragment.frame == first_.frame && fragment.index… -> false": slowPath,
   },
-  "datapath/native/seal.h": {
+  "datapath/native/sessions/seal.h": {
     "open: !ready_ -> false": "commands.cc refuses a session whose key cannot be set.",
   },
-  "datapath/native/sender.cc": {
+  "datapath/native/sending/sender.cc": {
     "sendFloodFragment: hop.needsRelay() -> false": pathChoice,
-    "sendFloodFragment: !hop.endpoint.isSet() -> false": pathChoice,
     "sendFloodFragment: relay == nullptr -> true": pathChoice,
     "sendFloodFragment: relay == nullptr -> false": pathChoice,
+    "sendFloodFragment: relay == &hop && hop.isReachedByUdp() -> false": pathChoice,
+    "sendFloodFragment: relay == &hop -> true": pathChoice,
     "sendFloodFragment: relay != nullptr -> true": pathChoice,
+    "sendFloodFragment: !isDetourOver -> true": pathChoice,
+    "sendFloodFragment: hop.isReachedByUdp() -> true (2)": pathChoice,
     "sendFloodFragment: !hop.endpoint.isSet() -> false (2)": pathChoice,
     "sendFloodFragment: hop.isReachedByUdp() && hop.hopInUse != 0 -> false": pathChoice,
     "sendFloodFragment: hop.isReachedByUdp() -> true": pathChoice,
@@ -112,11 +116,11 @@ export const harmlessCpp: Readonly<Record<string, Readonly<Record<string, string
     "sendPending: peer.current == nullptr -> false": "Without a session the frames are queued again.",
     "sendPending: peer.pending.isEmpty() -> false": shortcut,
   },
-  "datapath/native/sessions.cc": {
+  "datapath/native/sessions/sessions.cc": {
     "set: sessions_.size() >= sessionsMax -> false": capacity,
     "set: peer->sessions.size() >= sessionsPerPeerMax -> false": capacity,
   },
-  "datapath/native/used_keys.h": {
+  "datapath/native/sessions/used_keys.h": {
     "take: order_.size() > usedKeysMax -> false": capacity,
   },
   "datapath/native/wire.h": {

@@ -20,6 +20,9 @@ const throwsLater =
 
 export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   ...harmlessCpp,
+  "features/allowlists/query-screen.ts": {
+    "permits: row === undefined -> false": "Only tells the type checker: a missing row has no allowlist.",
+  },
   "features/containers/stored-containers.ts": {
     "leaseKeyFor: leaseKeyOf({ ...facts, ...withLabels(facts, labelledIn(description)) }… -> true": result,
     "keep: addresses.some((address) => leases.get(address) !== leaseKey) -> true": shortcut,
@@ -60,6 +63,13 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "#govern: key !== undefined -> true": narrows,
     "#eject: departed(nodes).length > 0 -> true": "Only saves a request: the list from the API server decides.",
   },
+  "features/cluster/intruders.ts": {
+    "intrudersFeature: all.length === 0 -> false": shortcut,
+  },
+  "features/networks/network-isolation.ts": {
+    'isolationState: match("iifname", "==", anyBridge) -> dropped':
+      "Only saves a lookup: the set in the same rule has only bridges, whose names all match.",
+  },
   "kube/controller/roster.ts": {
     "newcomers: host.cluster === cluster -> true":
       "Former keys are found by a name that no member outside the cluster has.",
@@ -83,8 +93,6 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   "mesh/members/terms.ts": {
     "stricter: a === noTerms -> false": shortcut,
-    "termsOut: networks === undefined && ephemeralSeconds === undefined && cluster ==… -> false":
-      "Empty terms take two bytes more, and mean the same.",
     "termsOut: cluster !== undefined -> true": "The encoder leaves out an undefined field.",
   },
   "mesh/members/admin.ts": {
@@ -109,7 +117,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "#read: known !== undefined && !checksAll -> false": shortcut,
     "#read: after.size === 0 -> false": memory,
     "#index: others.length === 0 -> false": memory,
-    "isCheckedAlike: one === other -> false": shortcut,
+    "isCheckedAlike: known === checked -> false": shortcut,
   },
   "features/dns/name-index.ts": {
     "seenFrom: key === undefined -> false": "The index has nothing under an undefined key.",
@@ -130,7 +138,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "declarations: networks.length + removed.length === 0 -> true": withdraws,
     "declarations: networks.length + removed.length === 0 -> false": withdraws,
   },
-  "router/core-ownership.ts": {
+  "router/core/core-ownership.ts": {
     "rightsOf: hasConfined -> true": shortcut,
   },
   "features/subnet-routes/approval.ts": {
@@ -167,7 +175,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "writeUnlessChanged: (await generation()) === seen -> false":
       "Nothing was written, so the gate stays shut. This only decides who tries again.",
     "writeUnlessChanged: await check(changes) -> dropped":
-      "Not harmless, but no test can stop another program's transaction halfway (decision 0151).",
+      "Not harmless, but no test can stop another program's transaction halfway.",
     "#marking: !port.startsWith(namePrefix) -> true": "The rules mark these ports by their names anyway.",
     '#marking: !port.startsWith("weave-") -> true': "The rules mark these ports by their names anyway.",
   },
@@ -248,12 +256,13 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
   "mesh/members/members.ts": {
     "#vouch: this.#invitation?.invitation !== shown.invitation -> true": shortcut,
   },
-  "router/core-machines.ts": {
+  "router/core/core-machines.ts": {
     "confinements: !known.has(networks) -> true": shortcut,
   },
-  "router/core-members.ts": {
+  "router/core/core-members.ts": {
     "afterMembersChanged: former.includes(self) -> true": "A member refuses no request, so nothing is cancelled.",
     "replyIfExcluded: members.isMember(self) -> false": shortcut,
+    "replyIfCatchingUp: !preparedWait.isWaiting -> false": "A host that does not wait has no status of a wait either.",
   },
   "kube/controller/lease.ts": {
     "release: !this.term -> false": "The next lines also release only a Lease that names this controller.",

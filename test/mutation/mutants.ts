@@ -1,5 +1,6 @@
 /**
- * Finds the mutants of a source file, and rewrites the file so that a switch turns each of them on at run time (decision 0151).
+ * Finds the mutants of a source file, and rewrites the file so that a switch turns each of them on at run time
+ * (docs/design/access-tests.md#typescript-mutants).
  *
  * A mutant makes the code ignore one fact:
  * - a condition, a comparison or the predicate of a filter is always true, or always false;

@@ -61,7 +61,7 @@ describe("the Debian package", () => {
     const fault = "process.stdout.write = () => { throw new Error('fault') }; require(process.argv[1])";
     const words = ["--eval", fault, join(files, "usr/libexec/weave/weave-cli/main.js"), "version"];
     const { stderr } = await run(process.execPath, words, { acceptStatus: [exitStatuses.fault.status] });
-    expect(stderr).toMatch(/\(weave-cli\/output\.ts:\d+:\d+\).*\(weave-cli\/version\.ts:/s);
+    expect(stderr).toMatch(/\(weave-cli\/output\.ts:\d+:\d+\).*\(weave-cli\/installation\/version\.ts:/s);
   });
 
   test("lists what is inside, with all licences", () => {

@@ -11,7 +11,7 @@ import { anyStatus, type RunResult, run } from "../../host/run.ts";
 import { until } from "../lab/mesh-lab.ts";
 
 const minute = 60_000;
-const path = "PATH=/usr/sbin:/usr/bin:/sbin:/bin";
+const path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 const clone = fileURLToPath(new URL("../..", import.meta.url));
 const codenames = { 11: "bullseye", 12: "bookworm", 13: "trixie" } as const;
@@ -68,14 +68,24 @@ async function treeOf(
   return tree;
 }
 
-/** Groups of its own, or two machines would take each other's. */
-const inOwnGroups = `for groups in /sys/fs/cgroup /sys/fs/cgroup/systemd /sys/fs/cgroup/unified; do
-  [ -e $groups/cgroup.procs ] || continue
-  mkdir -p "$groups/$1" && echo $$ >"$groups/$1/cgroup.procs"
+/**
+ * Sets `roots` to a folder in each hierarchy of control groups. In version 1 it is the caller's own group, whose limits then hold for the
+ * machine too. In version 2 it is the root, because a group with processes cannot pass its controllers on.
+ */
+const findRoots = `roots="$(findmnt --noheadings --list --types cgroup2 --output TARGET || true)
+$(sed -En 's,^[0-9]+:(name=)?([^:]+):,/sys/fs/cgroup/\\2,p' /proc/self/cgroup)"`;
+/** Groups of its own, or two machines would take each other's. A kubelet would delete the other's pods. */
+const inOwnGroups = `${findRoots}
+for groups in $roots; do
+  [ -e "$groups/cgroup.procs" ] || continue
+  mkdir -p "$groups/$1"
+  [ ! -e "$groups/cpuset.mems" ] || for file in cpuset.cpus cpuset.mems; do cat "$groups/$file" >"$groups/$1/$file"; done
+  echo $$ >"$groups/$1/cgroup.procs"
 done
 shift
 exec "$@"`;
-const removeGroups = `for groups in /sys/fs/cgroup /sys/fs/cgroup/systemd /sys/fs/cgroup/unified; do
+const removeGroups = `${findRoots}
+for groups in $roots; do
   [ ! -d "$groups/$1" ] || find "$groups/$1" -depth -type d -exec rmdir {} +
 done`;
 
@@ -146,9 +156,9 @@ export class Machine {
     return machine;
   }
 
-  /** Runs a program to its end, whatever its exit status. */
+  /** Runs a program to its end, whatever its exit status. k3s's installer returns only when it has imported its images. */
   exec(...command: string[]): Promise<RunResult> {
-    return run("nsenter", this.#inside(["--all"], command), { timeoutMs: 2 * minute, acceptStatus: anyStatus });
+    return run("nsenter", this.#inside(["--all"], command), { timeoutMs: 5 * minute, acceptStatus: anyStatus });
   }
 
   /** The same, and its standard output; throws when its exit status is not 0. */

@@ -12,7 +12,7 @@ import { readIp } from "../../features/policy/objects/ip.ts";
 import { Objects } from "../../features/policy/objects/objects.ts";
 import { endsMeant } from "../../features/policy/policy-view.ts";
 import { openingsOf, relationOf, verdictOn } from "../../features/policy/verdict.ts";
-import { recordTag } from "../../host/attachment.ts";
+import { recordTag } from "../../host/containers/attachment.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { drawObjects, drawProbe } from "./draw.ts";
 import { drawChange } from "./draw-change.ts";

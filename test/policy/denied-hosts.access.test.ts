@@ -27,6 +27,10 @@ const base = {
   namespaceSelector: {} as object,
   name: "vps",
   isNode: false,
+  /** Whether `b` has the node role in the cluster of the policy. */
+  hasNodeRole: false,
+  /** Further peers of the rules. */
+  otherPeers: [] as object[],
   /** The block that the ring gives `b`, and the hosts that may use it. */
   first: "10.40.0.4",
   last: "10.40.0.4",
@@ -48,10 +52,13 @@ async function guardedDatabase(first: Facts) {
   const [here, there] = [mesh.launch(a), mesh.launch(b)];
   const [objects, compiler] = [new Objects("mesh"), new Compiler()];
   const hosts = () => [{ peer: b, name: facts.name, terms: { cluster: facts.isNode ? "shop" : undefined } }];
-  const members = new MemberAddresses({
-    addressUsers: () => ring,
-    members: () => ({ hosts: hosts() }) as unknown as MembersStatus,
-  });
+  const members = new MemberAddresses(
+    {
+      addressUsers: () => ring,
+      members: () => ({ hosts: hosts() }) as unknown as MembersStatus,
+    },
+    (host) => host === b && facts.hasNodeRole,
+  );
   objects.hosts = () => members.all();
   const reader = new MeshObjects(objects, { ...here.context, directory: here.directory, event: () => {} });
   here.directory.watch((change) => reader.readContainers(change));
@@ -62,7 +69,7 @@ async function guardedDatabase(first: Facts) {
   objects.place(new Map([[uidOf(a, "db"), [db4, db6]]]));
   objects.setPodRanges(["10.32.0.0/12", "fd00::/96"]);
   const { action, podSelector, namespaceSelector } = facts;
-  const peers = [{ pods: { podSelector, namespaceSelector } }];
+  const peers = [{ pods: { podSelector, namespaceSelector } }, ...facts.otherPeers];
   const to = [...peers, { networks: ["192.0.2.0/24"] }];
   const rules = { ingress: [{ action, from: peers }], egress: [{ action, to }] };
   const spec = { tier: "Admin", priority: 1, subject: { namespaces: {} }, ...rules };
@@ -120,6 +127,7 @@ testVariants("a block ends at its last address", openWith, { ...base, first: "10
 
 testVariants("a Deny of all hosts leaves out the nodes", openWith, { ...base, podSelector: byHost("Exists") }, "", [
   ["isNode", true, both],
+  ["hasNodeRole", true, both],
 ]);
 
 const warningsWith = async (facts: Facts) => (await guardedDatabase(facts)).warnings().length;
@@ -127,6 +135,7 @@ const warningsWith = async (facts: Facts) => (await guardedDatabase(facts)).warn
 testVariants("a Deny of a name that no host has is a warning", warningsWith, { ...base, name: "renamed" }, 1, [
   ["name", "vps", 0],
   ["action", "Accept", 0],
+  ["otherPeers", [{ namespaces: { matchLabels: { team: "sales" } } }], 1],
   ["podSelector", byHost("NotIn", "vps"), 0],
   ["podSelector", byHost("In", "vps", "renamed", "office"), 2],
   ["namespaceSelector", byHost("In", "office"), 2],

@@ -20,7 +20,7 @@ import type { Judge } from "../../features/policy/judge.ts";
 import { type PolicyTable, policyTables } from "../../features/policy/listing.ts";
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
-import { recordTag } from "../../host/attachment.ts";
+import { recordTag } from "../../host/containers/attachment.ts";
 import { applicable } from "./applicable.ts";
 import { lets } from "./interpret.ts";
 

@@ -2,7 +2,7 @@
 import type { PolicyChanges, PolicyObjects } from "../../api/policy-types.ts";
 import type { Cluster } from "../../features/policy/objects/cluster.ts";
 import { Objects } from "../../features/policy/objects/objects.ts";
-import { recordTag } from "../../host/attachment.ts";
+import { recordTag } from "../../host/containers/attachment.ts";
 import { podRanges } from "./judge-tiers.ts";
 
 /** As a router there knows it. */

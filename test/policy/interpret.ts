@@ -5,7 +5,7 @@
 
 import type { Table, Whole } from "../../features/policy/compiler/rule-set.ts";
 import { readIp } from "../../features/policy/objects/ip.ts";
-import { clientDevice } from "../../host/network-devices.ts";
+import { clientDevice } from "../../host/devices/network-devices.ts";
 import type { Interval, Rule, Statement, Value, VerdictStatement } from "../../host/nftables/rules.ts";
 import type { Probe } from "./judge.ts";
 
@@ -68,6 +68,7 @@ function matches(rules: Whole, probe: Probe, statement: Extract<Statement, { rea
   if (match === "icmpv6 type") return false;
   if (match === "meta l4proto") return [operand].flat().includes(probe.protocol.toLowerCase());
   if (match === "ct original proto-dst") return operand === probe.port;
+  if (match === "ct reply proto-src") return [operand].flat().some((ports) => hasPort(ports, probe));
   if (typeof operand !== "object" || !("set" in operand)) throw new Error(unknown(statement));
   return find(tableOf(rules, operand.set), [match].flat() as readonly string[], probe) !== undefined;
 }
@@ -83,12 +84,15 @@ function decision(
     return chain === undefined ? undefined : { verdict: "goto", chain };
   }
   if (decide !== "ct reply proto-src") throw new Error(unknown(statement));
-  const found = map.filter(({ key }) => {
-    const { from, to } = typeof key === "object" ? (key as Interval) : { from: key as Value, to: key as Value };
-    return Number(from) <= probe.port && probe.port <= Number(to);
-  });
+  const found = map.filter(({ key }) => hasPort(key, probe));
   if (found.length > 1) throw new Error(`nftables refuses port ${probe.port} twice`);
   return found[0]?.data as VerdictStatement | undefined;
+}
+
+/** @param ports a port or an interval */
+function hasPort(ports: unknown, { port }: Probe): boolean {
+  const { from, to } = typeof ports === "object" ? (ports as Interval) : { from: ports as Value, to: ports as Value };
+  return Number(from) <= port && port <= Number(to);
 }
 
 function tableOf({ tables }: Whole, name: string): Table {

@@ -3,14 +3,23 @@
  * has a twin that differs in one field: beside it in the same cluster, and before it in the same compiler.
  */
 import { expect, test } from "vitest";
-import type { Labels, NamedPort, PeerObject, PodObject, PolicyObject, PolicyObjects } from "../../api/policy-types.ts";
+import type {
+  ClusterPeerObject,
+  Labels,
+  NamedPort,
+  PeerObject,
+  PodObject,
+  PolicyObject,
+  PolicyObjects,
+} from "../../api/policy-types.ts";
+import type { Ip } from "../../base/ip.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { Compiler } from "../../features/policy/compiler/compile.ts";
 import { wholeOf } from "../../features/policy/compiler/rule-set.ts";
 import { contestedBy, policiesOn, subjectsOf } from "../../features/policy/compiler/subjects.ts";
 import { Objects } from "../../features/policy/objects/objects.ts";
 import type { Pod } from "../../features/policy/objects/pod.ts";
-import { recordTag } from "../../host/attachment.ts";
+import { recordTag } from "../../host/containers/attachment.ts";
 import { lets } from "./interpret.ts";
 
 const http: NamedPort = { name: "http", protocol: "TCP", port: 80 };
@@ -306,4 +315,46 @@ test("a subject's rules follow it to a new address, and allow nothing there whil
 test("a group gives the addresses of one family to that family's rules", () => {
   const addresses = mesh().objects.podGroups.all.flatMap((group) => group.addresses("IPv4", new Set()));
   expect(addresses.map(({ text }) => text)).toEqual(["10.32.0.1", "10.36.0.1"]);
+});
+
+/** Two subjects that may reach only their own domain name and these networks. Returns the servers that each reaches. */
+function serversReached(networks: readonly string[]) {
+  const objects = new Objects("mesh");
+  const apps = ["db", "cache"];
+  const pods = apps.map((app, at) => podsOf({ ...allowed, subjectLabels: { app } }, "egress", at + 1)[0]);
+  const accepting = apps.map((app) => {
+    const subject = { pods: { namespaceSelector: {}, podSelector: { matchLabels: { app } } } };
+    // The type is that of Kubernetes' policies, which have no domain names.
+    const byName = { domainNames: [`${app}.example.com`] } as ClusterPeerObject;
+    const to = [byName, ...networks.map((network) => ({ networks: [network] }))];
+    const egress = [{ action: "Accept", to }] as const;
+    return { metadata: { name: app }, spec: { tier: "Admin", priority: 1, subject, egress } } as const;
+  });
+  const egress = [{ action: "Deny", to: [{ networks: ["0.0.0.0/0"] }] }] as const;
+  const spec = { tier: "Admin", priority: 2, subject: { namespaces: {} }, egress } as const;
+  const clusterPolicies = [...accepting, { metadata: { name: "deny" }, spec }];
+  objects.replace({ namespaces: [{ name: "shop", labels: {} }], pods, policies: [], clusterPolicies });
+  objects.place(new Map(pods.map(({ uid, addresses }) => [uid, addresses])));
+  const servers = { db: "198.51.100.1", cache: "198.51.100.2", other: "192.0.2.1" };
+  const resolved = Object.entries(servers).map(([name, address]) => ({
+    name: `${name}.example.com`,
+    address: address as Ip,
+  }));
+  const clients = ["10.32.0.1", "10.32.0.2"];
+  objects.resolved = new Map(clients.map((client) => [client, resolved]));
+  const rules = wholeOf(new Compiler().compile(objects).rules.values());
+  return clients.map((from) =>
+    Object.entries(servers).flatMap(([name, to]) => (lets(rules, { from, to, protocol: "TCP", port: 80 }) ? name : [])),
+  );
+}
+
+test("subjects whose rules differ only in domain names each reach their own name", () => {
+  expect(serversReached([])).toEqual([["db"], ["cache"]]);
+});
+
+test("a rule with a domain name and a network admits that network without DNS, and no other one", () => {
+  expect(serversReached(["192.0.2.0/24"])).toEqual([
+    ["db", "other"],
+    ["cache", "other"],
+  ]);
 });

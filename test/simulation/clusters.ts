@@ -7,7 +7,7 @@ import type { Random } from "../../base/random.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { invitationKeys, tokenSecretBytes } from "../../mesh/members/invitation.ts";
 import { noTerms } from "../../mesh/members/terms.ts";
-import type { RouterRequest } from "../../router/core-types.ts";
+import type { RouterRequest } from "../../router/core/core-types.ts";
 import type { Host } from "./host.ts";
 
 export interface ClustersDeps {

@@ -1,9 +1,12 @@
-/** The confinements that the operator wants (decision 0060), and the commands that put them in force. */
+/**
+ * The confinements that the operator wants (mesh/members/README.md#terms-of-membership), and the commands that put them
+ * in force.
+ */
 import { type Cidr, cidrContains, cidrSize, type Ipv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { defaultNetworkName, numberOf } from "../../features/networks/network.ts";
 import type { GrantedNetwork, Terms } from "../../mesh/members/terms.ts";
-import type { RouterRequest } from "../../router/core-types.ts";
+import type { RouterRequest } from "../../router/core/core-types.ts";
 import type { Host } from "./host.ts";
 
 /** A separate network that exists only in the terms of confined hosts. */

@@ -483,7 +483,7 @@ export class DatapathTwin {
     return [{ host: this.#network.addressing.ownAddress(this.host), port: routerPort }, ...observed];
   }
 
-  /** As in native/peers.cc: our own floods go to the peers with which the router has a control connection. */
+  /** As in native/tables/peers.cc: our own floods go to the peers with which the router has a control connection. */
   #isLinked(peer: number): boolean {
     return this.#floods.get(this.shortId)?.includes(peer) ?? false;
   }

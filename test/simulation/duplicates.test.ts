@@ -2,7 +2,7 @@
 
 import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import type { RouterRequest } from "../../router/core-types.ts";
+import type { RouterRequest } from "../../router/core/core-types.ts";
 import { duplicateWarnings } from "../../router/status/duplicate-warnings.ts";
 import { labelsIn } from "../../router/status/status-view.ts";
 import { alike, runningFor } from "./by-hand.ts";

@@ -1,4 +1,7 @@
-/** Machines come and go on one token for five ephemeral hosts, while either of two admins is off (decisions 0184 and 0185). */
+/**
+ * Machines come and go on one token for five ephemeral hosts, while either of two admins is off (decision 0184 and
+ * mesh/members/README.md#ephemeral-hosts).
+ */
 
 import { expect, test } from "vitest";
 import type { IpamReply } from "../../ipam-crdt/ipam-types.ts";
@@ -61,7 +64,7 @@ function fleet() {
     worker.powerCut(false);
     world.ledger.forgetHost(worker.index);
   };
-  /** The two requests of router/power-off.ts, with its limits. */
+  /** The two requests of router/process/power-off.ts, with its limits. */
   const powerOff = (hosts: readonly Host[]) => {
     const replies: string[] = [];
     for (const worker of hosts) {

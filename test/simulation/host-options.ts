@@ -3,7 +3,7 @@ import type { DurableState } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type DataSuite, suitePreference } from "../../datapath/suite.ts";
 import { storedRecoveryKey } from "../../mesh/members/member-records.ts";
-import type { RouterOptions } from "../../router/core-types.ts";
+import type { RouterOptions } from "../../router/core/core-types.ts";
 
 /** The date at which each run begins. All hosts have the right one. */
 export const unixStartMs = 1_800_000_000_000;
@@ -15,7 +15,7 @@ export function suitesOf(index: number): readonly DataSuite[] {
   return suitePreference({ sealed: true, cipher, hardwareAes: index % 2 === 0 });
 }
 
-/** As in `router/membership.ts`, only the first launch founds a mesh. */
+/** As in `router/joining/membership.ts`, only the first launch founds a mesh. */
 export function membershipOptions(
   { found, join, password }: NonNullable<RouterOptions["membership"]>,
   disk: DurableState,

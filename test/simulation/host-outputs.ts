@@ -1,6 +1,6 @@
 /** Which outputs of a router make the checkers read its status again. */
 import { membersKindName } from "../../mesh/members/statement.ts";
-import type { RouterOutput } from "../../router/core-types.ts";
+import type { RouterOutput } from "../../router/core/core-types.ts";
 
 /** Whether the output may change the ownership of addresses, or whether this host allocates. */
 export function touchesSpace(output: RouterOutput): boolean {

@@ -21,7 +21,7 @@ import { storedRecoveryKey } from "../../mesh/members/member-records.ts";
 import { admissionOf, appointmentOf, encodeStatement, membersKindName } from "../../mesh/members/statement.ts";
 import { signRecord as signPeerRecord } from "../../mesh/peer-record.ts";
 import { encodeControl, encodeTopologyDelta } from "../../mesh/wire.ts";
-import { channels, unicastChannels } from "../../router/core-machines.ts";
+import { channels, unicastChannels } from "../../router/core/core-machines.ts";
 import { mutant } from "../fuzz/mutate.ts";
 import { routerPort } from "./addressing.ts";
 import { pick } from "./draw.ts";

@@ -50,7 +50,7 @@ describe(`${size} hosts with ${connectionLimit} connections each`, { timeout }, 
     expect(agree("one host joins", 5_000)).toBeLessThan(10_000);
   });
 
-  // A datapath holds the frame of an unknown address for so long (datapath/native/delivery.h).
+  // A datapath holds the frame of an unknown address for so long (datapath/native/receiving/delivery.h).
   test("accept the first address of each host within a second", () => {
     for (const host of world.hosts.slice(-10)) {
       const given: number[] = [];

@@ -16,7 +16,7 @@ import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
 import { tokenSecretBytes } from "../../mesh/members/invitation.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
 import { noTerms } from "../../mesh/members/terms.ts";
-import type { RouterRequest } from "../../router/core-types.ts";
+import type { RouterRequest } from "../../router/core/core-types.ts";
 import type { AddressLedger } from "./address-ledger.ts";
 import { Clusters } from "./clusters.ts";
 import { Confinements } from "./confinements.ts";
@@ -163,7 +163,8 @@ export class Operator {
       ejection.owned = ownedOnDisk(this.#world, host, peer);
       host.ejected = true;
       this.#release(host);
-      // A dismissed admin that is cut off does not know of its successor, so both take the addresses (decision 0120).
+      // A dismissed admin that is cut off does not know of its successor, so both take the addresses
+      // (mesh/members/README.md#demoting-a-server).
       const earlierAdmin = signers.find(({ identity }) => this.#dismissed.has(identity.key));
       for (const signer of signers) this.#excuseUnseen(signer, peer, { ...ejection, admin: earlierAdmin });
     }

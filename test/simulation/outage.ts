@@ -1,7 +1,7 @@
 /**
  * Outages of hours and days. An hour of an idle mesh costs as much as ten whole seeds, so the clocks of all hosts jump instead, a few
  * times, with seconds of ordinary time in between. Each jump makes every timer due once: sessions and tokens expire, grace periods
- * end, and back-offs become patient (decision 0149).
+ * end, and back-offs become patient (test/simulation/README.md#long-outages).
  */
 import type { Millis } from "../../base/time.ts";
 import { heard, linked, reachedFrom } from "./link-checker.ts";

@@ -7,7 +7,7 @@ import type { Millis } from "../../base/time.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { IpamReply } from "../../ipam-crdt/ipam-types.ts";
 import { passwordKeyOf } from "../../mesh/members/password.ts";
-import type { RouterRequest } from "../../router/core-types.ts";
+import type { RouterRequest } from "../../router/core/core-types.ts";
 import { worldOf as anyWorldOf } from "./by-hand.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";

@@ -1,5 +1,5 @@
 /**
- * Where a datapath twin sends the datagrams for one peer, as in datapath/native/endpoint.h. The router configures an endpoint,
+ * Where a datapath twin sends the datagrams for one peer, as in datapath/native/nat/endpoint.h. The router configures an endpoint,
  * which is wrong for a peer behind a NAT and old for one that has moved. A candidate replaces it when only the candidate answers.
  */
 import type { Endpoint } from "../../base/address.ts";

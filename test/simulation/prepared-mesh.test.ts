@@ -10,8 +10,13 @@ import type { IpamReply } from "../../ipam-crdt/ipam-types.ts";
 import { invitationKeys } from "../../mesh/members/invitation.ts";
 import { firstStartMs } from "../../mesh/members/prepared-wait.ts";
 import { noTerms, type Terms } from "../../mesh/members/terms.ts";
-import type { RouterRequest } from "../../router/core-types.ts";
-import { firstStoreOf, type PreparedAdmin, type PreparedMesh, prepareMesh } from "../../router/prepared-mesh.ts";
+import type { RouterRequest } from "../../router/core/core-types.ts";
+import {
+  firstStoreOf,
+  type PreparedAdmin,
+  type PreparedMesh,
+  prepareMesh,
+} from "../../router/joining/prepared-mesh.ts";
 import { alike, worldOf } from "./by-hand.ts";
 import type { Host } from "./host.ts";
 import { unixStartMs } from "./host-options.ts";

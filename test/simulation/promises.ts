@@ -1,6 +1,7 @@
 /**
  * Features use promises, and the simulator is one synchronous loop. So it runs Node's queue of promise callbacks itself after each
- * event. The queue's order is fixed, and no callback waits for real I/O, so a seed still repeats exactly (decision 0073).
+ * event. The queue's order is fixed, and no callback waits for real I/O, so a seed still repeats exactly
+ * (test/simulation/README.md#running-real-features).
  */
 import { assert } from "../../base/assert.ts";
 

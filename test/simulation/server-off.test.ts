@@ -1,4 +1,7 @@
-/** Three homes behind NATs whose server loses power, for longer than in random scenarios (decision 0122). */
+/**
+ * Three homes behind NATs whose server loses power, for longer than in random scenarios
+ * (docs/design/paths.md#gossip-without-tcp).
+ */
 
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";

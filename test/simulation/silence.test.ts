@@ -1,4 +1,7 @@
-/** An idle mesh is quiet, notices a dead host in time, and does not take a slow link for a dead one (decision 0089). */
+/**
+ * An idle mesh is quiet, notices a dead host in time, and does not take a slow link for a dead one
+ * (mesh/README.md#pings-and-roll-calls).
+ */
 
 import { describe, expect, test } from "vitest";
 import type { Millis } from "../../base/time.ts";

@@ -3,7 +3,7 @@ import type { Millis } from "../../base/time.ts";
 import type { UnderlayFault } from "./faults.ts";
 import type { World } from "./world.ts";
 
-/** The time in which a router notices that an idle connection is dead (decision 0089). */
+/** The time in which a router notices that an idle connection is dead (mesh/README.md#pings-and-roll-calls). */
 const noticedWithinMs: Millis = 90_000;
 
 export function strikeUnderlay(world: World, fault: UnderlayFault): void {

@@ -7,7 +7,7 @@ import type { Cidr } from "../../base/address.ts";
 import { randomBelow } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { IpamReply } from "../../ipam-crdt/ipam-types.ts";
-import type { RouterRequest } from "../../router/core-types.ts";
+import type { RouterRequest } from "../../router/core/core-types.ts";
 import type { MembersWork } from "./operator.ts";
 import type { World } from "./world.ts";
 

@@ -1,4 +1,4 @@
-/** The texts of a command for `weave --help`, `weave COMMAND --help` and the manual. */
+/** Defines a command together with its texts for `weave --help`, `weave COMMAND --help` and the manual. */
 import type { Command } from "commander";
 
 export interface CommandText {
@@ -7,13 +7,13 @@ export interface CommandText {
   readonly summary: string;
   /** Sentences for the command's own help. */
   readonly details?: string;
-  /** A command line without `weave`, and a comment. */
+  /** Each example is a command line without the leading `weave`, and a comment on it, which may be empty. */
   readonly examples: readonly (readonly [string, string])[];
   /** Words in the command's output, with their meanings. */
   readonly terms?: { readonly title: string; readonly entries: readonly (readonly [string, string])[] };
 }
 
-/** Users of Docker, kubectl and Tailscale type different verbs. */
+/** Aliases of commands, because users of Docker, kubectl and Tailscale are used to different verbs. */
 const spellings: Readonly<Record<string, readonly string[]>> = {
   ls: ["list"],
   rm: ["remove", "delete"],
@@ -22,11 +22,12 @@ const spellings: Readonly<Record<string, readonly string[]>> = {
 
 const texts = new WeakMap<Command, CommandText>();
 
-/** Undefined: not made by `command`. */
+/** Returns the help texts of a command, or undefined if the function `command` did not create it. */
 export function textOf(made: Command): CommandText | undefined {
   return texts.get(made);
 }
 
+/** Adds a subcommand to `parent`, with its help texts, its aliases and the flag `--json`. */
 export function command(parent: Command, text: CommandText): Command {
   const { usage, summary, details, examples, terms } = text;
   const made = parent
@@ -35,7 +36,7 @@ export function command(parent: Command, text: CommandText): Command {
     .description(details === undefined ? `${summary}.` : `${summary}.\n\n${details}`)
     .exitOverride()
     .helpCommand(false)
-    .configureHelp({ subcommandTerm: (one) => `${one.name()} ${one.usage().replace(/\[options\] ?/, "")}` })
+    .configureHelp({ subcommandTerm: (child) => `${child.name()} ${child.usage().replace(/\[options\] ?/, "")}` })
     .option("--json", "print JSON")
     .addHelpText("after", `${termsText(terms)}${examplesText(examples)}`);
   made.aliases(spellings[made.name()] ?? []);
@@ -43,7 +44,10 @@ export function command(parent: Command, text: CommandText): Command {
   return made;
 }
 
-/** An action whose code is loaded when the command is called, so that other commands start fast. It gets the arguments, then the options. */
+/**
+ * Returns a commander action that loads its code only when it is called, so that other commands start fast.
+ * The loaded function receives the command's arguments, and then its options.
+ */
 export function lazily<Words extends unknown[]>(load: () => Promise<(...words: Words) => unknown>) {
   return async (...words: Words) => void (await (await load())(...words));
 }

@@ -33,7 +33,7 @@ export function addCommands(program: Command): void {
     .option("--namespace <NAME>", "namespace for network policies (default: the Compose project, or default)")
     .option("--name <NAME>", "DNS name, such as db or db.weave.internal (default: the container's name)")
     .option("--without-dns", "do not add a DNS name")
-    .action(lazily(async () => (await import("../attach.ts")).attach));
+    .action(lazily(async () => (await import("../containers/attach.ts")).attach));
 
   command(program, {
     usage: "detach <container>",
@@ -46,7 +46,7 @@ export function addCommands(program: Command): void {
   })
     .option("--interface <NAME>", "only this interface")
     .option("--network <NAME>", "only from this network")
-    .action(lazily(async () => (await import("../attach.ts")).detach));
+    .action(lazily(async () => (await import("../containers/attach.ts")).detach));
 
   command(program, {
     usage: "ps [containers...]",
@@ -70,7 +70,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("-a, --all", "list the containers of all hosts, with health and traffic")
-    .action(lazily(async () => (await import("../ps.ts")).ps));
+    .action(lazily(async () => (await import("../containers/ps.ts")).ps));
 
   command(program, {
     usage: "expose [addresses...]",
@@ -90,7 +90,7 @@ export function addCommands(program: Command): void {
       "let an interface or a network connect to containers; on the network weave, an interface also uses this host's routes; may be repeated",
       repeated,
     )
-    .action(lazily(async () => (await import("../expose.ts")).expose));
+    .action(lazily(async () => (await import("../containers/expose.ts")).expose));
 
   command(program, {
     usage: "hide [addresses...]",
@@ -99,5 +99,5 @@ export function addCommands(program: Command): void {
     examples: [["hide", ""]],
   })
     .option("--network <NAME>", "only from this network")
-    .action(lazily(async () => (await import("../expose.ts")).hide));
+    .action(lazily(async () => (await import("../containers/expose.ts")).hide));
 }

@@ -32,7 +32,7 @@ export function addCommands(program: Command): void {
   })
     .option("--ready", "only check whether packets pass and names work. Exit status 0: yes; 1: no; 7: no router runs")
     .option("--wait <SECONDS>", "like --ready, but wait for it")
-    .action(lazily(async () => (await import("../status.ts")).status));
+    .action(lazily(async () => (await import("../status/status.ts")).status));
 
   command(program, {
     usage: "doctor",
@@ -73,7 +73,7 @@ export function addCommands(program: Command): void {
       ["ipam 10.32.0.5", ""],
       ["ipam host3", ""],
     ],
-  }).action(lazily(async () => (await import("../ipam.ts")).explain));
+  }).action(lazily(async () => (await import("../status/ipam.ts")).explain));
 
   command(program, {
     usage: "flows [ends...]",
@@ -89,7 +89,7 @@ export function addCommands(program: Command): void {
     .option("-f, --follow", "repeat every two seconds")
     .addOption(new Option("--week", "list the distinct connections of the last week, latest first").conflicts("follow"))
     .addOption(new Option("-a, --all", "as --week, for all hosts; only for an admin").conflicts("follow"))
-    .action(lazily(async () => (await import("../flows.ts")).flows));
+    .action(lazily(async () => (await import("../diagnosis/flows.ts")).flows));
 
   command(program, {
     usage: "map",
@@ -97,7 +97,7 @@ export function addCommands(program: Command): void {
     details:
       "The link is for a browser on this host. It works once, within five minutes. For a browser on another machine, first run `ssh -N -L 6785:127.0.0.1:6785 HOST` there.",
     examples: [["map", ""]],
-  }).action(lazily(async () => (await import("../map.ts")).map));
+  }).action(lazily(async () => (await import("../diagnosis/map.ts")).map));
 
   command(program, {
     usage: "events [names...]",
@@ -108,7 +108,7 @@ export function addCommands(program: Command): void {
       ["events", ""],
       ["events connection path", ""],
     ],
-  }).action(lazily(async () => (await import("../events.ts")).events));
+  }).action(lazily(async () => (await import("../diagnosis/events.ts")).events));
 
   command(program, {
     usage: "logs",
@@ -129,7 +129,7 @@ export function addCommands(program: Command): void {
         "error",
       ]),
     )
-    .action(lazily(async () => (await import("../logs.ts")).logs));
+    .action(lazily(async () => (await import("../diagnosis/logs.ts")).logs));
 
   command(program, {
     usage: "capture <words...>",
@@ -144,7 +144,7 @@ export function addCommands(program: Command): void {
     .usage("[options] CONTAINER [FILTER...]")
     .option("-w, --write <FILE>", "write a pcap file; use - for standard output")
     .option("--interface <NAME>", "the container's interface, if it has several")
-    .action(lazily(async () => (await import("../capture.ts")).capture));
+    .action(lazily(async () => (await import("../containers/capture.ts")).capture));
 
   command(program, {
     usage: "report [file]",
@@ -155,5 +155,5 @@ export function addCommands(program: Command): void {
       ["report", "weave-HOST-TIME.tar.gz"],
       ["report --json | jq .status.peers", ""],
     ],
-  }).action(lazily(async () => (await import("../report.ts")).report));
+  }).action(lazily(async () => (await import("../diagnosis/report.ts")).report));
 }

@@ -17,7 +17,7 @@ export function addCommands(program: Command): void {
     usage: "ls",
     summary: "List the names of all hosts, and the approvals",
     examples: [["dns ls", ""]],
-  }).action(lazily(async () => (await import("../dns.ts")).list));
+  }).action(lazily(async () => (await import("../networks/dns.ts")).list));
 
   command(dns, {
     usage: "add [words...]",
@@ -34,7 +34,7 @@ export function addCommands(program: Command): void {
     .usage("[options] [ADDRESS...] [CONTAINER]")
     .option("--name <NAME>", "the name, such as db or db.weave.internal")
     .option("--service <NAME=PORT>", "a service and its port, such as http=8080 or dns/udp=53; repeatable", repeated)
-    .action(lazily(async () => (await import("../dns.ts")).add));
+    .action(lazily(async () => (await import("../networks/dns.ts")).add));
 
   command(dns, {
     usage: "rm [words...]",
@@ -48,7 +48,7 @@ export function addCommands(program: Command): void {
   })
     .usage("[options] [ADDRESS...] [CONTAINER]")
     .option("--name <NAME>", "only this name")
-    .action(lazily(async () => (await import("../dns.ts")).remove));
+    .action(lazily(async () => (await import("../networks/dns.ts")).remove));
 
   command(dns, {
     usage: "approve <name> <host>",
@@ -60,14 +60,14 @@ export function addCommands(program: Command): void {
       ["dns approve xmpp.meet.jitsi server", "a container's alias outside the mesh's domain"],
       ["dns approve printer office", "then, on office: weave dns add 192.0.2.7 --name printer"],
     ],
-  }).action(lazily(async () => (await import("../dns.ts")).approve));
+  }).action(lazily(async () => (await import("../networks/dns.ts")).approve));
 
   command(dns, {
     usage: "revoke <name> <host>",
     summary: "Withdraw the approval of a name",
     details: "Run it on an admin. All hosts then ignore the wildcard, or the name's addresses outside the mesh.",
     examples: [["dns revoke printer office", ""]],
-  }).action(lazily(async () => (await import("../dns.ts")).revoke));
+  }).action(lazily(async () => (await import("../networks/dns.ts")).revoke));
 
   command(dns, {
     usage: "lookup <name>",
@@ -79,5 +79,5 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--network <NAME>", "list the name's addresses on this network, and ask no DNS server")
-    .action(lazily(async () => (await import("../dns.ts")).lookup));
+    .action(lazily(async () => (await import("../networks/dns.ts")).lookup));
 }

@@ -17,9 +17,9 @@ export function addCommands(program: Command): void {
     usage: "ls",
     summary: "List hosts with their ids and roles, and invitations",
     details:
-      "NETWORKS are those that admins grant a host. LIMIT is the most that the host's own root allows, as that host reports it. weave status shows how this host reaches the others.",
+      "CLUSTER is the Kubernetes cluster of which a host is a node. NETWORKS are those that admins grant a host. LIMIT is the most that the host's own root allows, as that host reports it. weave status shows how this host reaches the others.",
     examples: [["host ls", ""]],
-  }).action(lazily(async () => (await import("../host.ts")).list));
+  }).action(lazily(async () => (await import("../membership/host.ts")).list));
 
   command(host, {
     usage: "rename <host> <name>",
@@ -27,13 +27,13 @@ export function addCommands(program: Command): void {
     details:
       "HOST is a name, or an id from weave host ls. Run it on an admin. All hosts show the new name, and a DNS name that weave expose gave the host follows it. Policies that name the host by the label weave.host do not: apply them with the new name.",
     examples: [["host rename ubuntu-2 office", ""]],
-  }).action(lazily(async () => (await import("../host.ts")).rename));
+  }).action(lazily(async () => (await import("../membership/host.ts")).rename));
 
   command(host, {
     usage: "confine <host> [networks...]",
     summary: "Set the networks that a host may use",
     details:
-      "Run it on an admin. NETWORKS replace those that the host had; weave is the default network. All connected hosts enforce the change within seconds, also for open connections. After weave route approve --use a confined host can use a route too.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave host accept.",
+      "Run it on an admin. NETWORKS replace those that the host had; the default network is named weave. All connected hosts enforce the change within seconds, also for open connections. After weave route approve --use a confined host can use a route too.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave host accept.",
     examples: [
       ["host confine vps weave", "only the default network"],
       ["host confine vps weave shop_back", ""],
@@ -41,7 +41,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--undo", "let the host use all networks")
-    .action(lazily(async () => (await import("../host.ts")).confine));
+    .action(lazily(async () => (await import("../membership/host.ts")).confine));
 
   command(host, {
     usage: "accept [networks...]",
@@ -54,7 +54,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--all", "use all networks that an admin grants")
-    .action(lazily(async () => (await import("../host.ts")).accept));
+    .action(lazily(async () => (await import("../membership/host.ts")).accept));
 
   command(host, {
     usage: "rm <hosts...>",
@@ -80,5 +80,5 @@ export function addCommands(program: Command): void {
       ]),
     )
     .option("--phrase-file <FILE>", "read the recovery phrase from FILE")
-    .action(lazily(async () => (await import("../host.ts")).remove));
+    .action(lazily(async () => (await import("../membership/host.ts")).remove));
 }

@@ -21,7 +21,7 @@ export function addCommands(program: Command): void {
     .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir)
     .option("--wait <SECONDS>", "how long to wait for the router", "60")
     .option("--remove", "remove the configuration and the plugins")
-    .action(lazily(async () => (await import("../setup-cni.ts")).setupCni));
+    .action(lazily(async () => (await import("../installation/setup-cni.ts")).setupCni));
 
   command(program, {
     usage: "kube-controller",
@@ -42,6 +42,8 @@ export function addCommands(program: Command): void {
       "--sites <NODE=ADDRESS,...>",
       "give these Nodes public addresses, and all Nodes their addresses on the mesh",
     )
+    .option("--k3s", "adapt k3s's CoreDNS and metrics-server to a cluster in several sites")
+    .option("--uninstall", "only mark the network of all Nodes as unavailable, as helm uninstall does first")
     .action(lazily(async () => (await import("../../kube/controller/command.ts")).kubeController));
 
   command(program, {
@@ -51,23 +53,23 @@ export function addCommands(program: Command): void {
       ["completion bash > /etc/bash_completion.d/weave", ""],
       ["completion fish > ~/.config/fish/completions/weave.fish", ""],
     ],
-  }).action(lazily(async () => (await import("../completion.ts")).completion));
+  }).action(lazily(async () => (await import("../installation/completion.ts")).completion));
 
   command(program, {
     usage: "man [folder]",
     summary: "Write the manual pages to a folder",
     examples: [["man /usr/local/share/man/man1", "then: man weave-attach"]],
-  }).action(async (folder = ".") => (await import("../man.ts")).writeManual(program, folder));
+  }).action(async (folder = ".") => (await import("../installation/man.ts")).writeManual(program, folder));
 
   command(program, {
     usage: "version",
     summary: "Print the versions of the command and the router",
     examples: [["version", ""]],
-  }).action(lazily(async () => (await import("../version.ts")).version));
+  }).action(lazily(async () => (await import("../installation/version.ts")).version));
 
   // Called by the completion scripts.
   program.command("complete-words [words...]", { hidden: true }).action(async (words: string[]) => {
-    const { candidatesFor } = await import("../completion.ts");
+    const { candidatesFor } = await import("../installation/completion.ts");
     printLines((await candidatesFor(program, words)).join("\n"));
   });
 }

@@ -27,7 +27,7 @@ export function addCommands(program: Command): void {
         ["unusable", "the interface is missing, or the host uses it; the router tries again"],
       ],
     },
-  }).action(lazily(async () => (await import("../lan.ts")).list));
+  }).action(lazily(async () => (await import("../networks/lan.ts")).list));
 
   command(lan, {
     usage: "add <port>",
@@ -42,11 +42,11 @@ export function addCommands(program: Command): void {
   })
     .option("--network <NAME>", "the network (default: weave)")
     .option("--share-dhcp", "let DHCP, DHCPv6 and router advertisements pass this port")
-    .action(lazily(async () => (await import("../lan.ts")).add));
+    .action(lazily(async () => (await import("../networks/lan.ts")).add));
 
   command(lan, {
     usage: "rm <port>",
     summary: "Disconnect a LAN and restore its port",
     examples: [["lan rm eth1", ""]],
-  }).action(lazily(async () => (await import("../lan.ts")).remove));
+  }).action(lazily(async () => (await import("../networks/lan.ts")).remove));
 }

@@ -2,7 +2,7 @@
 import { type Command, Help, Option } from "commander";
 import { launchOptions, type OptionName } from "../../api/launch-options.ts";
 
-/** `--help` shows the `common` flags. `--help-all`, the manual and the completion have all. */
+/** Adds all launch flags. `--help` shows only those in `common`; `--help-all`, the manual and completion show all. */
 export function addLaunchFlags(made: Command, common: readonly (OptionName | "foreground")[]): Command {
   for (const { name, value, fallback, help, isHidden } of launchOptions)
     made.addOption(
@@ -18,7 +18,7 @@ export function addLaunchFlags(made: Command, common: readonly (OptionName | "fo
     .option("--help-all", "display help with all flags")
     .configureHelp({
       ...full,
-      visibleOptions: (one) => new Help().visibleOptions(one).filter((option) => shown.includes(option.name())),
+      visibleOptions: (command) => new Help().visibleOptions(command).filter((option) => shown.includes(option.name())),
     })
     .on("option:help-all", () => made.configureHelp(full).help());
 }

@@ -19,7 +19,7 @@ export function addCommands(program: Command): void {
     ],
   });
   addLaunchFlags(launch, ["name", "ipalloc-range", "port", "password-file", "open", "foreground"]).action(
-    lazily(async () => (await import("../launch.ts")).launch),
+    lazily(async () => (await import("../launch/launch.ts")).launch),
   );
 
   const join = command(program, {
@@ -33,7 +33,7 @@ export function addCommands(program: Command): void {
     ],
   });
   addLaunchFlags(join, ["name"]).action(async (token: string, peers: string[], options: Record<string, unknown>) =>
-    (await import("../launch.ts")).launch(peers, { ...options, join: token }),
+    (await import("../launch/launch.ts")).launch(peers, { ...options, join: token }),
   );
 
   command(program, {
@@ -47,6 +47,7 @@ export function addCommands(program: Command): void {
       ["invite --uses 20 --ephemeral --expires 90d", "for up to 20 short-lived hosts at a time"],
       ["invite --network robots", "for a host that may use only the network robots"],
       ["invite --cluster shop", "for all nodes of a Kubernetes cluster"],
+      ["invite --cluster shop --replace", "after the cluster's token was stolen"],
       ["invite --connect 203.0.113.10", "for a public host, if all members are behind NATs"],
       ["invite --cancel 3f2a9c0b11de", "weave host ls shows the ID"],
     ],
@@ -55,7 +56,11 @@ export function addCommands(program: Command): void {
       "--uses <COUNT>",
       `number of hosts that the token admits (default: ${defaultInvitation.uses}; for a cluster ${usesMax})`,
     )
-    .option("--network <NAME>", "confine the hosts to this network; weave is the default network; repeatable", repeated)
+    .option(
+      "--network <NAME>",
+      "confine the hosts to this network; the default network is named weave; repeatable",
+      repeated,
+    )
     .addOption(
       new Option(
         "--ephemeral [TIME]",
@@ -63,6 +68,10 @@ export function addCommands(program: Command): void {
       ).preset("1h"),
     )
     .option("--cluster <NAME>", "invite the nodes of a Kubernetes cluster, which gets this name in the mesh")
+    .option(
+      "--replace",
+      "with --cluster: cancel the cluster's token, and make one on the same terms; its nodes stay members",
+    )
     .option(
       "--expires <TIME>",
       `validity, such as 30m, 12h or 7d (default: ${defaultInvitation.hours}h; for a cluster no end)`,
@@ -74,7 +83,7 @@ export function addCommands(program: Command): void {
     )
     .option("--connect <ADDRESS>", "connect to the new host at this address, because it cannot reach a member")
     .option("--cancel <ID>", "cancel an invitation instead")
-    .action(lazily(async () => (await import("../members.ts")).invite));
+    .action(lazily(async () => (await import("../membership/members.ts")).invite));
 
   command(program, {
     usage: "prepare <directory> <admins...>",
@@ -94,7 +103,7 @@ export function addCommands(program: Command): void {
       "let a worker leave at power-off, and eject one that is gone for TIME; the token then admits another one",
     )
     .option("--ipalloc-range <CIDR>", "range of the containers' addresses", defaultRange)
-    .action(lazily(async () => (await import("../prepare.ts")).prepare));
+    .action(lazily(async () => (await import("../membership/prepare.ts")).prepare));
 
   command(program, {
     usage: "recover",
@@ -119,7 +128,7 @@ export function addCommands(program: Command): void {
       ]),
     )
     .option("--phrase-file <FILE>", "read the phrase from FILE")
-    .action(lazily(async () => (await import("../members.ts")).recover));
+    .action(lazily(async () => (await import("../membership/members.ts")).recover));
 
   command(program, {
     usage: "set [settings...]",
@@ -133,7 +142,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--default", "return the named options to their defaults")
-    .action(lazily(async () => (await import("../set.ts")).set));
+    .action(lazily(async () => (await import("../launch/set.ts")).set));
 
   command(program, {
     usage: "stop",
@@ -148,7 +157,7 @@ export function addCommands(program: Command): void {
         "for the scripts of packages: also remove Docker's networks, and stop forwarding",
       ).hideHelp(),
     )
-    .action(lazily(async () => (await import("../stop.ts")).stop));
+    .action(lazily(async () => (await import("../launch/stop.ts")).stop));
 
   command(program, {
     usage: "connect <peers...>",
@@ -164,7 +173,7 @@ export function addCommands(program: Command): void {
   })
     .option("--replace", "stop trying all hosts that are not listed")
     .addOption(new Option("--remove", "stop trying these hosts; established connections stay").conflicts("replace"))
-    .action(lazily(async () => (await import("../connect.ts")).connect));
+    .action(lazily(async () => (await import("../membership/connect.ts")).connect));
 
   command(program, {
     usage: "found",
@@ -172,7 +181,7 @@ export function addCommands(program: Command): void {
     details:
       "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only, and only if no missing host is in a mesh already. Otherwise you get two meshes, which cannot merge. The missing hosts join when they connect. In a mesh with invitations, run it on an admin if no host has an address range any more. On an admin from weave prepare, it ends the wait for the other hosts and their records.",
     examples: [["found", ""]],
-  }).action(lazily(async () => (await import("../connect.ts")).found));
+  }).action(lazily(async () => (await import("../membership/connect.ts")).found));
 
   command(program, {
     usage: "reset",
@@ -185,5 +194,5 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--force", "reset although the host has containers, is an admin, or cannot hand over its addresses")
-    .action(lazily(async () => (await import("../reset.ts")).reset));
+    .action(lazily(async () => (await import("../launch/reset.ts")).reset));
 }

@@ -1,6 +1,6 @@
 /** Other names that users type for commands. */
 
-/** Scripts that were written for Weave Net keep working. */
+/** Maps the commands of Weave Net to their equivalents here, so that scripts written for Weave Net keep working. */
 export const weaveNetCommands: ReadonlyMap<string, readonly string[]> = new Map([
   ["rmpeer", ["host", "rm"]],
   ["forget", ["connect", "--remove"]],
@@ -9,7 +9,7 @@ export const weaveNetCommands: ReadonlyMap<string, readonly string[]> = new Map(
   ["dns-lookup", ["dns", "lookup"]],
 ]);
 
-/** Advice for words that are not commands, where a similar spelling would mislead. */
+/** The command to suggest for a word that users often guess. A suggestion by similar spelling would mislead here. */
 export const guessedCommands: ReadonlyMap<string, string> = new Map([
   ...["peers", "hosts", "nodes", "members"].map((word) => [word, "weave status, or weave host ls"] as const),
   ["up", "weave launch"],

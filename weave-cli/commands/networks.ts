@@ -25,18 +25,18 @@ export function addCommands(program: Command): void {
   })
     .option("--subnet <CIDR>", "a part of the mesh's range for its addresses (default: a free part)")
     .option("--ipv6", "give its containers an IPv6 address too, from their next start")
-    .action(lazily(async () => (await import("../network.ts")).create));
+    .action(lazily(async () => (await import("../networks/network.ts")).create));
 
   command(network, {
     usage: "ls",
     summary: "List the networks and the hosts that use them",
     examples: [["network ls", ""]],
-  }).action(lazily(async () => (await import("../network.ts")).list));
+  }).action(lazily(async () => (await import("../networks/network.ts")).list));
 
   command(network, {
     usage: "rm <name>",
     summary: "Remove a network from the whole mesh",
     details: "Run it on any host. It fails while a reachable host uses the network.",
     examples: [["network rm db", ""]],
-  }).action(lazily(async () => (await import("../network.ts")).remove));
+  }).action(lazily(async () => (await import("../networks/network.ts")).remove));
 }

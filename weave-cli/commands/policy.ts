@@ -24,7 +24,7 @@ export function addCommands(program: Command): void {
       ["policy suggest shop >shop.yaml", "one Compose project"],
       ["policy suggest", "all namespaces"],
     ],
-  }).action(lazily(async () => (await import("../policy-suggest.ts")).suggest));
+  }).action(lazily(async () => (await import("../policy/policy-suggest.ts")).suggest));
 
   command(policy, {
     usage: "apply <paths...>",
@@ -39,7 +39,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--dry-run", "apply nothing, and list the recorded connections that the files would refuse")
-    .action(lazily(async () => (await import("../policy-apply.ts")).apply));
+    .action(lazily(async () => (await import("../policy/policy-apply.ts")).apply));
 
   command(policy, {
     usage: "rm <policy>",
@@ -52,14 +52,14 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--cluster", "remove the ClusterNetworkPolicy with this name")
-    .action(lazily(async () => (await import("../policy-apply.ts")).withdraw));
+    .action(lazily(async () => (await import("../policy/policy-apply.ts")).withdraw));
 
   command(policy, {
     usage: "ls",
     summary: "List policies with their containers and connections",
     details: "Containers and connections are those of this host.",
     examples: [["policy ls", ""]],
-  }).action(lazily(async () => (await import("../policy.ts")).list));
+  }).action(lazily(async () => (await import("../policy/policy.ts")).list));
 
   command(policy, {
     usage: "show <policy>",
@@ -69,7 +69,7 @@ export function addCommands(program: Command): void {
       ["policy show shop/db", ""],
       ["policy show db", "if only one namespace has it"],
     ],
-  }).action(lazily(async () => (await import("../policy.ts")).show));
+  }).action(lazily(async () => (await import("../policy/policy.ts")).show));
 
   command(policy, {
     usage: "explain <from> <to[:port]>",
@@ -91,5 +91,5 @@ export function addCommands(program: Command): void {
         "sctp",
       ]),
     )
-    .action(lazily(async () => (await import("../policy.ts")).explain));
+    .action(lazily(async () => (await import("../policy/policy.ts")).explain));
 }

@@ -25,19 +25,19 @@ export function addCommands(program: Command): void {
     .option("--host <host>", "keep the ports with the container on this host (default: the host that has it now)")
     .option("--may-move", "follow the container's name to any host. Every member can then take the ports")
     .option("--masquerade", "hide clients behind this host's address. This can make a mail server an open relay")
-    .action(lazily(async () => (await import("../publish.ts")).add));
+    .action(lazily(async () => (await import("../networks/publish.ts")).add));
 
   command(publish, {
     usage: "rm <port>",
     summary: "Stop publishing ports, and end their connections",
     examples: [["publish rm 27015-27020/udp", ""]],
-  }).action(lazily(async () => (await import("../publish.ts")).remove));
+  }).action(lazily(async () => (await import("../networks/publish.ts")).remove));
 
   command(publish, {
     usage: "ls",
     summary: "List this host's published ports, and all approvals",
     examples: [["publish ls", ""]],
-  }).action(lazily(async () => (await import("../publish.ts")).list));
+  }).action(lazily(async () => (await import("../networks/publish.ts")).list));
 
   command(publish, {
     usage: "approve <host> <container> <port>",
@@ -47,5 +47,5 @@ export function addCommands(program: Command): void {
   })
     .option(...network)
     .option("--undo", "withdraw the approval, and end its connections")
-    .action(lazily(async () => (await import("../publish.ts")).approve));
+    .action(lazily(async () => (await import("../networks/publish.ts")).approve));
 }

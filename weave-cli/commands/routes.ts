@@ -26,13 +26,13 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--two-way", "do not masquerade, and let machines of the network connect to containers")
-    .action(lazily(async () => (await import("../route.ts")).add));
+    .action(lazily(async () => (await import("../networks/route.ts")).add));
 
   command(route, {
     usage: "rm <network>",
     summary: "Remove a route that this host added",
     examples: [["route rm 192.168.5.0/24", ""]],
-  }).action(lazily(async () => (await import("../route.ts")).remove));
+  }).action(lazily(async () => (await import("../networks/route.ts")).remove));
 
   command(route, {
     usage: "ls",
@@ -50,7 +50,7 @@ export function addCommands(program: Command): void {
     examples: [["route ls", ""]],
   })
     .option("--bird", "print this host's routes for the BGP daemon bird")
-    .action(lazily(async () => (await import("../route.ts")).list));
+    .action(lazily(async () => (await import("../networks/route.ts")).list));
 
   command(route, {
     usage: "approve <network> <host>",
@@ -65,7 +65,7 @@ export function addCommands(program: Command): void {
   })
     .option("--use", "let a confined host use the route, and not be its gateway")
     .option("--name <NAME=ADDRESS>", "name a machine of the network; repeatable", repeated)
-    .action(lazily(async () => (await import("../route.ts")).approve));
+    .action(lazily(async () => (await import("../networks/route.ts")).approve));
 
   command(route, {
     usage: "accept <network>",
@@ -78,7 +78,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--undo", "take back every acceptance within NETWORK")
-    .action(lazily(async () => (await import("../route.ts")).accept));
+    .action(lazily(async () => (await import("../networks/route.ts")).accept));
 
   command(route, {
     usage: "revoke <network> <host>",
@@ -90,5 +90,5 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--use", "withdraw an approval that was given with --use")
-    .action(lazily(async () => (await import("../route.ts")).revoke));
+    .action(lazily(async () => (await import("../networks/route.ts")).revoke));
 }

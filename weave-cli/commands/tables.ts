@@ -1,4 +1,4 @@
-/** The tables of commands, which are loaded on demand so that the command starts fast. */
+/** The tables (groups of command definitions, one per file). They load on demand, so that `weave` starts fast. */
 import type { Command } from "commander";
 
 interface Table {
@@ -7,13 +7,14 @@ interface Table {
   load(): Promise<{ addCommands(program: Command): void }>;
 }
 
-/** In the order of the help. */
+/** All tables of commands, in the order in which the help lists them. */
 const tables: readonly Table[] = [
   {
     everyday: ["launch", "join", "invite", "connect", "set", "stop", "reset", "recover"],
     load: () => import("./mesh.ts"),
   },
   { everyday: ["host"], load: () => import("./hosts.ts") },
+  { everyday: [], load: () => import("./cluster.ts") },
   { everyday: ["ps", "attach", "expose"], load: () => import("./containers.ts") },
   { everyday: ["network"], load: () => import("./networks.ts") },
   { everyday: ["route"], load: () => import("./routes.ts") },
@@ -28,7 +29,10 @@ const tables: readonly Table[] = [
 
 export const everydayCommands: ReadonlySet<string> = new Set([...tables.flatMap((table) => table.everyday), "lab"]);
 
-/** Adds the table of the everyday command `name`. Any other word gets all tables, for help, completion and "Did you mean". */
+/**
+ * Loads only the table that contains `name`, if `name` is an everyday command. For any other word it loads all tables,
+ * because the help, completion and "Did you mean" need all commands.
+ */
 export async function addCommandsFor(name: string, program: Command): Promise<void> {
   const own = tables.filter((table) => table.everyday.includes(name));
   for (const table of own.length > 0 ? own : tables) (await table.load()).addCommands(program);

@@ -1,10 +1,12 @@
 /** This host's containers, read from the files of the endpoint table, so that no router is needed. */
 import { runPaths } from "../../api/paths.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import type { TrackedAttachment } from "../../host/attachment.ts";
-import { listAttached } from "../../host/endpoint-files.ts";
+import type { TrackedAttachment } from "../../host/containers/attachment.ts";
+import { listAttached } from "../../host/containers/endpoint-files.ts";
 
-/** Empty without root. */
+/**
+ * Lists the container interfaces on this host. The list is empty without root, because only root can read the files.
+ */
 export function attachedHere(): readonly TrackedAttachment[] {
   try {
     return listAttached(runPaths(process.env).endpoints);

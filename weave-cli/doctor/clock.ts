@@ -1,4 +1,4 @@
-/** Finds wrong clocks: this host's by its year, and any host's by the clocks of connected hosts. */
+/** Finds wrong clocks. Checks that this host's year is plausible, and compares its clock with connected hosts. */
 
 import type { WeaveClient } from "../../api/client.ts";
 import { hostLabel } from "../../api/host-label.ts";
@@ -7,7 +7,10 @@ import { note } from "../output.ts";
 import { duration, plural } from "../render.ts";
 import { type Finding, ok, warn } from "./finding.ts";
 
-/** More than the error of any synchronised clock, or than a slow answer can cause. */
+/**
+ * The largest tolerated clock offset. It exceeds both the error of a synchronised clock and the measuring error that a
+ * slow answer causes.
+ */
 const differenceMsMax = 5_000;
 /** An earlier year cannot be right, because this program did not exist then. */
 const yearLeast = 2026;
@@ -15,8 +18,8 @@ const clockMatters =
   "weave's invitations may expire too early or too late, logs of two hosts cannot be compared, and certificates of other programs fail";
 
 /**
- * Needs neither a router nor another host. A machine without a battery for its clock starts in 1970, or on the day when its system
- * was built.
+ * Checks that this host's clock shows a plausible year, which needs neither a router nor another host. A machine
+ * without a battery for its clock starts in 1970, or on the day when its system was built.
  * @param unixMs this host's time, in milliseconds since 1970
  */
 export function ownClockFinding(unixMs: number): Finding {
@@ -36,7 +39,7 @@ export function clockFindings(connections: readonly ConnectionView[]): readonly 
       ? []
       : [ok("clock", `the clocks of ${plural(told.length, "connected host")} agree with this one's`)];
   const next = "date -u on both hosts shows which one is wrong; synchronise it: timedatectl set-ntp true";
-  // Most of several others are not wrong together.
+  // If this host disagrees with most of several hosts, then its own clock is probably the wrong clock.
   const [first] = off;
   if (off.length > 1 && off.length > told.length / 2 && first !== undefined)
     return [
@@ -52,7 +55,7 @@ export function clockFindings(connections: readonly ConnectionView[]): readonly 
   );
 }
 
-/** For commands that sign a time. */
+/** Prints a warning if a clock is wrong. Commands call it if they sign a record that contains a time. */
 export async function warnOfClocks(client: WeaveClient): Promise<void> {
   const { connections } = await client.call("GET /v1/status");
   const wrong = [ownClockFinding(Date.now()), ...clockFindings(connections)].find(({ level }) => level !== "ok");

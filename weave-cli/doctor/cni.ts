@@ -1,9 +1,9 @@
-/** Whether container runtimes take weave's network, where its configuration is installed. */
+/** Checks that container runtimes choose weave's CNI configuration, if that configuration is installed. */
 import { existsSync } from "node:fs";
-import { earlierNetworks, networkFile } from "../../host/cni-files.ts";
+import { earlierNetworks, networkFile } from "../../host/runtimes/cni-files.ts";
 import { type Finding, ok, warn } from "./finding.ts";
 
-/** `confDir`: where runtimes look for networks. */
+/** @param confDir the folder in which container runtimes look for CNI configurations */
 export function cniFindings(confDir: string): readonly Finding[] {
   const file = networkFile({ confDir });
   if (!existsSync(file)) return [];

@@ -1,36 +1,37 @@
 /**
- * Probes the ways of containers through this host: to the DNS server, to each other, and to and from other hosts. The probes enter at
- * the containers' ports, and reach no container. The part between the hosts is probed by the datapath (mesh.ts).
+ * Probes the paths of containers' packets through this host: to the DNS server, to each other, and to and from other
+ * hosts. The probes are injected at the containers' bridge ports, and are never delivered to a container.
+ * The datapath probes the part between the hosts (see mesh.ts).
  */
 import type { ReportView } from "../../api/report.ts";
 import { type Cidr, cidrContains, cidrSize, formatCidr, formatIpv4, networkOf, subnetOf } from "../../base/address.ts";
 import { familyOf, ipBytes, ipOf, parseIp } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { type Attachment, identityOf, type TrackedAttachment } from "../../host/attachment.ts";
-import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { type Attachment, identityOf, type TrackedAttachment } from "../../host/containers/attachment.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
+import { bridgeOf, tapOf } from "../../host/devices/network-devices.ts";
 import { type Link, listLinks } from "../../host/netlink/link.ts";
 import { deleteMacEntries } from "../../host/netlink/neighbour.ts";
 import { routeTo } from "../../host/netlink/route.ts";
-import { bridgeOf, tapOf } from "../../host/network-devices.ts";
 import { type Probe, type ProbeResult, probeMac } from "../../host/probe/probe.ts";
-import { sendAnnouncedProbes } from "../probes.ts";
+import { sendAnnouncedProbes } from "../diagnosis/probes.ts";
 import { plural } from "../render.ts";
 import { attachedHere } from "./attached.ts";
 import { type Finding, fail, ok, unchecked } from "./finding.ts";
 import { firewalldIngress, isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 
-/** Each probe is a rule that all packets of the host pass for a moment. */
+/** The most containers that are probed. Each probe briefly adds a rule that all packets of the host must pass. */
 const containersMax = 32;
-/** The DNS server of a busy host may be slow. */
+/** How long to wait for the result of a probe. The DNS server of a busy host may be slow. */
 const patienceMs = 3_000;
-/** RFC 863. */
+/** The port of the Discard Protocol (RFC 863), which the TCP probes use as their destination. */
 const discardPort = 9;
-/** A header without a question. The server refuses it at once, and asks no other server. */
+/** A DNS query with an empty question section. The server refuses it at once, and does not forward it upstream. */
 const emptyQuery = Buffer.from([0x67, 0x83, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
 const traceAny = "weave trace FROM TO:PORT tests any connection";
 const restart = "restart the router: weave stop, then weave launch";
 
-/** A container of this host, or one that another host could have. */
+/** The source or destination of a probe: a container of this host, or a made-up container on another host. */
 interface End {
   readonly name: string;
   readonly device: string;
@@ -51,14 +52,14 @@ interface ContainerProbe extends Probe {
 }
 type Result = ContainerProbe & ProbeResult;
 
-/** @throws as `sendProbes` */
+/** Checks the bridge ports, MTUs, DNS and forwarding of this host's containers. @throws the errors of `sendProbes` */
 export async function containerFindings(report: ReportView, range: Cidr): Promise<readonly Finding[]> {
   const links = new Map((await listLinks()).map((link) => [link.name, link]));
   const attached = attachedHere();
-  const containers = attached.flatMap((one) => containerOf(one, links, report));
-  // One of each subnet first.
-  const subnetOfOne = ({ network, subnet }: Container) => `${network} ${formatCidr(subnet)}`;
-  const firsts = [...Map.groupBy(containers, subnetOfOne).values()].flatMap((group) => group.slice(0, 1));
+  const containers = attached.flatMap((attachment) => containerOf(attachment, links, report));
+  // Put one container of each subnet first, so that the limit leaves out no subnet if possible.
+  const subnetKeyOf = ({ network, subnet }: Container) => `${network} ${formatCidr(subnet)}`;
+  const firsts = [...Map.groupBy(containers, subnetKeyOf).values()].flatMap((group) => group.slice(0, 1));
   const probed = [...new Set([...firsts, ...containers])].slice(0, containersMax);
   const unprobed = containers.length - probed.length;
   const servesDns = report.names.listening.includes(linkLocalAddress);
@@ -66,15 +67,17 @@ export async function containerFindings(report: ReportView, range: Cidr): Promis
     ...probed.filter(({ subnet }) => servesDns && cidrContains(range, subnet.address)).flatMap(dnsProbes),
     ...(report.status.ipam.mode === "routed"
       ? await routedProbes(probed, range)
-      : [...Map.groupBy(probed, subnetOfOne).values()].flatMap(bridgedProbes)),
+      : [...Map.groupBy(probed, subnetKeyOf).values()].flatMap(bridgedProbes)),
   ];
   const all = await sendAnnouncedProbes(probes, patienceMs);
   await deleteMacEntries(firsts.map(({ network }) => ({ kind: "learned", mac: probeMac, device: tapOf(network) })));
-  // A container may have ended meanwhile.
+  // Ignore the results for containers that have ended while the probes ran.
   const remaining = new Set((await listLinks()).map(({ name }) => name));
   const results = all.filter(({ ends }) => ends.every(({ device }) => remaining.has(device)));
   return [
-    ...attached.flatMap((one) => (remaining.has(one.hostInterface) ? portFindings(one, links, report) : [])),
+    ...attached.flatMap((attachment) =>
+      remaining.has(attachment.hostInterface) ? portFindings(attachment, links, report) : [],
+    ),
     ...(report.status.ipam.mode === "routed" ? [] : mtuFindings(containers, links)),
     ...dnsFindings(results.filter(({ to }) => to === linkLocalAddress)),
     ...forwardFindings(results.filter(({ to }) => to !== linkLocalAddress)),
@@ -95,36 +98,45 @@ function nameOf(attachment: Attachment, { containers }: ReportView): string {
   return view?.name ?? identityOf(attachment);
 }
 
-/** Empty for an interface that cannot pass frames now. */
+/** Returns the container behind an attachment, or an empty list if its interface cannot pass frames at present. */
 function containerOf(
-  one: TrackedAttachment,
+  attachment: TrackedAttachment,
   links: ReadonlyMap<string, Link>,
   report: ReportView,
 ): readonly Container[] {
-  const { hostInterface: device, mac, network } = one;
-  const [port, bridge, address] = [links.get(device), links.get(bridgeOf(network)), one.addresses[0]];
-  if (one.inside === undefined || one.phase !== "open" || address === undefined) return [];
+  const { hostInterface: device, mac, network } = attachment;
+  const port = links.get(device);
+  const bridge = links.get(bridgeOf(network));
+  const address = attachment.addresses[0];
+  if (attachment.inside === undefined || attachment.phase !== "open" || address === undefined) return [];
   if (!bridge?.isUp || !port?.isUp || port.master !== bridge.name) return [];
-  const [ipv4, ipv6] = [formatIpv4(address.address), one.ipv6[0] && ipOf(one.ipv6[0])];
-  return [{ name: nameOf(one, report), device, mac, network, bridge, subnet: subnetOf(address), ipv4, ipv6 }];
+  const ipv4 = formatIpv4(address.address);
+  const ipv6 = attachment.ipv6[0] && ipOf(attachment.ipv6[0]);
+  return [{ name: nameOf(attachment, report), device, mac, network, bridge, subnet: subnetOf(address), ipv4, ipv6 }];
 }
 
-function portFindings(one: Attachment, links: ReadonlyMap<string, Link>, report: ReportView): readonly Finding[] {
-  const [port, bridge] = [links.get(one.hostInterface), bridgeOf(one.network)];
+function portFindings(
+  attachment: Attachment,
+  links: ReadonlyMap<string, Link>,
+  report: ReportView,
+): readonly Finding[] {
+  const port = links.get(attachment.hostInterface);
+  const bridge = bridgeOf(attachment.network);
   if (port === undefined) return [];
   // A missing bridge has its own finding.
   if (!links.has(bridge) || (port.master === bridge && port.isUp)) return [];
-  const subject = `the port ${port.name} of container ${nameOf(one, report)}`;
+  const subject = `the port ${port.name} of container ${nameOf(attachment, report)}`;
   const why = "the container is cut off from the mesh. Another program, such as a network manager, changed the port";
   if (port.master === bridge) return [fail("container-port", `${subject} is down`, why, `ip link set ${port.name} up`)];
   const release = port.master === undefined ? "" : `ip link set ${port.name} nomaster, then `;
   return [fail("container-port", `${subject} is not on the bridge ${bridge}`, why, release + restart)];
 }
 
-/** Unlike a router, a bridge drops a frame that is too large without telling the sender. */
+/** Finds containers whose MTU exceeds the mesh's. A bridge drops a frame that is too large, and sends no ICMP error. */
 function mtuFindings(containers: readonly Container[], links: ReadonlyMap<string, Link>): readonly Finding[] {
   const tooLarge = containers.filter(({ device, network }) => {
-    const [port, tap] = [links.get(device), links.get(tapOf(network))];
+    const port = links.get(device);
+    const tap = links.get(tapOf(network));
     return port !== undefined && tap !== undefined && port.mtu > tap.mtu;
   });
   if (tooLarge.length === 0) return [];
@@ -158,7 +170,10 @@ function dnsProbes(container: Container): readonly ContainerProbe[] {
   ];
 }
 
-/** A rule that drops the answers, such as a VPN's kill switch, usually drops all that the host sends to containers. */
+/**
+ * The firewall exception to suggest if DNS responses are dropped. It covers weave's bridges, because a rule that drops
+ * the responses, such as a VPN's kill switch, usually drops everything that the host sends to containers.
+ */
 const answersOpening: Opening = {
   nft: `oifname '"${overlayBridge}*"'`,
   iptables: `-o ${overlayBridge}+`,
@@ -185,7 +200,7 @@ function dnsFindings(results: readonly Result[]): readonly Finding[] {
   return [unchecked("dns", what, "look up a name inside a container")];
 }
 
-/** An exception for forwarded packets, by the interfaces that are given. */
+/** Returns the firewall exception for packets forwarded between two interfaces. Undefined matches any interface. */
 function forwarding(from: string | undefined, to: string | undefined): Opening {
   const words = (input: string, output: string) =>
     [from && `${input} ${from}`, to && `${output} ${to}`].filter(Boolean).join(" ");
@@ -198,11 +213,12 @@ function forwarding(from: string | undefined, to: string | undefined): Opening {
   };
 }
 
-/** A new TCP connection in each family that both ends have. */
+/** Returns probes that imitate a new TCP connection, one for each IP version in which both ends have an address. */
 function connections(start: End, end: End, opening: Opening, toMac: string | undefined): readonly ContainerProbe[] {
   const origin = { device: start.device, fromMac: start.mac, ...(toMac !== undefined && { toMac }) };
   return (["ipv4", "ipv6"] as const).flatMap((family) => {
-    const [from, to] = [start[family], end[family]];
+    const from = start[family];
+    const to = end[family];
     if (from === undefined || to === undefined) return [];
     return { ends: [start, end], opening, origin, protocol: "tcp", from, to, port: discardPort };
   });
@@ -210,11 +226,11 @@ function connections(start: End, end: End, opening: Opening, toMac: string | und
 
 const remote = { name: "containers of other hosts", mac: probeMac };
 
-/** For the containers of one subnet. */
+/** Returns the probes for the containers of one subnet: from and to another host, and to the next local container. */
 function bridgedProbes(group: readonly Container[]): readonly ContainerProbe[] {
   const { subnet, network, bridge, ipv6 } = group[0] as Container;
   const address =
-    spreadOver(subnet).find((one) => group.every(({ ipv4 }) => ipv4 !== formatIpv4(one))) ?? subnet.address;
+    spreadOver(subnet).find((candidate) => group.every(({ ipv4 }) => ipv4 !== formatIpv4(candidate))) ?? subnet.address;
   const own = parseIp(ipv6 ?? "");
   const far: End = {
     ...remote,
@@ -223,44 +239,50 @@ function bridgedProbes(group: readonly Container[]): readonly ContainerProbe[] {
     ipv6: own && ipOf(ipv6Of(ipBytes(own).subarray(0, 12), { ...subnet, address })),
   };
   const between = (start: End, end: End) => connections(start, end, forwarding(bridge.name, bridge.name), end.mac);
-  return group.flatMap((one, at) => {
+  return group.flatMap((container, at) => {
     const next = group[(at + 1) % group.length] as Container;
-    return [...between(far, one), ...between(one, far), ...(next === one ? [] : between(one, next))];
-  });
-}
-
-/** A routed mesh has only IPv4, and the host is the next hop. */
-async function routedProbes(containers: readonly Container[], range: Cidr): Promise<readonly ContainerProbe[]> {
-  const bridge = containers[0]?.bridge;
-  if (bridge === undefined) return [];
-  const routes = await Promise.all(spreadOver(range).map((address) => routeTo(formatIpv4(address))));
-  const route = routes.find((one) => one?.type === "unicast" && one.device !== bridge.name);
-  const far = route?.device && { ...remote, device: route.device, ipv4: ipOf(route.destination), ipv6: undefined };
-  const out = forwarding(bridge.name, undefined);
-  const back = { ...forwarding(undefined, bridge.name), firewalld: firewalldIngress(range) };
-  return containers.flatMap((one, at) => {
-    const next = containers[(at + 1) % containers.length] as Container;
     return [
-      ...(far ? [...connections(one, far, out, bridge.mac), ...connections(far, one, back, undefined)] : []),
-      ...(next === one ? [] : connections(one, { ...next, ipv6: undefined }, out, bridge.mac)),
+      ...between(far, container),
+      ...between(container, far),
+      ...(next === container ? [] : between(container, next)),
     ];
   });
 }
 
-/** Sixteen addresses from all parts of a subnet. */
+/** Returns the probes for a routed mesh. Such a mesh has only IPv4, and the containers' next hop is the host. */
+async function routedProbes(containers: readonly Container[], range: Cidr): Promise<readonly ContainerProbe[]> {
+  const bridge = containers[0]?.bridge;
+  if (bridge === undefined) return [];
+  const routes = await Promise.all(spreadOver(range).map((address) => routeTo(formatIpv4(address))));
+  const route = routes.find((candidate) => candidate?.type === "unicast" && candidate.device !== bridge.name);
+  const far = route?.device && { ...remote, device: route.device, ipv4: ipOf(route.destination), ipv6: undefined };
+  const out = forwarding(bridge.name, undefined);
+  const back = { ...forwarding(undefined, bridge.name), firewalld: firewalldIngress(range) };
+  return containers.flatMap((container, at) => {
+    const next = containers[(at + 1) % containers.length] as Container;
+    return [
+      ...(far
+        ? [...connections(container, far, out, bridge.mac), ...connections(far, container, back, undefined)]
+        : []),
+      ...(next === container ? [] : connections(container, { ...next, ipv6: undefined }, out, bridge.mac)),
+    ];
+  });
+}
+
+/** Returns sixteen IPv4 addresses that are spread evenly over the subnet. */
 function spreadOver(subnet: Cidr): readonly number[] {
   const size = cidrSize(subnet.prefixLength);
   return Array.from({ length: 16 }, (_, at) => networkOf(subnet) + Math.max(1, Math.floor((size * (at + 1)) / 17)));
 }
 
-/** One finding for each remedy. */
+/** Reports the probes that a firewall did not forward. Probes with the same remedy give a single finding. */
 function forwardFindings(results: readonly Result[]): readonly Finding[] {
   const findings = results.flatMap(({ fate, ends: [start, end], to, opening }) => {
     if (!isObstacle(fate)) return [];
     const what = `${familyOf(to)} from ${start?.name} to ${end?.name} is ${obstacleText(fate)}`;
     return fail("firewall-forward", what, "these containers cannot connect", remedyFor(fate, to, opening));
   });
-  // A probe that a policy drops has not met the other programs' rules.
+  // Report success only if a probe passed: a probe that weave's own policy drops never meets other programs' rules.
   if (findings.length === 0 && results.some(({ fate }) => fate.kind === "passed"))
     return [ok("firewall-forward", "no other program's rule drops connections between containers")];
   if (findings.length === 0 && results.length > 0) {

@@ -1,6 +1,7 @@
 /**
  * All findings of `weave doctor`, by code. Codes are stable across releases, because programs depend on them. `--help`
- * and the manual page print this list. A cause stands before its consequences, and doctor prints findings in this order.
+ * and the manual page print this list. A cause stands before its consequences, and doctor prints findings in this
+ * order.
  */
 export const diagnoses = {
   // Obstacles to a launch.
@@ -26,7 +27,7 @@ export const diagnoses = {
   datapath: "the datapath process does not answer, or keeps crashing",
   protection: "the kernel refuses rules or settings that protect containers",
   policy: "network policies cannot be enforced",
-  // The way of packets through this host.
+  // The path of packets through this host.
   conntrack: "the kernel's table of connections is full, or nearly",
   "container-port": "a container's port is down, or not on the bridge",
   routing: "another program's routing rule, such as a VPN's, takes the mesh's packets",
@@ -39,7 +40,7 @@ export const diagnoses = {
   "firewall-forward": "a rule drops connections between containers",
   "firewall-dns": "a rule drops DNS between containers and this host",
   dns: "the DNS server does not answer",
-  // The way to other hosts.
+  // The paths to other hosts.
   uplink: "an uplink has lost the internet, or no member answers through any",
   udp: "UDP does not pass between this host and another, in one direction or both",
   tcp: "TCP passes in one direction only, or not at all",

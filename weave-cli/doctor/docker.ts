@@ -1,5 +1,5 @@
 /** Whether an installed Docker runs. A host may use another runtime, so a stopped Docker is only a hint. */
-import { isDockerRunning, isDockerStopped } from "../../host/docker-daemon.ts";
+import { isDockerRunning, isDockerStopped } from "../../host/runtimes/docker-daemon.ts";
 import { type Finding, ok } from "./finding.ts";
 
 export function dockerFindings(): readonly Finding[] {

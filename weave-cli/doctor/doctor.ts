@@ -1,7 +1,7 @@
 /**
- * `weave doctor`: checks this host and, if a router runs, the mesh. Each finding has a reason and a remedy. Exit status
- * 1: at least one failure or warning; otherwise 7 if no router answers, and else 0. Other checks that were not made are printed, but do
- * not change the status: on some healthy hosts they are never possible.
+ * `weave doctor`: checks this host and, if a router runs, the mesh. Each finding has a reason and a remedy.
+ * The exit status is 1 after a failure or warning, otherwise 7 if no router answers, and otherwise 0. Other checks that
+ * could not be made are printed but do not change the status, because some healthy hosts never allow them.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -16,14 +16,15 @@ import type { StatusView } from "../../api/status.ts";
 import { version } from "../../api/version.ts";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { routerProgram } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
 import { atMost } from "../../host/serialize.ts";
-import { isInUserNamespace, privilegeRemedy } from "../../host/user-namespace.ts";
+import { isInUserNamespace, privilegeRemedy } from "../../host/system/user-namespace.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { plural } from "../render.ts";
-import { checkOrders } from "../router-service.ts";
+import { checkOrders } from "../service/router-service.ts";
 import { containerFindings } from "./container-probes.ts";
 import { dockerFindings } from "./docker.ts";
 import { causesFirst, type Finding, type FindingLevel, fail, ok, unchecked, warn } from "./finding.ts";
@@ -39,9 +40,9 @@ import { missingRouterFinding, serviceFindings } from "./service.ts";
 import type { StateRefusal } from "./state.ts";
 import { backupFilterFindings, waysBesideDeadUplinks } from "./uplinks.ts";
 
-/** A probe of a host that does not answer takes seconds. */
+/** The most hosts that the router is asked to probe. The probe of a host that does not answer takes seconds. */
 const probedMax = 64;
-/** Each address costs programs and time. */
+/** The most underlay addresses of other hosts that doctor tests. Each test starts several programs and takes time. */
 const waysMax = 64;
 const probesAtOnce = 16;
 const secondOpinionMs = 1_500;
@@ -75,11 +76,13 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
       neighbourFindings(),
     ])
   ).flat();
-  // The host may know better why no router answers.
+  // If a finding about the host already says why no router answers, do not add a more general finding.
   const isExplained = problem === undefined && host.some(({ code }) => code === "router");
-  const others =
-    mesh !== undefined ? meshFindings(mesh) : isExplained ? [] : [problem ?? missingRouterFinding(directory)];
-  // If DNS is blocked, the look-up for this hint takes 20 seconds and blames the resolver.
+  let others: readonly Finding[] = [];
+  if (mesh !== undefined) others = meshFindings(mesh);
+  else if (!isExplained) others = [problem ?? missingRouterFinding(directory)];
+  // Skip the DNS lookup after a failure. If DNS is blocked, the lookup takes 20 seconds and wrongly blames the
+  // resolver.
   const hints =
     report === undefined ? [] : await hostNamesFindings(client, !host.some(({ level }) => level === "fail"));
   const untested = untestedWays(settings.ways.length - ways.length, ways.length - waysMax);
@@ -118,12 +121,12 @@ async function packetFindings({ port, ways, range }: InspectOptions, report?: Re
       ),
     ];
   const findings = report === undefined ? [] : [...(await routingFindings(range))];
-  // Containers' probes would be lost, and a firewall would get the blame.
+  // With a wrong routing rule the containers' probes would be lost, and doctor would wrongly blame a firewall.
   const isMisrouted = findings.some(({ level }) => level === "fail");
   try {
     findings.push(...(await hostProbeFindings(port, ways, report?.status)));
     findings.push(...(await backupFilterFindings(port)));
-    // The finding `router` reports this.
+    // The remaining checks need a router. The finding with the code `router` tells the user that they were skipped.
     if (report === undefined) return findings;
     if (isMisrouted) {
       const what = "the paths of containers were not checked, because a routing rule takes their packets";
@@ -144,7 +147,7 @@ async function packetFindings({ port, ways, range }: InspectOptions, report?: Re
 /** @example "FAIL  disk  the disk of /var/lib/weave is full …\n      why: …\n      do:  …" */
 function doctorText({ findings, failures, warnings, unchecked: skipped }: DoctorView, isVerbose: boolean): string {
   const width = Math.max(...findings.map(({ code }) => code.length));
-  // A terminal shows the end.
+  // Print the problems last, because a terminal shows the end of a long output.
   const rank = { ok: 0, unchecked: 1, warn: 2, fail: 2 };
   const problemsLast = findings.toSorted((a, b) => rank[a.level] - rank[b.level]);
   const lines = problemsLast.flatMap(({ code, level, what, why, next }) => {
@@ -181,7 +184,7 @@ async function reportIfAny(client: WeaveClient): Promise<{ report?: ReportView; 
   }
 }
 
-/** Settings of the running router, else of the configuration file, else defaults. */
+/** Takes each setting from the running router, or else from the configuration file, or else from its default. */
 function optionsOf(
   mesh: MeshFacts | undefined,
   { settings, targets }: Configuration,
@@ -199,9 +202,12 @@ function optionsOf(
   };
 }
 
-/** Runs the router's own check in a separate process, because the command may not import it. */
+/**
+ * Returns the reasons for which a launch would refuse the state directory. Runs the router's own check in a separate
+ * process, because the command's modules may not import the router's.
+ */
 async function stateRefusals(directory: string): Promise<readonly StateRefusal[]> {
-  // Only root can read its files, which `stateFindings` reports.
+  // Only root can read the directory. For other users, `stateFindings` reports that it was not checked.
   if (process.geteuid?.() !== 0 || !existsSync(directory)) return [];
   const program = [...routerProgram("state-check"), directory];
   return run(process.execPath, program).then(
@@ -223,7 +229,7 @@ async function configurationIn(path: string, isRouterRunning: boolean): Promise<
   try {
     const configuration = readFileSync(path, "utf8");
     const parsed = parseConfigFile(configuration, path);
-    // An invalid value may be why no router runs. The check reads the secrets that the file names, so it needs root.
+    // An invalid value may be the reason why no router runs. Validation reads the files with secrets, so it needs root.
     if (!isRouterRunning && process.geteuid?.() === 0) await checkOrders({ configuration, arguments: [] });
     return { ...parsed, findings: [ok(code, `${path} can be read`)] };
   } catch (error) {
@@ -241,7 +247,10 @@ function numberOf(text: string | undefined): number | undefined {
   return text !== undefined && /^\d{1,5}$/.test(text) ? Number(text) : undefined;
 }
 
-/** On a first probe a relay may answer before the direct path does, so a bad result is checked again. */
+/**
+ * Has the router probe the paths to a host. Repeats the probe once if a path seems blocked, because on the first probe
+ * a relay may answer before the direct path does.
+ */
 async function probed(client: WeaveClient, host: string): Promise<TraceView> {
   const first = await client.call("GET /v1/trace", { to: host });
   if (first.candidates.every(({ blocked }) => !blocked)) return first;
@@ -253,7 +262,8 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
   const connected = [
     ...new Set(status.connections.flatMap(({ state, id }) => (state === "established" && id !== null ? [id] : []))),
   ];
-  // Hosts without a connection, such as two behind NATs, may need a relay. It is only a problem if they have no path at all.
+  // Hosts without a control connection, such as two hosts behind NATs, may need a relay. That is normal, so such hosts
+  // are probed only if they have no path at all.
   const reachable = new Set(status.peers.filter((peer) => peer.reachable && !peer.stale).map(({ id }) => id));
   const pathless = status.datapath.peers.flatMap(({ id, path }) =>
     path === "none" && reachable.has(id) && !connected.includes(id) ? id : [],
@@ -262,12 +272,14 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
   const limited = atMost(probesAtOnce);
   let unprobed = connected.length + pathless.length - names.length;
   const probeOf = async (name: string) => {
-    const probe = await limited(() => probed(client, name)).catch(() => undefined);
-    // The host may have left in the meantime.
+    const probe = await limited(() => probed(client, name)).catch(
+      fallBackTo(undefined, "doctor-reports-an-unprobed-host"),
+    );
+    // The probe can fail because the host has left the mesh in the meantime.
     if (probe === undefined) unprobed++;
     return probe !== undefined && !(probe.reachable && pathless.includes(name)) ? [probe] : [];
   };
-  const listing = client.call("GET /v1/hosts").catch(() => undefined);
+  const listing = client.call("GET /v1/hosts").catch(fallBackTo(undefined, "doctor-cannot-list-the-hosts"));
   const probes = (await Promise.all(names.map(probeOf))).flat();
   const hosts = await listing;
   return {

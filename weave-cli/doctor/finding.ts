@@ -4,15 +4,18 @@ import { type DiagnosisCode, diagnoses } from "./diagnoses.ts";
 export type FindingLevel = "ok" | "unchecked" | "warn" | "fail";
 
 export interface Finding {
-  /** The check. `diagnoses.ts` defines each code. */
+  /** Identifies the check. `diagnoses.ts` defines each code. */
   readonly code: DiagnosisCode;
-  /** `unchecked`: the check could not be made. `warn`: it works, less well or not always. `fail`: packets or launches do not work. */
+  /**
+   * `unchecked`: the check could not be made. `warn`: something works badly or not always.
+   * `fail`: packets do not pass, or the router cannot be launched.
+   */
   readonly level: FindingLevel;
   /** The result, in one sentence without a full stop. */
   readonly what: string;
-  /** Why it matters; empty if the check passed, or if `what` covers that. */
+  /** Why the problem matters. Empty if the check passed, or if `what` already says so. */
   readonly why: string;
-  /** The remedy, unless `what` has it. If the check passed, it is empty or a hint. */
+  /** What the user should do, unless `what` already says so. If the check passed, this is empty or a hint. */
   readonly next: string;
 }
 
@@ -37,7 +40,7 @@ export function fail(code: DiagnosisCode, what: string, why: string, next: strin
   return { code, level: "fail", what, why, next };
 }
 
-/** Failures, warnings, checks that were not made, then those that passed; within each, causes before their consequences. */
+/** Sorts failures first, then warnings, skipped checks and passed checks. Within a group, causes precede effects. */
 export function causesFirst(findings: readonly Finding[]): readonly Finding[] {
   const codes = Object.keys(diagnoses);
   const group = ({ level, code }: Finding) => {
@@ -45,7 +48,7 @@ export function causesFirst(findings: readonly Finding[]): readonly Finding[] {
     if (level === "unchecked") return 3;
     // The router's own warnings often repeat a cause that doctor has found.
     if (level === "warn") return code === "router" ? 2 : 1;
-    // A lost connection is only a warning, and explains these failures.
+    // Sort these two failures among the warnings, because their usual cause, a lost connection, is only a warning.
     return code === "peers" || code === "addresses" ? 1 : 0;
   };
   return findings.toSorted((a, b) => group(a) - group(b) || codes.indexOf(a.code) - codes.indexOf(b.code));

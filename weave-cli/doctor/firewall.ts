@@ -2,18 +2,21 @@
 
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { familyOf } from "../../base/ip.ts";
+import { readText } from "../../host/files/text-file.ts";
 import type { Fate } from "../../host/probe/probe.ts";
 import { isWeaves, placeText, type RulePlace } from "../../host/probe/trace.ts";
-import { readText } from "../../host/text-file.ts";
 
-/** An exception for some packets, in the language of each firewall. */
+/** A firewall exception that lets some packets pass, written in the syntax of each supported firewall. */
 export interface Opening {
-  /** Matches. */
+  /** The match expressions of an nftables rule, without the verdict. */
   readonly nft: string;
   readonly iptables: string;
   /** Arguments of `ufw`. */
   readonly ufw: string;
-  /** The same in front of the user's rules. It is more specific, because ufw does not insert a rule whose matches it has already. */
+  /**
+   * Arguments of `ufw` that insert the exception before the user's rules. They are more specific than those in `ufw`,
+   * because ufw refuses to insert a rule whose matches equal those of an existing rule.
+   */
   readonly ufwFirst: string;
   /** The arguments of each `firewall-cmd --permanent`; absent where zones do not apply. */
   readonly firewalld?: readonly string[];
@@ -21,7 +24,9 @@ export interface Opening {
 
 export type Obstacle = Exclude<Fate, { readonly kind: "passed" }>;
 
-/** Weave's own rules, such as those of a network policy, drop on purpose. */
+/**
+ * Whether a probe was lost, or dropped by another program's rule. Weave's own rules, such as policies, drop on purpose.
+ */
 export function isObstacle(fate: Fate | undefined): fate is Obstacle {
   return fate?.kind === "lost" || (fate?.kind === "dropped" && !isWeaves(fate.by));
 }
@@ -36,7 +41,7 @@ export function obstacleText(obstacle: Obstacle): string {
 
 const lasting = " (add it to the host's saved rules too)";
 
-/** `address`: one of the probe's, for its family. */
+/** Returns the command that removes the obstacle. `address` is an address of the probe, and selects IPv4 or IPv6. */
 export function remedyFor(obstacle: Obstacle, address: string, opening: Opening): string {
   const iptables = familyOf(address) === "IPv4" ? "iptables" : "ip6tables";
   if (obstacle.kind === "dropped") return remedyAt(obstacle.by, iptables, opening);
@@ -56,9 +61,10 @@ function remedyAt(place: RulePlace, iptables: string, opening: Opening): string 
   if (table.name === "firewalld") return firewalldRemedy(chain, opening);
   if (table.name === "firewalld_policy_drop") return "firewall-cmd --panic-off";
   const where = `${table.family} ${table.name} ${chain}`;
-  // The matches of an opening name bridges, and this family sees their ports.
+  // Suggest deleting the rule, because an exception would not match. The exceptions name bridges as interfaces, but
+  // rules of the nftables family `bridge` see the bridges' ports.
   if (table.family === "bridge" && handle !== undefined) return `nft delete rule ${where} handle ${handle}`;
-  // iptables refuses a table to which nft has added rules.
+  // Change a table of iptables only with iptables, which refuses to use a table to which nft has added rules.
   const isOfIptables =
     table.family !== "inet" && ["filter", "mangle", "raw"].includes(table.name) && /^[A-Z]/.test(chain);
   return isOfIptables
@@ -67,7 +73,8 @@ function remedyAt(place: RulePlace, iptables: string, opening: Opening): string 
 }
 
 function firewalldRemedy(chain: string, { firewalld }: Opening): string {
-  // Its reverse-path filter also sees bridged frames, and no zone is exempt. The router adds routes only for the mesh's addresses.
+  // firewalld's IPv6 reverse-path filter also sees bridged frames, and no zone is exempt from it. It drops packets
+  // whose source has no route, and the router adds routes only for the mesh's addresses. So the filter must be off.
   if (chain === "filter_PREROUTING")
     return "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf && firewall-cmd --reload (this turns off its check of IPv6 source addresses)";
   if (firewalld === undefined || /_(deny|pre)$/.test(chain))
@@ -82,14 +89,20 @@ export function firewalldCommand(changes: readonly string[]): string {
   return [...changes.map((words) => `firewall-cmd --permanent ${words}`), "firewall-cmd --reload"].join(" && ");
 }
 
-/** Lets other zones forward to the mesh. The router cannot do this itself: the reload discards the user's runtime rules. */
+/**
+ * Returns the `firewall-cmd` arguments that let other zones forward to the mesh. The router cannot apply them itself,
+ * because the necessary reload discards the user's runtime rules.
+ */
 export function firewalldIngress(range: Cidr): readonly string[] {
   const rule = `rule family=ipv4 destination address=${formatCidr(range)} accept`;
   const parts = ["--add-ingress-zone=ANY", "--add-egress-zone=ANY", `--add-rich-rule='${rule}'`];
   return ["--new-policy=to-weave", ...parts.map((part) => `--policy=to-weave ${part}`)];
 }
 
-/** ufw has chains of its own, and sets the policies of iptables. Its chains `before` come before all rules of the user. */
+/**
+ * Whether a rule belongs to ufw, which has its own chains and also sets the chain policies of iptables.
+ * The `ufw-before-*` chains do not count, because they run before any rule that the user can add with ufw.
+ */
 function isUfws({ table, chain, handle }: RulePlace): boolean {
   const isPolicy = handle === undefined && table.name === "filter" && /^[A-Z]+$/.test(chain);
   return /^ufw6?-(?!before)/.test(chain) || (isPolicy && isUfwEnabled());

@@ -1,15 +1,19 @@
-/** Whether the host's own programs find containers by name. The mesh works without that, so a remedy is only a hint. */
+/** Checks that the host's own programs resolve container names. The mesh works without that, so problems are hints. */
 import { lookup } from "node:dns/promises";
 import type { WeaveClient } from "../../api/client.ts";
-import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { ipv4Addresses } from "../../host/netlink/address.ts";
-import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
-import { resolvedInstance, resolvedSearches } from "../../host/resolved.ts";
+import { resolvConf, serversIn } from "../../host/system/resolv-conf.ts";
+import { resolvedInstance, resolvedSearches } from "../../host/system/resolved.ts";
 import { type Finding, ok, unchecked } from "./finding.ts";
 
-/** None on a host without a DNS server, or without an address on the mesh. `mayLookUp`: no failure is known that could block DNS. */
+/**
+ * Returns no findings if the host runs no DNS server or has no address on the mesh.
+ * @param mayLookUp false if another check found a failure that could block DNS
+ */
 export async function hostNamesFindings(client: WeaveClient, mayLookUp: boolean): Promise<readonly Finding[]> {
-  const view = await client.call("GET /v1/names").catch(() => undefined);
+  const view = await client.call("GET /v1/names").catch(fallBackTo(undefined, "doctor-reports-unchecked-names"));
   const notChecked = (reason: string) => [
     unchecked(
       "host-names",
@@ -19,7 +23,7 @@ export async function hostNamesFindings(client: WeaveClient, mayLookUp: boolean)
   ];
   if (view === undefined) return notChecked("the router did not list the names");
   if (view.listening.length === 0 || (await ipv4Addresses(overlayBridge)).length === 0) return [];
-  // A node's router runs in a pod, and cannot configure the node's resolver.
+  // On a Kubernetes node the router runs in a pod, and cannot configure the node's resolver.
   if (process.env["KUBERNETES_SERVICE_HOST"] !== undefined) return [];
   if (!mayLookUp) return notChecked("another check has failed");
   const { domain, names } = view;
@@ -31,7 +35,7 @@ export async function hostNamesFindings(client: WeaveClient, mayLookUp: boolean)
   return [{ ...ok("host-names", "programs on this host do not find containers by name"), next: remedy }];
 }
 
-/** Undefined: none is needed. `sample`: a name that exists. */
+/** Returns what to do so that the host resolves the mesh's names, or undefined if it does. `sample` is a known name. */
 async function remedyFor(domain: string, sample: string | undefined): Promise<string | undefined> {
   if (serversIn(resolvConf)[0] === linkLocalAddress) return undefined;
   if (resolvedInstance() === undefined)

@@ -5,25 +5,29 @@ import { isIp, type Prefix, prefixContains } from "../../base/ip.ts";
 import { isDatagramLink } from "../../base/link-address.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 import { type Probe, type ProbeResult, sendProbes } from "../../host/probe/probe.ts";
-import { possibleUnderlayAddresses } from "../../host/underlay-devices.ts";
+import { possibleUnderlayAddresses } from "../../host/underlay/underlay-devices.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 import { isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 import type { Way } from "./probe-ways.ts";
 
-/** An address outside every site (RFC 5737). */
+/** An address that stands for the internet. It is reserved for documentation (RFC 5737), so no site uses it. */
 export const outsideAddress = "192.0.2.67";
 const privateNetworks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"] as Prefix[];
 
 interface HostProbe extends Probe {
   readonly hook: "input" | "output";
   readonly device: string;
-  /** Undefined for a host that may join later. */
+  /** The path to the other host. Undefined if the probe stands for a host that may join later. */
   readonly way: Way | undefined;
-  /** The mesh works without it. */
+  /** Whether the mesh works even if the firewall drops such packets. */
   readonly isOptional: boolean;
 }
 
-/** `status`: undefined without a router. @throws as `sendProbes` */
+/**
+ * Checks that TCP and UDP on weave's port pass this host's firewall in both directions.
+ * @param status undefined if no router runs
+ * @throws the errors of `sendProbes`
+ */
 export async function hostProbeFindings(
   port: number,
   ways: readonly Way[],
@@ -44,14 +48,20 @@ export async function hostProbeFindings(
   return [ok("firewall", `TCP and UDP ${port} pass this host's firewall in both directions`)];
 }
 
-/** A firewall may exclude a host that only others lead to, if its address is private to another site. */
+/**
+ * Whether the local firewall must let the packets of the given remote host pass. It need not if that host is reached
+ * only through other hosts, and has a private address of another site.
+ */
 function isNeeded({ isConnected, isCutOff, address }: Way, { peers }: StatusView): boolean {
   const peer = peers.find(({ underlay }) => parseHostPort(underlay ?? "", 0)?.host === address);
   const isDialled = peer?.connections.some(wasAccepted) === true;
   return isConnected || (isCutOff && (isDialled || !isPrivate(address)));
 }
 
-/** The other end dialled. A connection by datagrams passes a closed port, whichever end began it. */
+/**
+ * Whether the remote host dialled this connection over TCP, which proves an open port. A connection over UDP proves
+ * nothing, because it passes a stateful firewall whichever end began it.
+ */
 function wasAccepted({ outbound, remote }: Pick<ConnectionView, "outbound" | "remote">): boolean {
   return !outbound && !isDatagramLink(remote);
 }
@@ -60,7 +70,10 @@ function isPrivate(address: string): boolean {
   return privateNetworks.some((network) => prefixContains(network, address));
 }
 
-/** Such a host needs no open port, because it begins all its connections. Without any connection, its address decides. */
+/**
+ * Whether this host is behind a NAT. Such a host needs no open port, because it dials all its connections.
+ * If the host has no connection yet, a private source address counts as a sign of a NAT.
+ */
 export async function isBehindNat(status: StatusView | undefined): Promise<boolean> {
   const established = (status?.connections ?? []).filter(({ state }) => state === "established");
   if (established.length > 0) return !established.some(wasAccepted) && established.some(({ translated }) => translated);
@@ -68,29 +81,30 @@ export async function isBehindNat(status: StatusView | undefined): Promise<boole
   return !isFirstHost && isPrivate((await routeTo(outsideAddress))?.source ?? "");
 }
 
-/** The address of a host that may join: outside, or without a default route in this host's subnet. */
+/** Makes up the address of a host that may join: on the internet or, without a default route, in this host's subnet. */
 async function newHostsAddress(): Promise<string> {
   const [own] = possibleUnderlayAddresses().flatMap((address) => parseIpv4(address) ?? []);
   if (own === undefined || (await routeTo(outsideAddress)) !== undefined) return outsideAddress;
-  // Neither the first nor the last address of a subnet.
+  // Choose a neighbouring address that is neither the first nor the last address of a subnet.
   return formatIpv4(own % 4 < 2 ? own + 1 : own - 1);
 }
 
 async function probesOf(way: Way | undefined, port: number, onlyDials: boolean): Promise<readonly HostProbe[]> {
-  const other = way?.address ?? (await newHostsAddress());
-  const { device, source, type } = (await routeTo(other)) ?? {};
+  const remote = way?.address ?? (await newHostsAddress());
+  const { device, source, type } = (await routeTo(remote)) ?? {};
   if (device === undefined || source === undefined || type !== "unicast") return [];
   const theirPort = way?.port ?? port;
   const common = { way, device, isOptional: false };
-  const arriving = { ...common, hook: "input", origin: { device }, from: other, to: source, port } as const;
-  const leaving = { ...common, hook: "output", from: source, to: other, port: theirPort } as const;
+  const arriving = { ...common, hook: "input", origin: { device }, from: remote, to: source, port } as const;
+  const leaving = { ...common, hook: "output", from: source, to: remote, port: theirPort } as const;
   const probes: HostProbe[] = [
     { ...arriving, protocol: "tcp", isOptional: onlyDials },
     { ...arriving, protocol: "udp", isOptional: onlyDials },
     { ...leaving, protocol: "tcp", isOptional: way?.isConnected === true && way.port === undefined },
     { ...leaving, protocol: "udp", sourcePort: port },
   ];
-  // With these ports it is an answer to the datapath's packets, which a closed port lets pass.
+  // Also probe from the other host's weave port to this host's. Such a packet counts as a reply to the datapath's own
+  // packets, so a stateful firewall should let it pass even on a host that has no open port.
   if (onlyDials && way?.isConnected && way.isCutOff)
     probes.push({ ...arriving, protocol: "udp", sourcePort: theirPort });
   return probes;
@@ -110,12 +124,12 @@ function findingOf(results: readonly (HostProbe & ProbeResult)[]): readonly Find
   if (first === undefined || !isObstacle(first.fate)) return [];
   const { protocol, hook, port, way, fate } = first;
   const code = `firewall-${protocol as "tcp" | "udp"}-${hook}` as const;
-  const others = new Set(stopped.map((one) => one.way)).size - 1;
+  const others = new Set(stopped.map((result) => result.way)).size - 1;
   const hosts = `${way?.name ?? "other hosts"}${others > 0 ? ` and ${others} more` : ""}`;
   const what = `${protocol.toUpperCase()} ${port} ${hook === "input" ? "from" : "to"} ${hosts} is ${obstacleText(fate)}`;
   if (first.isOptional) return [ok(code, `${what}; a host behind a NAT does not need it`)];
   const next = remedyFor(fate, hook === "input" ? first.from : first.to, openingOf(first));
-  // The rules may admit exactly the hosts that will join.
+  // If the probe stands for a host that may join later, only warn: the rules may admit just the hosts that really will.
   return [(way === undefined ? warn : fail)(code, what, consequences[code], next)];
 }
 

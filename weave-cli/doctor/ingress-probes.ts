@@ -1,19 +1,20 @@
 /**
- * Probes whether firewalld lets the host's other networks connect to containers, as `weave expose --from` and `weave route add
- * --two-way` need. A probe comes from each network. Weave's own guard runs first, and drops those that the user has not let in.
+ * Probes whether firewalld lets the host's other networks connect to containers, as `weave expose --from` and
+ * `weave route add --two-way` need. One probe comes from each network. Weave's own rules run before firewalld's, and
+ * drop the probes from networks that the user has not let in.
  */
 import { type Cidr, formatIpv4, networkOf, parseAddressWithPrefix } from "../../base/address.ts";
-import { firewalldTable } from "../../host/firewall.ts";
+import { isOverlayDevice } from "../../host/devices/network-devices.ts";
+import { firewalldTable } from "../../host/filter/firewall.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
-import { isOverlayDevice } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
-import { sendAnnouncedProbes } from "../probes.ts";
+import { sendAnnouncedProbes } from "../diagnosis/probes.ts";
 import { type Finding, fail, unchecked } from "./finding.ts";
 import { firewalldCommand, firewalldIngress, obstacleText } from "./firewall.ts";
 
 const probesMax = 64;
 
-/** @throws as `sendProbes` */
+/** Returns no findings on a host without firewalld. @throws the errors of `sendProbes` */
 export async function ingressFindings(range: Cidr): Promise<readonly Finding[]> {
   if (!(await hasTable(firewalldTable))) return [];
   const neighbours = (await listAddresses()).flatMap(({ device, address }) => {
@@ -22,9 +23,8 @@ export async function ingressFindings(range: Cidr): Promise<readonly Finding[]> 
     const first = networkOf(own) + 1;
     return { device, address: formatIpv4(first === own.address ? first + 1 : first) };
   });
-  const { inside = [], outside = [] } = Object.groupBy(neighbours, ({ device }) =>
-    isOverlayDevice(device) ? "inside" : "outside",
-  );
+  const inside = neighbours.filter(({ device }) => isOverlayDevice(device));
+  const outside = neighbours.filter(({ device }) => !isOverlayDevice(device));
   const probes = outside.flatMap(({ device, address: from }) =>
     inside.map(({ address: to }) => ({ origin: { device }, protocol: "tcp" as const, from, to, port: 9 })),
   );

@@ -1,7 +1,7 @@
 /**
  * Inspects this host: gathers facts, and passes them to the pure checks in this folder. A check whose fact is
  * unavailable (not root, a program missing) reports that it was not made. Nothing is changed, except that the kernel
- * may load modules. About 20 programs, 0.2 s; a second or two more if other hosts do
+ * may load modules. The inspection runs about 20 programs and takes 0.2 s, or a second or two more if other hosts do
  * not answer.
  */
 
@@ -11,16 +11,17 @@ import { isIPv6 } from "node:net";
 import { dirname } from "node:path";
 import { defaultCniFolders, directTunnelBytes } from "../../api/defaults.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
+import { bridgeOf } from "../../host/devices/network-devices.ts";
+import { readSysctl } from "../../host/devices/sysctl.ts";
+import { readText } from "../../host/files/text-file.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
-import { bridgeOf } from "../../host/network-devices.ts";
-import { checkRequirements } from "../../host/preflight.ts";
 import { isProgram } from "../../host/program.ts";
-import { routesOverlapping } from "../../host/route.ts";
 import { run } from "../../host/run.ts";
-import { readSysctl } from "../../host/sysctl.ts";
-import { readText } from "../../host/text-file.ts";
-import { underlayDevices } from "../../host/underlay-devices.ts";
-import { isInUserNamespace } from "../../host/user-namespace.ts";
+import { checkRequirements } from "../../host/system/preflight.ts";
+import { isInUserNamespace } from "../../host/system/user-namespace.ts";
+import { routesOverlapping } from "../../host/underlay/route.ts";
+import { underlayDevices } from "../../host/underlay/underlay-devices.ts";
 import { attachedHere } from "./attached.ts";
 import { ownClockFinding } from "./clock.ts";
 import { cniFindings } from "./cni.ts";
@@ -56,7 +57,7 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
   const [kernel, listeners, overlapping, resources, state, waysFound] = await Promise.all([
     kernelFacts(),
     readListeners(),
-    routesOverlapping(range).catch(() => undefined),
+    routesOverlapping(range).catch(fallBackTo(undefined, "doctor-cannot-read-the-routes")),
     resourceFacts(ours.length > 0),
     stateFacts(options),
     probeWays(ways, { packetBytes, seenAt }),
@@ -92,7 +93,7 @@ async function kernelFacts(): Promise<KernelFacts> {
   };
 }
 
-/** Undefined: no container leaves the mesh by this host. */
+/** Whether the bridge forwards IPv4. Undefined if no container uses this host as its gateway out of the mesh. */
 async function forwardsForContainers(): Promise<boolean | undefined> {
   const leaving = attachedHere().find(({ masquerade }) => masquerade);
   if (leaving === undefined) return undefined;
@@ -100,13 +101,15 @@ async function forwardsForContainers(): Promise<boolean | undefined> {
 }
 
 async function readListeners(): Promise<readonly Listener[] | undefined> {
-  const listed = await run("ss", ["-H", "-l", "-n", "-t", "-u", "-p"]).catch(() => undefined);
+  const listed = await run("ss", ["-H", "-l", "-n", "-t", "-u", "-p"]).catch(
+    fallBackTo(undefined, "doctor-cannot-list-the-sockets"),
+  );
   return listed && listenersIn(listed.stdout);
 }
 
 const datapathProgram = "build/weave-datapath";
 
-/** The process ids of weave's listening programs, whether or not the router answers. */
+/** Finds the router and the datapath process among the listeners, and maps each program's path to its process id. */
 function weavesAmong(listeners: readonly Listener[]): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
   for (const { pid } of listeners) {
@@ -118,7 +121,9 @@ function weavesAmong(listeners: readonly Listener[]): ReadonlyMap<string, number
   return found;
 }
 
-/** Lines such as `udp UNCONN 0 0 0.0.0.0:6783 0.0.0.0:* users:(("node",pid=7,fd=20))`. */
+/**
+ * Parses the output of `ss`, with lines such as `udp UNCONN 0 0 0.0.0.0:6783 0.0.0.0:* users:(("node",pid=7,fd=20))`.
+ */
 export function listenersIn(text: string): readonly Listener[] {
   return text.split("\n").flatMap((line) => {
     const [protocol, , , , local = ""] = line.split(/\s+/);
@@ -147,7 +152,7 @@ async function resourceFacts(running: boolean): Promise<ResourceFacts> {
 async function stateFacts({ stateDirectory: path, stateRefusals: refusals }: InspectOptions): Promise<StateFacts> {
   let nearest = path;
   while (!existsSync(nearest) && nearest !== "/") nearest = dirname(nearest);
-  const disk = await statfs(nearest).catch(() => undefined);
+  const disk = await statfs(nearest).catch(fallBackTo(undefined, "doctor-cannot-read-the-free-space"));
   const writable = access(nearest, constants.W_OK).then(
     () => true,
     () => false,
@@ -160,7 +165,8 @@ async function stateFacts({ stateDirectory: path, stateRefusals: refusals }: Ins
     freeBytes: disk && disk.bavail * disk.bsize,
     // Some file systems do not count inodes.
     freeFiles: disk === undefined || disk.files === 0 ? Number.POSITIVE_INFINITY : disk.ffree,
-    identityMode: (await stat(`${path}/identity.json`).catch(() => undefined))?.mode,
+    identityMode: (await stat(`${path}/identity.json`).catch(fallBackTo(undefined, "doctor-cannot-read-the-identity")))
+      ?.mode,
     refusals,
   };
 }

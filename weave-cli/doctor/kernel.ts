@@ -1,16 +1,16 @@
 /** Checks the required kernel features and programs. Pure; the facts are gathered in `inspect.ts`. */
 import { type KernelOption, kernelRemedy, lackText } from "../../host/kernel/options.ts";
-import type { Requirement } from "../../host/preflight.ts";
-import { privilegeRemedy } from "../../host/user-namespace.ts";
+import type { Requirement } from "../../host/system/preflight.ts";
+import { privilegeRemedy } from "../../host/system/user-namespace.ts";
 import type { DiagnosisCode } from "./diagnoses.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface KernelFacts {
   readonly requirements: readonly Requirement[];
-  /** Undefined: only root can ask the kernel. */
+  /** The kernel's missing configuration options. Undefined without root, because only root can test for them. */
   readonly missingOptions: readonly KernelOption[] | undefined;
   readonly isInUserNamespace: boolean;
-  /** Whether the bridge forwards IPv4; undefined: no container needs it. */
+  /** Whether the bridge forwards IPv4. Undefined if no container needs forwarding. */
   readonly forwards: boolean | undefined;
 }
 
@@ -19,10 +19,10 @@ export function kernelFindings(facts: KernelFacts): readonly Finding[] {
 }
 
 const needs: Readonly<Record<Requirement["name"], readonly [code: DiagnosisCode, why: string]>> = {
-  root: ["root", "much of this host cannot be looked at"],
+  root: ["root", "many checks need root, and are skipped"],
   "/dev/net/tun": ["tun", "the packet thread takes containers' frames from a TAP device"],
   "/proc/sys": ["sysctl", "each container's interface needs settings there"],
-  nsenter: ["programs", "a router changes the host's network with it"],
+  nsenter: ["programs", "the router needs it to run programs in other network namespaces"],
 };
 
 function requirement({ name, met, remedy }: Requirement): Finding {
@@ -44,7 +44,10 @@ function forwarding({ forwards }: KernelFacts): readonly Finding[] {
   ];
 }
 
-/** Only hints: the router warns of each protection that a container lacks. */
+/**
+ * Lists what weave cannot do if this host is itself an unprivileged container. These findings are only hints, because
+ * the router warns of each lost protection.
+ */
 function unprivileged({ isInUserNamespace }: KernelFacts): readonly Finding[] {
   if (!isInUserNamespace) return [];
   const programs =
@@ -58,7 +61,10 @@ function unprivileged({ isInUserNamespace }: KernelFacts): readonly Finding[] {
   ];
 }
 
-/** An optional part is only a hint: a feature that is in use reports its own failure. */
+/**
+ * Reports missing kernel options. A missing option that is not required is only a hint, because the feature that needs
+ * it reports its own failure when it is used.
+ */
 function options({ missingOptions }: KernelFacts): readonly Finding[] {
   if (missingOptions === undefined)
     return [unchecked("kernel", "the kernel's options were not checked, because that needs root", "sudo weave doctor")];

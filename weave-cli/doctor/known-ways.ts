@@ -1,5 +1,6 @@
 /**
- * The addresses of other hosts that `weave doctor` tries: from the router's status or, without a router, from weave.conf. Pure.
+ * The addresses of other hosts that `weave doctor` tries: from the router's status or, without a router, from
+ * weave.conf. Pure.
  */
 
 import { defaultPort } from "../../api/defaults.ts";
@@ -8,22 +9,23 @@ import { hostLabel } from "../../api/host-label.ts";
 import type { ConnectionView, PeerView, StatusView } from "../../api/status.ts";
 import { parseHostPort } from "../../base/address.ts";
 import { isDatagramLink, isTunnelLink, linkAddress } from "../../base/link-address.ts";
-import { needsTunnel } from "../connection-problems.ts";
+import { needsTunnel } from "../status/connection-problems.ts";
 import type { Way } from "./probe-ways.ts";
 
-/** With fewer probes the share of lost ones means nothing. */
+/** The fewest probes from which a loss rate is computed. With fewer probes the rate means nothing. */
 const probesLeast = 50;
 
-/** Connected hosts come first. */
+/** Returns the underlay path to each other host that the router knows. Connected hosts come first. */
 export function waysOf(status: StatusView, probes: readonly TraceView[]): readonly Way[] {
   const own = status.peers.find(({ self }) => self)?.connections ?? [];
   const isSeen = (peer: PeerView) => own.some(({ id, remote }) => id === peer.id && !isTunnelLink(remote));
-  // Beyond a tunnel the address is a guess, and may belong to another machine here.
+  // Skip hosts behind a proxy or TLS front end. Their address is a guess, and may belong to another machine at this
+  // site.
   const others = status.peers.filter(
     (peer) => !peer.self && peer.underlay !== null && (isSeen(peer) || !needsTunnel(peer.id, status)),
   );
   const ways = others.map((peer) => wayTo(peer, status, probes));
-  return ways.toSorted((one, other) => Number(other.isConnected) - Number(one.isConnected));
+  return [...ways.filter((way) => way.isConnected), ...ways.filter((way) => !way.isConnected)];
 }
 
 function wayTo(peer: PeerView, { connections, datapath, router }: StatusView, probes: readonly TraceView[]): Way {
@@ -40,7 +42,7 @@ function wayTo(peer: PeerView, { connections, datapath, router }: StatusView, pr
     port: portOf(connection, underlay?.port),
     roundTripMs: router.roundTripMs,
     cannotDialUs: connection?.outbound === true && connection.oneWay && connection.translated !== true,
-    // In a sparse mesh many need no connection, and none is tried.
+    // A missing connection counts only if the router tried to connect. In a sparse mesh many hosts need no connection.
     isCutOff: Boolean(direct?.blocked) || (connection === undefined && own.some(({ state }) => state !== "not-needed")),
     mtu: counted?.mtuState === "complete" ? (counted.mtu ?? undefined) : undefined,
     lost: counted !== undefined && counted.probes >= probesLeast ? counted.probesLost / counted.probes : 0,
@@ -60,7 +62,7 @@ export function seenAt({ peers, router }: StatusView): readonly string[] {
   return [...new Set(seen.flatMap((address) => parseHostPort(address, defaultPort)?.host ?? []))];
 }
 
-/** `targets` are written as in weave.conf. */
+/** Returns the paths to the targets in weave.conf, for a host without a router. `port` is the default port. */
 export function waysToTargets(targets: readonly string[], port: number): readonly Way[] {
   return targets.flatMap((target) => {
     const place = parseHostPort(target, port);

@@ -8,6 +8,7 @@ import type { HostView } from "../../api/hosts.ts";
 import type { ConnectionView, ReadyView, StatusView } from "../../api/status.ts";
 import { deadUplinkTexts } from "../../api/uplink-texts.ts";
 import { newIdentityRemedy } from "../../base/remedies.ts";
+import { plural, roundTrip } from "../render.ts";
 import {
   areBehindNats,
   failedAtTlsAddress,
@@ -18,9 +19,8 @@ import {
   isReachable,
   needsTunnel,
   removalOf,
-} from "../connection-problems.ts";
-import { plural, roundTrip } from "../render.ts";
-import { dependenceTexts } from "../single-hosts.ts";
+} from "../status/connection-problems.ts";
+import { dependenceTexts } from "../status/single-hosts.ts";
 import { clockFindings } from "./clock.ts";
 import type { DiagnosisCode } from "./diagnoses.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
@@ -29,22 +29,25 @@ import { uplinkFindings } from "./uplinks.ts";
 export interface MeshFacts {
   readonly status: StatusView;
   readonly ready: ReadyView;
-  /** The command's own. */
+  /** The version of the `weave` command, which may differ from that of the running router. */
   readonly version: string;
-  /** One for each probed host. */
+  /** The result of probing the paths to each host. */
   readonly probes: readonly TraceView[];
   /** The number of hosts that were not probed, because there are too many or the router did not answer. */
   readonly unprobed: number;
-  /** Undefined: the router did not list them in time. */
+  /** All hosts of the mesh. Undefined if the router did not list them in time. */
   readonly hosts?: readonly HostView[] | undefined;
 }
 
-/** One extra start may have a harmless reason, such as a launch that replaced the connection. */
+/**
+ * How often the router may have started the datapath process before doctor warns. A second start may be harmless, as
+ * when a launch reconnects.
+ */
 const startsMax = 2;
 
 export function meshFindings(facts: MeshFacts): readonly Finding[] {
   const { status } = facts;
-  // All other findings follow from this one.
+  // Report only that this host is not a member, because all other findings would follow from that.
   if (status.router.excluded !== null)
     return [
       fail(
@@ -63,14 +66,14 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
     versions(facts),
     ...identity(status),
     ...readiness(facts),
-    // Each of the router's warnings has its own effect and remedy.
+    // The text of a router's warning already contains its effect and remedy, so `why` and `next` stay empty.
     ...otherWarnings(facts).map((text) => warn("router", text, "", "")),
     ...uplinkFindings(status.uplinks),
     ...clockFindings(status.connections),
     ...failingConnections(status).map((connection) => connectionFinding(connection, status)),
     ...crashes(status),
     ...floodFilter(status),
-    // Without a bridge, each probe would only repeat that finding.
+    // Without a working bridge every path fails, and would only repeat the finding about the bridge.
     ...(hasBridge(facts)
       ? facts.probes.map((probe) => path(probe, status))
       : [
@@ -93,7 +96,10 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
   ];
 }
 
-/** Only hints, because everything works, and some NATs leave no choice. */
+/**
+ * Finds pairs of hosts that reach each other only through a single third host. These are only hints, because
+ * everything works, and some NATs leave no choice.
+ */
 function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
   const notChecked = (reason: string) =>
     unchecked(
@@ -160,7 +166,7 @@ function identity({ router }: StatusView): readonly Finding[] {
 
 const unprotected = "running containers may be unprotected, and no container can be attached";
 
-/** By the names of the router's checks. */
+/** The code, consequence and remedy for each of the router's readiness checks, by the check's name. */
 const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string, next: string]>> = {
   datapath: [
     "datapath",
@@ -189,10 +195,11 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
 
 function readiness({ ready, status }: MeshFacts): readonly Finding[] {
   return ready.checks.flatMap(({ name, ok: holds, detail }) => {
-    // The connection's own finding has this cause, and the remedy.
+    // Skip a check that fails because of a proxy or front end. The connection's finding has that cause and its remedy.
     if (
       failingConnections(status).some(
-        (one) => one.state === "failed" && failedInTunnel(one) && detail.includes(one.reason),
+        (connection) =>
+          connection.state === "failed" && failedInTunnel(connection) && detail.includes(connection.reason),
       )
     )
       return [];
@@ -229,7 +236,7 @@ function connectionFinding(connection: ConnectionView, status: StatusView): Find
       "connection",
       what,
       "the router cannot solve this by itself",
-      "follow the reason; docs/guides/troubleshooting.md has more",
+      "remove the cause that is named above; see also docs/guides/troubleshooting.md",
     );
   if (areBehindNats(connection, status))
     return ok("connection", `${name} and this host are both behind NATs; other hosts connect them`);
@@ -240,7 +247,7 @@ function connectionFinding(connection: ConnectionView, status: StatusView): Find
       what,
       hasDatagramLink(connection, status)
         ? "the routers are connected by datagrams, so they depend on UDP"
-        : "the host runs, but only other hosts lead to it",
+        : "the host runs, but this host reaches it only through other hosts",
       `allow TCP ${status.router.port} between the two hosts`,
     );
   return warn(
@@ -269,7 +276,7 @@ function path(
 ): Finding {
   const { port } = status.router;
   const name = hostLabel(to);
-  const direct = candidates.find((one) => one.path === "sleeve");
+  const direct = candidates.find((candidate) => candidate.path === "sleeve");
   const open = `allow UDP ${port} in the firewalls of both hosts (weave doctor on ${name} finds its rule), and in the routers and NATs between them`;
   if (!reachable) {
     const next = `check that the router on ${name} runs (weave status there). If it does, ${open}`;
@@ -299,7 +306,7 @@ function path(
       "traffic is slower and loads the relay",
       `weave trace ${hostArgument(to, status.peers)} shows all paths with their reasons`,
     );
-  const fast = candidates.find((one) => one.path === "fast");
+  const fast = candidates.find((candidate) => candidate.path === "fast");
   const slower = way === "sleeve" && fast !== undefined ? `; no fast path: ${fast.why}` : "";
   const carried = fast?.carrier === undefined ? "" : `; ${fast.why}`;
   return ok("path", `${name} answers probes (${way}, rtt ${roundTrip(rttMicros)})${slower}${carried}`);

@@ -1,12 +1,16 @@
 /** Finds services of this host that are set up to undo the router's work (docs/reference/neighbours.md). */
 import { readFile } from "node:fs/promises";
-import { namePrefix } from "../../host/attachment.ts";
-import { isOverlayDevice } from "../../host/network-devices.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
+import { namePrefix } from "../../host/containers/attachment.ts";
+import { isOverlayDevice } from "../../host/devices/network-devices.ts";
 import { run } from "../../host/run.ts";
-import { isSystemd } from "../systemd.ts";
+import { isSystemd } from "../service/systemd.ts";
 import { type Finding, fail, unchecked, warn } from "./finding.ts";
 
-/** As in deploy/neighbours/. The last one is a container's interface before Docker takes it. */
+/**
+ * Patterns for the names of weave's interfaces, as in deploy/neighbours/. The last pattern matches a container's
+ * interface before Docker moves it into the container.
+ */
 const ourNames = ["weave", "weave-*", "weavenet*", "vethwe*", "we????????????"];
 
 const managers = [
@@ -20,7 +24,7 @@ const managers = [
   {
     unit: "NetworkManager",
     list: "nmcli --terse --fields DEVICE,STATE device",
-    // It only watches a device that is "connected (externally)".
+    // NetworkManager only watches a device that is "connected (externally)", so such a device does not count.
     managed: /^([^:\n]+):connect(?!.*externally)/gm,
     file: "/etc/NetworkManager/conf.d/weave.conf",
     lines: ["[keyfile]", `unmanaged-devices+=${ourNames.map((name) => `interface-name:${name}`).join()}`],
@@ -39,7 +43,7 @@ async function managerFindings({
   file,
   lines,
 }: (typeof managers)[number]): Promise<readonly Finding[]> {
-  // The client would start its service.
+  // Check the unit first, because networkctl or nmcli would start a service that does not run.
   if ((await outputOf(`systemctl is-active ${unit}`)) === "") return [];
   const interfaces = await outputOf(list);
   if (interfaces === "") {
@@ -60,7 +64,7 @@ async function flushFindings(): Promise<readonly Finding[]> {
   if (!/^(ActiveState=active|UnitFileState=enabled)$/m.test(unit)) return [];
   const file = "/etc/nftables.conf";
   const texts = {
-    [file]: await readFile(file, "utf8").catch(() => ""),
+    [file]: await readFile(file, "utf8").catch(fallBackTo("", "doctor-cannot-read-nftables-conf")),
     "its unit (systemctl edit --full nftables)": unit,
   };
   const places = Object.entries(texts).flatMap(([place, text]) => (/^[^#\n]*flush ruleset/m.test(text) ? place : []));
@@ -75,8 +79,8 @@ async function flushFindings(): Promise<readonly Finding[]> {
   ];
 }
 
-/** Empty if the command fails. */
+/** Runs a command, and returns its standard output, or an empty string if the command fails. */
 async function outputOf(command: string): Promise<string> {
   const [program = "", ...words] = command.split(" ");
-  return (await run(program, words).catch(() => undefined))?.stdout ?? "";
+  return (await run(program, words).catch(fallBackTo(undefined, "doctor-cannot-ask-another-program")))?.stdout ?? "";
 }

@@ -7,35 +7,41 @@
 import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
 import { parseIpv4 } from "../../base/address.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { familyOf } from "../../base/ip.ts";
+import { readSysctl } from "../../host/devices/sysctl.ts";
 import { run } from "../../host/run.ts";
 import { atMost } from "../../host/serialize.ts";
-import { readSysctl } from "../../host/sysctl.ts";
 import { lossMax, type WayFacts } from "./ways.ts";
 
+/** The underlay path to another host, with what the router already knows about it. */
 export interface Way {
   readonly name: string;
   readonly address: string;
   /** The port to dial; undefined if the host is behind a NAT or does not listen. */
   readonly port: number | undefined;
-  /** Extends the time limit of the dial; 0: unknown. */
+  /** The round-trip time by which the timeout of the dial is extended, or 0 if it is unknown. */
   readonly roundTripMs: number;
   readonly isConnected: boolean;
+  /** Whether this host could dial the other host, while the opposite direction failed without a NAT to explain it. */
   readonly cannotDialUs: boolean;
-  /** Packets do not pass, so check the reverse path filter. */
+  /** Whether packets from the host seem not to arrive. If so, the reverse-path filter is checked. */
   readonly isCutOff: boolean;
   /** The MTU that the datapath's probes found, for hosts that answer no pings. */
   readonly mtu: number | undefined;
-  /** The share of its probes that were lost since they are counted, 0 to 1: reason to look how it is now. */
+  /**
+   * The share of the datapath's probes that were lost so far, 0 to 1. If it is high, doctor sends pings to measure the
+   * present loss.
+   */
   readonly lost: number;
 }
 
 const atOnce = 16;
 const patienceSeconds = 1;
-/** Common MTUs of tunnels and clouds, and IPv6's least. */
+/** The packet sizes to try, in bytes: common MTUs of tunnels and clouds, and the minimum MTU of IPv6. */
 const sizes = [1_492, 1_480, 1_460, 1_450, 1_420, 1_400, 1_350, 1_280];
 
-/** `seenAt`: this host's addresses, as others see them. */
+/** Tests each path. `packetBytes` is the size that must pass; `seenAt` has this host's addresses as others see them. */
 export async function probeWays(
   ways: readonly Way[],
   { packetBytes, seenAt }: { readonly packetBytes: number; readonly seenAt: readonly string[] },
@@ -52,14 +58,14 @@ export async function probeWays(
   };
   const limited = atMost(atOnce);
   const found = await Promise.all(ways.map((way) => limited(() => probe(way))));
-  return found.toSorted((one, other) => one.name.localeCompare(other.name));
+  return found.toSorted((a, b) => a.name.localeCompare(b.name));
 }
 
-/** Undefined where no ping is answered, as behind many firewalls. */
+/** Finds the path MTU with pings, up to `packetBytes`. Undefined if no ping is answered, as behind many firewalls. */
 async function largestTo(address: string, packetBytes: number): Promise<number | undefined> {
   if (await passes(address, packetBytes)) return packetBytes;
   const smaller = sizes.filter((size) => size < packetBytes);
-  // The first one again: a single packet may be lost by chance.
+  // Try the full size again, because a single packet may be lost by chance.
   const tried = await Promise.all(
     [packetBytes, ...smaller].map(async (size) => ((await passes(address, size)) ? size : 0)),
   );
@@ -67,12 +73,14 @@ async function largestTo(address: string, packetBytes: number): Promise<number |
 }
 
 /**
- * The share of a hundred pings within a second that got no answer. Undefined where all are lost: the host may not
- * answer pings.
+ * Sends a hundred pings within a second, and returns the share that got no answer. Returns undefined if all are lost,
+ * because the host may ignore pings.
  */
 async function lossTo(address: string): Promise<number | undefined> {
   const args = ["-n", "-q", "-c100", "-i0.01", `-W${patienceSeconds}`, address];
-  const { stdout } = await run("ping", args, { acceptStatus: [0, 1] }).catch(() => ({ stdout: "" }));
+  const { stdout } = await run("ping", args, { acceptStatus: [0, 1] }).catch(
+    fallBackTo({ stdout: "" }, "doctor-cannot-ping"),
+  );
   const share = Number(/([\d.]+)% packet loss/.exec(stdout)?.[1] ?? 100) / 100;
   return share === 1 ? undefined : share;
 }
@@ -96,7 +104,10 @@ function dial(host: string, port: number, roundTripMs: number): Promise<WayFacts
   });
 }
 
-/** Looks up the route of an incoming packet (`iif`). The lookup fails if the reverse path filter would drop it. */
+/**
+ * Returns the interface whose reverse-path filter would drop packets from `address`, if there is such an interface.
+ * It looks up the route of an incoming packet (`iif`), which fails if the filter would drop the packet.
+ */
 async function dropsFrom(address: string, seenAt: readonly string[]): Promise<string | undefined> {
   if (parseIpv4(address) === undefined) return undefined;
   for (const [device, rows = []] of Object.entries(networkInterfaces()))
@@ -110,7 +121,9 @@ async function dropsFrom(address: string, seenAt: readonly string[]): Promise<st
   return undefined;
 }
 
-/** Whether the interface's reverse-path filter is strict. The kernel takes the larger of two settings. */
+/**
+ * Whether the interface's reverse-path filter is strict. The kernel uses the larger of its setting and that of `all`.
+ */
 export async function isStrict(device: string): Promise<boolean> {
   const setting = async (name: string) => Number((await readSysctl(`net/ipv4/conf/${name}/rp_filter`)) ?? 0);
   return Math.max(await setting("all"), await setting(device)) === 1;

@@ -1,12 +1,12 @@
-/** Memory, and the kernel's table of connections. Pure. */
+/** Checks the free memory and the kernel's connection tracking table. Pure. */
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface ResourceFacts {
-  /** Undefined: /proc/meminfo cannot be read. */
+  /** Undefined if /proc/meminfo cannot be read. */
   readonly memoryAvailableBytes: number | undefined;
-  /** A router runs, so its resources are already allocated. */
+  /** Whether a router runs. If so, the memory that it needs is already allocated. */
   readonly running: boolean;
-  /** The kernel's table of connections. `max` is 0 without connection tracking. */
+  /** The entries and the capacity of the conntrack table. `max` is 0 without connection tracking. */
   readonly connections: { readonly tracked: number; readonly max: number };
 }
 
@@ -23,9 +23,9 @@ function memory({ memoryAvailableBytes, running }: ResourceFacts): Finding {
     return unchecked("memory", "memory was not checked, because /proc/meminfo cannot be read", "mount /proc");
   const what = `${Math.round(memoryAvailableBytes / mebibyte)} MB of memory are available`;
   const matters = "weave needs about 100 MB; without free memory the kernel may kill the router";
-  if (memoryAvailableBytes < memoryOut) return fail("memory", what, matters, "free some, or use a larger host");
+  if (memoryAvailableBytes < memoryOut) return fail("memory", what, matters, "free some memory, or use a larger host");
   if (memoryAvailableBytes < memoryLow && !running)
-    return warn("memory", what, matters, "free some, or use a larger host");
+    return warn("memory", what, matters, "free some memory, or use a larger host");
   return ok("memory", what);
 }
 

@@ -1,7 +1,7 @@
-/** Asks the kernel for the routes of the mesh's packets, and names another program's routing rule that takes them. */
+/** Asks the kernel how it routes the mesh's packets, and names another program's routing rule that diverts them. */
 import { type Cidr, formatCidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import { ipOf, type Prefix, prefixContains } from "../../base/ip.ts";
-import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { isOwnRule, mainPriority } from "../../host/kernel/routing-rules.ts";
 import { routingNumbers } from "../../host/kernel/state.ts";
 import { listRoutes, localTable, mainTable, type Route, routeOf } from "../../host/netlink/route.ts";
@@ -10,10 +10,10 @@ import { attachedHere } from "./attached.ts";
 import { type Finding, fail, ok, unchecked } from "./finding.ts";
 import { outsideAddress } from "./host-probes.ts";
 
-/** Packets that weave's own routes must get. */
+/** A sample packet that must take one of weave's own routes. Doctor asks the kernel which route it would take. */
 interface Sample {
   readonly to: string;
-  /** The network that the address stands for. */
+  /** The destination network, of which `to` is a sample address. */
   readonly network: string;
   readonly from?: string | undefined;
   readonly inputDevice?: string | undefined;
@@ -28,7 +28,11 @@ const isForeign = ({ table }: { readonly table: number }) =>
 const covers = (network: string | undefined, address = "0.0.0.0") =>
   network === undefined || prefixContains(network as Prefix, address);
 
-/** A route of the main table is the finding `range`. @throws HOST_NETLINK_REFUSED */
+/**
+ * Finds another program's routing rule that diverts the mesh's packets. A conflicting route in the main table is not
+ * reported here, but by the finding with the code `range`.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export async function routingFindings(range: Cidr): Promise<readonly Finding[]> {
   const rules = (await listRoutingRules()).filter(({ family }) => family === "IPv4");
   const own = rules.filter(isOwnRule);
@@ -46,22 +50,29 @@ export async function routingFindings(range: Cidr): Promise<readonly Finding[]> 
   return [unchecked("routing", what, "ip route get ADDRESS shows the route to any address")];
 }
 
-/** From the host to its containers, and to each part of the range that a foreign rule or route names. */
+/**
+ * Returns sample packets from this host: one to each of its containers, and one to each part of the mesh's range that
+ * another program's rule or route names.
+ */
 async function rangeSamples(range: Cidr, foreign: readonly RoutingRule[]): Promise<readonly Sample[]> {
   const network = formatCidr(range);
   const routes = await Promise.all([...new Set(foreign.filter(isForeign).map(({ table }) => table))].map(routesIn));
-  const named = [network, ...foreign.flatMap(({ to }) => to ?? []), ...routes.flat().map((one) => one.destination)];
-  const containers = attachedHere().flatMap(({ addresses }) => addresses.map((one) => formatIpv4(one.address)));
+  const named = [network, ...foreign.flatMap(({ to }) => to ?? []), ...routes.flat().map((route) => route.destination)];
+  const containers = attachedHere().flatMap(({ addresses }) => addresses.map((cidr) => formatIpv4(cidr.address)));
   return [...named.map(addressIn), ...containers].filter((to) => covers(network, to)).map((to) => ({ to, network }));
 }
 
-/** One for each route behind each rule of ours: responses of the DNS server, a routed mesh, and networks behind other hosts. */
+/**
+ * Returns a sample for each route in the tables that weave's rules select. These routes carry the DNS server's
+ * responses, the packets of a routed mesh, and those to networks behind other hosts.
+ */
 async function ownSamples(own: readonly RoutingRule[]): Promise<readonly Sample[]> {
   const samples: Sample[] = [];
   for (const rule of own.filter(({ table }) => table !== mainTable)) {
     const from = rule.from && ipOf(rule.from);
     const inputDevice = rule.inputDevice === overlayBridge ? overlayBridge : undefined;
-    // The kernel forwards no packet without a source.
+    // Skip a rule for forwarded packets that names no source address. Its sample would have no source either, and the
+    // kernel refuses to look up the route of a forwarded packet without one.
     if (inputDevice !== undefined && from === undefined) continue;
     for (const { destination, type, device } of await routesIn(rule.table))
       if (type === "unicast")
@@ -70,24 +81,29 @@ async function ownSamples(own: readonly RoutingRule[]): Promise<readonly Sample[
   return samples;
 }
 
-/** A rule that discards packets has table 0. */
+/** Lists the IPv4 routes of a table. Table 0 has none: it is the table of a rule that discards packets. */
 async function routesIn(table: number): Promise<readonly Route[]> {
   return table === 0 ? [] : listRoutes({ family: "IPv4", table });
 }
 
 function addressIn(network: string): string {
   const { address = 0, prefixLength = 0 } = parseCidr(network) ?? {};
-  return address === 0 ? outsideAddress : formatIpv4(address + Number(prefixLength < 32));
+  if (address === 0) return outsideAddress;
+  return formatIpv4(prefixLength < 32 ? address + 1 : address);
 }
 
-/** The kernel names the table of a route. If it finds none, a rule or a route that discards packets may be the reason. */
+/**
+ * Finds the foreign rule that diverts a sample. If the kernel found a route, the route's table identifies the rule.
+ * If it found none, the cause may be a rule or a route that discards packets.
+ */
 async function culprit(
   { to, from, device }: Sample,
   route: Route | undefined,
   foreign: readonly RoutingRule[],
 ): Promise<RoutingRule | undefined> {
   const matching = foreign.filter((rule) => covers(rule.to, to) && covers(rule.from, from));
-  // wg-quick puts the main table first. That harms only a separate network, whose packets then go to the default network's bridge.
+  // wg-quick adds a rule that consults the main table first. A route from the main table is harmless, except for the
+  // packets of a separate network: it sends them to the bridge of the default network instead of their own.
   const isWrongBridge = device !== undefined && device !== overlayBridge && route?.device === overlayBridge;
   if (route?.table === mainTable && !(isWrongBridge && from !== undefined)) return undefined;
   if (route !== undefined) return [...matching, ...foreign].find(({ table }) => table === route.table);

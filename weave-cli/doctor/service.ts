@@ -1,15 +1,15 @@
-/** Whether a member's router runs, and returns after a reboot. */
+/** Checks that a member's router runs, and that it starts again after a failure or a reboot. */
 import { existsSync } from "node:fs";
 import { runPaths } from "../../api/paths.ts";
-import { hasLostSupervisor } from "../processes.ts";
-import { isRouterUnit } from "../systemd.ts";
+import { hasLostSupervisor } from "../service/processes.ts";
+import { isRouterUnit } from "../service/systemd.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 const notChecked = "so the mesh, the routing rules and the paths of containers were not checked";
 
-/** For a host on which no router answers. */
+/** Returns the finding for a host on which no router answers. That is a failure only if the host belongs to a mesh. */
 export function missingRouterFinding(stateDirectory: string): Finding {
-  // Only root can look into the directory. The finding `root` reports that.
+  // Only root can read the state directory. The finding with the code `root` tells the user so.
   if (process.geteuid?.() !== 0) return unchecked("router", `no router answers, ${notChecked}`, "sudo weave doctor");
   if (!existsSync(`${stateDirectory}/identity.json`))
     return unchecked(
@@ -25,7 +25,10 @@ export function missingRouterFinding(stateDirectory: string): Finding {
   );
 }
 
-/** Empty for a router in the foreground: a pod or another service manager starts it in its own way. */
+/**
+ * Checks that the running router would be restarted. Returns no findings for a router in the foreground, because a pod
+ * or another service manager starts such a router in its own way.
+ */
 export async function serviceFindings(): Promise<readonly Finding[]> {
   if (hasLostSupervisor(runPaths(process.env))) {
     const why = "nothing starts the router again if it fails";

@@ -1,21 +1,21 @@
-/** The state directory: whether it can be written, has room, is intact, and belongs to this host alone. Pure. */
+/** Checks that the state directory is writable, has room, is intact, and belongs to this host alone. Pure. */
 import { newIdentityRemedy } from "../../base/remedies.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface StateFacts {
   readonly path: string;
-  /** Only root can look into the directory. */
+  /** Whether the command runs as root. Other users cannot read the state directory. */
   readonly isRoot: boolean;
   readonly exists: boolean;
   /** Whether the directory, or its nearest existing parent, is writable. */
   readonly writable: boolean;
-  /** Undefined: the file system does not tell. */
+  /** Undefined if the file system does not report its free space. */
   readonly freeBytes: number | undefined;
   /** How many more files fit on the disk. */
   readonly freeFiles: number;
   /** Permission bits of the host's secret key; undefined when there is none. */
   readonly identityMode: number | undefined;
-  /** Why a launch would refuse it, with the router's codes. `UNCHECKED`: the check itself failed. */
+  /** Why a launch would refuse the directory, as the router's error codes. `UNCHECKED` means that the check failed. */
   readonly refusals: readonly StateRefusal[];
 }
 
@@ -30,7 +30,8 @@ const bytesLow = 256 * mebibyte;
 const bytesLeast = 16 * mebibyte;
 const filesLeast = 16;
 const whenFull = "on a full disk logs are lost, and the router refuses new containers when its reserve is used up";
-const matters = "identity and addresses are kept there, and written before any answer";
+const matters =
+  "the router stores this host's identity and addresses there, and must write each change before it answers a request";
 
 export function stateFindings(facts: StateFacts): readonly Finding[] {
   const { path, exists, writable } = facts;
@@ -71,11 +72,12 @@ function disk({ path, freeBytes, freeFiles }: StateFacts): Finding {
 
 function files({ path, exists, refusals }: StateFacts): readonly Finding[] {
   if (refusals.length > 0) return refusals.map((refusal) => refused(path, refusal));
-  return exists ? [ok("state-files", `a launch takes what is in ${path}`)] : [];
+  return exists ? [ok("state-files", `the router can start with the files in ${path}`)] : [];
 }
 
 function refused(path: string, { code, message, file }: StateRefusal): Finding {
-  const noLaunch = "no router can be launched with it; one that runs goes on until it ends";
+  const noLaunch =
+    "the router cannot start with this state directory; a router that already runs is not affected until it stops";
   if (code === "IDENTITY_MACHINE_CHANGED")
     return fail(
       "identity",
@@ -85,7 +87,8 @@ function refused(path: string, { code, message, file }: StateRefusal): Finding {
     );
   if (code === "UNCHECKED")
     return warn("state-files", `${path} was not checked: ${message}`, "it may be damaged", "run weave doctor again");
-  if (!code.endsWith("_CORRUPT")) return fail("state-files", message, noLaunch, "weave launch says more");
+  if (!code.endsWith("_CORRUPT"))
+    return fail("state-files", message, noLaunch, "run weave launch, which prints the details");
   return fail(
     "state-files",
     `${file ?? path} is damaged or missing`,
@@ -102,7 +105,7 @@ function identityFile({ path, identityMode: mode }: StateFacts): readonly Findin
     fail(
       "identity-file",
       `${file} is open to other users (mode ${(mode & 0o777).toString(8)})`,
-      "who reads the identity there is this host",
+      "anyone who reads the secret key in that file can impersonate this host",
       `chmod 600 ${file}, and if other users may have read it: eject this host, weave reset, and join again`,
     ),
   ];

@@ -3,24 +3,24 @@ import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface UnderlayFacts {
   readonly port: number;
-  /** Undefined: `ss` has failed. */
+  /** The host's listening sockets. Undefined if `ss` has failed. */
   readonly listeners: readonly Listener[] | undefined;
-  /** Process ids of this host's router and datapath process; none: neither runs. */
+  /** Process ids of this host's router and datapath process. Empty if neither runs. */
   readonly ours: readonly number[];
-  /** A datapath process whose router ended. */
+  /** The process id of a datapath process that still runs although its router has ended. */
   readonly bereft: number | undefined;
   /** Interfaces over which other hosts are reached. */
   readonly devices: readonly { readonly name: string; readonly mtu: number }[];
   /** MTU of containers' interfaces. */
   readonly overlayMtu: number;
-  /** Headers and seals around a frame. */
+  /** The bytes that encapsulation and encryption add to a container's packet. */
   readonly tunnelBytes: number;
   readonly range: string;
-  /** Undefined: the kernel did not list its routes. */
+  /** The host's routes and addresses that overlap the range. Undefined if the kernel did not list its routes. */
   readonly overlapping: readonly { readonly destination: string; readonly device: string }[] | undefined;
 }
 
-/** A socket that takes packets, as `ss -ltunp` shows it. */
+/** A listening TCP or UDP socket, as `ss -ltunp` shows it. */
 export interface Listener {
   readonly protocol: string;
   readonly address: string;
@@ -29,7 +29,7 @@ export interface Listener {
   readonly pid: number | undefined;
 }
 
-/** The smallest MTU for which the datapath fragments frames. */
+/** The smallest underlay MTU that the datapath supports. Down to this MTU, it fragments the frames that do not fit. */
 const underlayMtuMin = 576;
 
 export function underlayFindings(facts: UnderlayFacts): readonly Finding[] {
@@ -41,8 +41,8 @@ function routerFinding({ bereft }: UnderlayFacts): readonly Finding[] {
   return [
     fail(
       "router",
-      `the router ended, and its datapath process (${bereft}) goes on`,
-      "no container can be attached, and new hosts are not met. Nothing repairs that process if it hangs or ends",
+      `the router ended, and its datapath process (${bereft}) still runs`,
+      "no container can be attached, and this host does not connect to new hosts. Nothing restarts the datapath process if it hangs or ends",
       "weave launch, or systemctl start weave; weave logs says why it ended. Do not end the datapath process",
     ),
   ];
@@ -58,23 +58,23 @@ function portFindings(facts: UnderlayFacts): readonly Finding[] {
         "install iproute2, and try ss -ltunp",
       ),
     ];
-  const taken = facts.listeners.filter((one) => one.port === port && !isOurs(one, facts));
+  const taken = facts.listeners.filter((listener) => listener.port === port && !isOurs(listener, facts));
   if (taken.length === 0)
     return [ok("control-port", `TCP and UDP ${port} are ${facts.ours.length > 0 ? "weave's" : "free"}`)];
-  return taken.map((one) => {
-    const who = `${one.program ?? "a process of another namespace"}${one.pid === undefined ? "" : ` (process ${one.pid})`}`;
-    const what = `${one.protocol.toUpperCase()} ${one.address}:${one.port} is in use by ${who}`;
+  return taken.map((listener) => {
+    const who = `${listener.program ?? "a process of another namespace"}${listener.pid === undefined ? "" : ` (process ${listener.pid})`}`;
+    const what = `${listener.protocol.toUpperCase()} ${listener.address}:${listener.port} is in use by ${who}`;
     return fail(
       "control-port",
       what,
       "the router cannot listen there",
-      "end that program, or weave launch --port with another one, the same on all hosts",
+      "stop that program, or choose another port with weave launch --port PORT, and use it on all hosts",
     );
   });
 }
 
 function isOurs({ pid }: Listener, { ours }: UnderlayFacts): boolean {
-  // Another user's process has no id here; with a router running it is taken for the router's.
+  // `ss` shows no process id for another user's socket. If a router runs, assume that such a socket is the router's.
   return pid === undefined ? ours.length > 0 : ours.includes(pid);
 }
 
@@ -96,7 +96,7 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
     return warn(
       code,
       `containers' MTU ${overlayMtu} needs ${needed} bytes on the underlay, which has ${shown(small)}`,
-      "frames are cut to fit and joined again, so nothing is lost; each large one takes two datagrams, and the fast path may be unusable",
+      "weave fragments and reassembles large frames, so nothing is lost; but each of them takes two datagrams, and the fast path may be unusable",
       `weave set mtu=${fitting} on all hosts, then restart all containers; or raise the underlay's MTU${loss}`,
     );
   }
@@ -107,7 +107,8 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
       "run weave doctor again when a host is connected",
     );
   const spare = Math.min(...devices.map(({ mtu }) => mtu)) - tunnelBytes;
-  const more = spare >= overlayMtu + 500 ? `; --mtu ${spare} would carry more in a packet, if all hosts have it` : "";
+  const more =
+    spare >= overlayMtu + 500 ? `; --mtu ${spare} would allow larger packets, if you set it on all hosts` : "";
   return ok(code, `containers' MTU ${overlayMtu} fits the underlay (${shown(devices)})${more}`);
 }
 
@@ -122,8 +123,8 @@ function rangeFinding({ range, overlapping }: UnderlayFacts): Finding {
   const shown = overlapping.map(({ destination, device }) => `${destination} on ${device}`).join(", ");
   return fail(
     "range",
-    `the containers' range ${range} overlaps what this host has elsewhere: ${shown}`,
-    "containers with these addresses and what lies there do not see each other, or answers go astray",
+    `the containers' range ${range} overlaps other routes or addresses of this host: ${shown}`,
+    "containers with these addresses cannot reach the machines in that network, or replies take the wrong route",
     "move that network or address away; or create the mesh again with a free range, weave launch --ipalloc-range on all hosts",
   );
 }

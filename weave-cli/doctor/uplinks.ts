@@ -1,19 +1,22 @@
-/** Names a dead uplink, and a reverse-path filter that would keep a backup from taking over. No test packet leaves the host. */
+/**
+ * Finds dead uplinks, and reverse-path filters that would keep a backup uplink from taking over.
+ * No test packet leaves the host.
+ */
 import type { UplinkView } from "../../api/status.ts";
 import { deadUplinkTexts } from "../../api/uplink-texts.ts";
 import { type IpFamily, ipFamilies, isIp } from "../../base/ip.ts";
 import { routeOf, routeTo } from "../../host/netlink/route.ts";
 import { sendProbes } from "../../host/probe/probe.ts";
-import { readUplinks, type Uplink } from "../../host/uplinks.ts";
+import { readUplinks, type Uplink } from "../../host/underlay/uplinks.ts";
 import { type Finding, ok, warn } from "./finding.ts";
 import { isObstacle, obstacleText, remedyFor } from "./firewall.ts";
 import { outsideAddress } from "./host-probes.ts";
 import { isStrict, type Way } from "./probe-ways.ts";
 
-/** An address outside every site (RFC 3849). */
+/** An IPv6 address that stands for the internet. It is reserved for documentation (RFC 3849), so no site uses it. */
 const outsideIpv6 = "2001:db8:6783::67";
 
-/** From the router's status. */
+/** Turns the state of the uplinks, as the router reports it, into findings. */
 export function uplinkFindings(uplinks: readonly UplinkView[]): readonly Finding[] {
   const dead = deadUplinkTexts(uplinks).map((text) =>
     warn(
@@ -37,7 +40,10 @@ export function uplinkFindings(uplinks: readonly UplinkView[]): readonly Finding
   ];
 }
 
-/** Doctor's pings and dials follow the kernel's routes. Through a dead uplink they would blame the other hosts. */
+/**
+ * Leaves out the paths that the kernel routes through a dead uplink. Doctor's pings and dials follow the kernel's
+ * routes, so they would fail there, and doctor would wrongly blame the other hosts.
+ */
 export async function waysBesideDeadUplinks(
   ways: readonly Way[],
   uplinks: readonly UplinkView[],
@@ -48,7 +54,10 @@ export async function waysBesideDeadUplinks(
   return ways.filter((_, at) => routes[at]?.gateway === undefined || !dead.includes(routes[at].device ?? ""));
 }
 
-/** Needs root, but no router. @throws as `sendProbes` */
+/**
+ * Checks that replies which arrive on each backup uplink pass the reverse-path filters. Needs root, but no router.
+ * @throws the errors of `sendProbes`
+ */
 export async function backupFilterFindings(port: number): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   for (const family of ipFamilies)
@@ -66,7 +75,7 @@ async function filterFindings(
   const what = `the backup uplink ${device} cannot take over`;
   const why = "when the first uplink loses the internet but keeps its link, this host is cut off from the mesh";
   const from = family === "IPv4" ? outsideAddress : outsideIpv6;
-  // A routing rule for the backup's address satisfies a strict filter, so the kernel is asked.
+  // Look up the route too, because a routing rule for the backup's address can satisfy even a strict filter.
   if (
     family === "IPv4" &&
     (await isStrict(device)) &&
@@ -78,7 +87,7 @@ async function filterFindings(
     ];
   }
   const [{ fate } = {}] = await sendProbes([{ protocol: "udp", origin: { device }, from, to, port }]);
-  // Later chains drop the probe as a new connection, and would pass an answer.
+  // Only a drop in prerouting counts. Later chains drop the probe as a new connection, but would let a reply pass.
   if (!isObstacle(fate) || fate.kind !== "dropped" || !/prerouting/i.test(fate.by.chain)) return [];
   const opening = {
     nft: `iifname ${device}`,

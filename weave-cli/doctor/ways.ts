@@ -1,34 +1,38 @@
-/** Checks the paths to other hosts: their MTU, whether TCP passes, and whether this host's kernel drops packets. Pure. */
+/**
+ * Checks the paths to other hosts: their MTU, whether TCP passes, and whether this host's kernel drops packets. Pure.
+ */
 import { abridged } from "../../base/lists.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface WayFacts {
   /** The other host, for display: `h2 (10.99.0.2)`. */
   readonly name: string;
-  /** The largest IP packet that gets there and back, at most `WaysFacts.packetBytes`; undefined: unknown. */
+  /**
+   * The largest IP packet that gets there and back, in bytes, at most `WaysFacts.packetBytes`. Undefined if unknown.
+   */
   readonly mtu: number | undefined;
-  /** It has a control connection with this host, so that its port must be open. */
+  /** Whether the other host has a control connection with this host. If so, its port should be open. */
   readonly isConnected: boolean;
-  /** The result of a connection to its port. `silent`: no answer at all; undefined: not tried. */
+  /** The result of a TCP connection to the other host's port: `silent` if nothing answered, undefined if not tried. */
   readonly dialled: "open" | "refused" | "silent" | undefined;
   /** The other host failed to dial this one. */
   readonly cannotDialUs: boolean;
-  /** The interface on which the reverse path filter drops its packets. */
+  /** The interface of this host whose reverse-path filter drops the other host's packets, if any does. */
   readonly droppedOn: string | undefined;
-  /** The share of packets that is lost, 0 to 1. Undefined: the datapath suspects a loss, and pings cannot measure it. */
+  /** The share of lost packets, 0 to 1. Undefined if the datapath suspects loss, but pings cannot measure it. */
   readonly lost: number | undefined;
 }
 
 export interface WaysFacts {
   readonly ways: readonly WayFacts[];
-  /** A containers' packet of full size with everything around it, or less where an interface is narrower. */
+  /** The size of a container's largest packet after encapsulation, or the MTU of an underlay interface if smaller. */
   readonly packetBytes: number;
-  /** Headers and seals of it. */
+  /** The bytes that encapsulation and encryption add to a container's packet. */
   readonly tunnelBytes: number;
   readonly port: number;
 }
 
-/** A share of lost packets that is more than chance. */
+/** The highest share of lost packets that doctor still puts down to chance. */
 export const lossMax = 0.02;
 
 export function waysFindings(facts: WaysFacts): readonly Finding[] {
@@ -37,7 +41,7 @@ export function waysFindings(facts: WaysFacts): readonly Finding[] {
   const found = [...sizes(facts), ...connections(facts), ...reversePaths(ways), ...losses(ways)];
   const known = ways.filter(({ mtu }) => mtu !== undefined).length;
   const open = ways.filter(({ dialled }) => dialled === "open").length;
-  // The peer's report may be minutes old, and the problem may be fixed, so this is not a warning.
+  // That another host cannot dial this one is only a hint: its report may be minutes old, and the problem may be fixed.
   const deaf = ways.filter(({ cannotDialUs }) => cannotDialUs);
   const well = [
     ...(known > 0 ? [ok("path-mtu", `packets of ${facts.packetBytes} bytes get to ${hosts(known)} and back`)] : []),
@@ -45,12 +49,15 @@ export function waysFindings(facts: WaysFacts): readonly Finding[] {
     ...ofThose(deaf, (names) =>
       ok("tcp", `${names} could not dial this host when it last tried; weave doctor there shows the current state`),
     ),
-    ok("rp-filter", "the kernel's reverse path filter drops nothing of other hosts'"),
+    ok("rp-filter", "the kernel's reverse path filter drops no packets from other hosts"),
   ];
   return [...well.filter(({ code }) => found.every((finding) => finding.code !== code)), ...found, ...unmeasured(ways)];
 }
 
-/** A host without a control connection may be off, or behind a NAT at an address that leads nowhere, so only connected hosts count. */
+/**
+ * Reports the connected hosts to which the MTU or the loss could not be measured. Other hosts are left out, because
+ * they may be off, or behind a NAT at an address that leads nowhere.
+ */
 function unmeasured(ways: readonly WayFacts[]): readonly Finding[] {
   const about = (code: "path-mtu" | "loss", subject: string, isUnknown: (way: WayFacts) => boolean) =>
     ofThose(
@@ -77,7 +84,7 @@ function sizes({ ways, packetBytes, tunnelBytes }: WaysFacts): readonly Finding[
       warn(
         "path-mtu",
         `packets of more than ${least} bytes are lost between this host and ${names}, though the interface sends ${packetBytes}`,
-        "weave cuts containers' packets to fit, which costs speed; other programs' connections between the hosts may hang",
+        "weave must fragment containers' packets, which costs speed; other programs' connections between the hosts may hang",
         `find the tunnel or switch on the way with the smaller MTU; or weave set mtu=${least - tunnelBytes} on all hosts, then restart all containers`,
       ),
   );
@@ -87,20 +94,20 @@ function connections({ ways, port }: WaysFacts): readonly Finding[] {
   const missing = ways.filter(({ isConnected, dialled }) => !isConnected && dialled === "silent");
   const shut = ways.filter(({ isConnected, dialled }) => isConnected && dialled !== undefined && dialled !== "open");
   return [
-    // A host that refuses is reachable, and has no router yet.
+    // A refused connection is not reported: that host is reachable, and only has no router yet.
     ...ofThose(missing, (names) =>
       warn(
         "tcp",
         `nothing answers at TCP port ${port} of ${names}`,
-        "a router that is launched here looks for the mesh there",
+        "this host's router dials that address to connect to the mesh",
         `see that the host is up and its address right, and open TCP ${port} on the way there`,
       ),
     ),
     ...ofThose(shut, (names) =>
       warn(
         "tcp",
-        `${names} cannot be dialled from here any more (TCP port ${port}), though a control connection stands`,
-        "when the control connection between the two ends, only one of them can make another",
+        `${names} cannot be dialled from here any more (TCP port ${port}), although a control connection is established`,
+        "if that control connection breaks, this host cannot reconnect; only the other host can",
         `open TCP ${port} there: that host's firewall (weave doctor there names the rule), or one on the way`,
       ),
     ),
@@ -110,14 +117,15 @@ function connections({ ways, port }: WaysFacts): readonly Finding[] {
 function reversePaths(ways: readonly WayFacts[]): readonly Finding[] {
   const dropped = ways.filter(({ droppedOn }) => droppedOn !== undefined);
   const devices = [...new Set(dropped.map(({ droppedOn }) => droppedOn))];
-  // Not `all`: containers' side stays strict (host/bridge.ts).
+  // Suggest settings for single interfaces and not for `all`, so that the bridge's filter stays strict
+  // (host/devices/bridge.ts).
   const settings = devices.map((device) => `net/ipv4/conf/${device}/rp_filter=2`).join(" ");
   return ofThose(dropped, (names) =>
     fail(
       "rp-filter",
       `the kernel drops what comes from ${names} on ${devices.join(", ")}, since answers would leave by another interface (rp_filter is 1, strict)`,
-      "nothing of that host arrives here, and no firewall shows it",
-      `sysctl -w ${settings}, and the same in /etc/sysctl.d to keep it; or a route back by the same interface`,
+      "no packet from that host arrives here, and no firewall rule shows the drop",
+      `sysctl -w ${settings}, and the same in /etc/sysctl.d to keep it; or add a route to that host through the same interface`,
     ),
   );
 }
@@ -129,7 +137,7 @@ function losses(ways: readonly WayFacts[]): readonly Finding[] {
     warn(
       "loss",
       `up to ${most} % of the round trips between this host and ${names} lose a packet`,
-      "TCP slows down far more than that",
+      "even a small packet loss slows TCP connections down severely",
       "look at the underlay between them: cables, Wi-Fi, an interface at its limit (ip -s link)",
     ),
   );

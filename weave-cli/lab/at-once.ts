@@ -1,6 +1,6 @@
 /**
- * Doing the same to all hosts at once. When one fails the others are waited for before the failure is passed on, so that
- * nothing is still being made while a failed lab is taken down.
+ * Runs `act` on all items concurrently. If a call fails, waits for the other calls before it throws, so that nothing
+ * is still being created while a failed lab is removed.
  */
 export async function atOnce<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
   const outcomes = await Promise.allSettled(items.map(act));

@@ -1,6 +1,6 @@
 /**
- * Building a lab up to the point where routers can start: its files, the switch, and hosts that are powered on. The
- * request is stored first, so that `down` finds the lab after any later failure.
+ * Builds a lab up to the point where routers can start: its files, the switch, and hosts that are powered on. The
+ * request is stored first, so that `weave lab down` finds the lab after any later failure.
  */
 import { randomBytes } from "node:crypto";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
@@ -29,7 +29,10 @@ import { makeMountPoints, powerOn } from "./virtual-host.ts";
 /** The fields of a lab that its user chooses. */
 export type LabRequest = Omit<Lab, "places" | "createdAt">;
 
-/** A lab that fails to build is removed. @throws LAB_INVALID_ARGUMENT, LAB_NOT_ROOT, LAB_EXISTS, HOST_COMMAND_FAILED */
+/**
+ * Builds the lab, and removes it again if that fails.
+ * @throws LAB_INVALID_ARGUMENT, LAB_NOT_ROOT, LAB_EXISTS, HOST_COMMAND_FAILED
+ */
 export async function buildLab(request: LabRequest): Promise<Lab> {
   const lab: Lab = { ...request, createdAt: Date.now() };
   check(lab);
@@ -54,7 +57,7 @@ async function register(lab: Lab): Promise<void> {
       lab: lab.name,
     });
   }
-  // Namespaces of a lab whose files are gone.
+  // Remove the namespaces of an earlier lab with this name, which may remain although its files are gone.
   await clearLab(lab.name);
   await writeLab(lab);
   await makeMountPoints();
@@ -77,9 +80,9 @@ async function writeFiles(lab: Lab): Promise<void> {
   }
 }
 
-/** Writes the lab's /etc/hosts. The file is mounted inside hosts, so it is written in place. */
+/** Writes the lab's /etc/hosts in place. Hosts have it bind-mounted, so they would not see a file that replaced it. */
 export async function writeHostNames(lab: Lab): Promise<void> {
-  // One address per name: with two, IPv6 would be tried first, and labs do not test cuts of a single family.
+  // Each name gets one address. With two, IPv6 would be tried first, and labs do not test cuts of a single IP version.
   const lines = hostsOf(lab).map((host) => `${host.address} ${host.name}\n`);
   const local = "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n";
   await writeFile(join(labFolder(lab.name), "hosts"), local + lines.join(""));
@@ -91,7 +94,7 @@ function check(lab: Lab): void {
   bounded(lab.containers, 0, containersMax, "containers");
   for (const name of Object.keys(lab.nats ?? {})) {
     if (hostNamed(lab, name).nat !== "none" && lab.underlay === "ipv6") {
-      throw invalidArgument(name, `${name} cannot be behind a NAT: those are for IPv4, which this lab lacks`);
+      throw invalidArgument(name, `${name} cannot be behind a NAT: NATs need IPv4, which this lab lacks`);
     }
   }
   for (const name of Object.keys(lab.layouts ?? {})) {
@@ -105,14 +108,17 @@ function check(lab: Lab): void {
   }
   const apart = hostsNotJoined(lab).map((host) => host.name);
   if (apart.length > 0) {
-    const why = "of two hosts behind NATs neither can dial the other";
-    throw invalidArgument(apart.join(" "), `h1 and ${apart.join(", ")} would never connect: ${why}; leave one without`);
+    const why = "two hosts behind NATs cannot dial each other";
+    throw invalidArgument(
+      apart.join(" "),
+      `h1 and ${apart.join(", ")} would never connect: ${why}. Leave one host without a NAT`,
+    );
   }
   if (lab.natTimeoutSeconds !== undefined) bounded(lab.natTimeoutSeconds, 1, 86_400, "seconds of NAT timeout");
   if (process.geteuid?.() !== 0) throw labError("LAB_NOT_ROOT", "a lab makes network namespaces: run it as root");
 }
 
-/** The hosts that no chain of connections can join with the first. */
+/** Returns the hosts that no chain of control connections can link to the first host. */
 function hostsNotJoined(lab: Lab): readonly LabHost[] {
   const hosts = hostsOf(lab);
   const joined = new Set(hosts.slice(0, 1));

@@ -1,17 +1,18 @@
 /**
- * Removing a lab, whatever state it is in: everything that runs in its namespaces is killed by id, then namespaces (and
- * with them interfaces, rules and mounts) and files go. Needs no file but the lab's name, so it also cleans up after a
- * crash of the lab itself, and may be repeated.
+ * Removes a lab, whatever state it is in. Kills every process in its namespaces by process id, and then deletes the
+ * namespaces (with their interfaces, rules and mounts) and the files. This needs only the lab's name and none of its
+ * files, so it also cleans up after a crash of the lab command, and may be repeated.
  */
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { namedNamespaces } from "../../host/netns.ts";
 import { takeLock } from "./lock.ts";
 import type { ProcessRecord } from "./process.ts";
 import { checkLabName, isNetnsOf, labFolder, labNames, labsFolder, readJson } from "./state.ts";
 import { clearNamespaces, removeMountPoints } from "./virtual-host.ts";
 
-/** False when there was nothing to remove. @throws LAB_INVALID_ARGUMENT, HOST_COMMAND_FAILED */
+/** Removes a lab. Returns false if there was nothing to remove. @throws LAB_INVALID_ARGUMENT, HOST_COMMAND_FAILED */
 export async function labDown(name: string): Promise<boolean> {
   if (!(await clearLab(name))) return false;
   await using _lock = await takeLock();
@@ -33,7 +34,7 @@ export async function clearLab(name: string): Promise<boolean> {
   return true;
 }
 
-/** Reads every `holder.json`, because the lab's own description may be gone. */
+/** Returns the processes that hold the hosts' namespaces. Reads every `holder.json`, because `lab.json` may be gone. */
 async function holdersOf(name: string): Promise<readonly ProcessRecord[]> {
   const holders = await Promise.all(
     (await filesIn(labFolder(name))).map((entry) =>
@@ -43,4 +44,4 @@ async function holdersOf(name: string): Promise<readonly ProcessRecord[]> {
   return holders.filter((holder) => holder !== undefined);
 }
 
-const filesIn = (folder: string) => readdir(folder).catch(() => []);
+const filesIn = (folder: string) => readdir(folder).catch(fallBackTo([], "lab-folder-is-unreadable"));

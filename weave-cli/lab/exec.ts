@@ -1,12 +1,12 @@
 /**
- * Running a program inside a host or a container of a lab: standard input, output and error, signals and exit status
- * pass through. In a host `weave` is on the path and uses that host's router. A container has its own network and the
- * files of its host.
+ * Runs a program inside a host or a container of a lab. Standard input, output and error, signals and the exit status
+ * pass through. In a host, `weave` is on the PATH and uses that host's router. A container has its own network
+ * namespace, but shares the files of its host.
  */
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { anyStatus, type RunResult, run, runInForeground } from "../../host/run.ts";
 import { hostEnvironment } from "./host-process.ts";
 import { containerNamed, hostNamed, labFolder, readLab } from "./state.ts";
@@ -14,14 +14,15 @@ import { entryTo } from "./virtual-host.ts";
 
 export interface LabExecRequest {
   readonly lab: string;
-  /** `h1` or `h1c1`. */
+  /** The host or container in which the program runs, such as `h1` or `h1c1`. */
   readonly member: string;
   readonly command: string;
   readonly args: readonly string[];
 }
 
 /**
- * On our terminal. Returns the exit status; 128 + N when signal N ended it, 127 when there is no such program.
+ * Runs the program on this process's terminal, and returns its exit status. That is 128 + N if signal N ended the
+ * program, and 127 if the program does not exist.
  * @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_HOST_DOWN
  */
 export async function labExec(request: LabExecRequest): Promise<number> {
@@ -29,7 +30,10 @@ export async function labExec(request: LabExecRequest): Promise<number> {
   return runInForeground("nsenter", args, environment);
 }
 
-/** In a container, gives the program a resolv.conf with its host's DNS server, as a runtime would. @throws LAB_UNKNOWN */
+/**
+ * In a container, gives the program a resolv.conf with its host's DNS server, as a runtime would.
+ * @throws LAB_UNKNOWN
+ */
 export async function withMeshDns(request: LabExecRequest): Promise<LabExecRequest> {
   if (!request.member.includes("c") || !existsSync("/etc/resolv.conf")) return request;
   const file = join(labFolder((await readLab(request.lab)).name), "resolv.conf");
@@ -48,7 +52,10 @@ export async function labRun(
   return run("nsenter", args, { ...options, environment, acceptStatus: anyStatus });
 }
 
-/** The arguments of `nsenter`, which becomes the program, and its environment. Throws as `labExec`. */
+/**
+ * Returns the arguments and the environment with which `nsenter` runs the requested program.
+ * @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_HOST_DOWN
+ */
 export async function entryInto(
   request: LabExecRequest,
 ): Promise<{ readonly args: readonly string[]; readonly environment: Readonly<Record<string, string>> }> {
@@ -57,8 +64,8 @@ export async function entryInto(
   const found = isContainer ? containerNamed(lab, request.member) : undefined;
   const host = found?.host ?? hostNamed(lab, request.member);
   const entry = await entryTo(lab, host, found?.container.netns ?? host.netns);
-  // The working directory is looked up again inside, or it would lie outside of the host's mounts. nsenter can do that only
-  // since util-linux 2.38.
+  // `env --chdir` resolves the working directory again in the host's mount namespace. Otherwise the directory would lie
+  // outside the host's mounts. nsenter can do this itself only since util-linux 2.38.
   const args = [...entry, "--", "env", `--chdir=${process.cwd()}`, "--", request.command, ...request.args];
   return { args, environment: hostEnvironment(lab, host) };
 }

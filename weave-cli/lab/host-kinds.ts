@@ -1,4 +1,4 @@
-/** The value of `--nat` and `--layout`: a kind for each of some hosts. Pure. */
+/** Parses the value of `--nat` and `--layout`, which assigns a kind of NAT or a layout to some hosts. Pure. */
 import { invalidArgument } from "./error.ts";
 
 /**

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { usesMax } from "../../api/defaults.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { installation, isProgram } from "../../host/program.ts";
 import { runInBackground } from "../../host/run.ts";
 import { labError } from "./error.ts";
@@ -18,17 +19,19 @@ import { hostsOf, type Lab, type LabHost, labFolder, readHolder } from "./state.
 import { addressToDial, isLinked } from "./underlay.ts";
 import { entryTo } from "./virtual-host.ts";
 
-/** The `weave` that a host runs: this one, unless the lab names another. */
+/**
+ * Returns the path of the `weave` command that a host runs: that of this installation, unless the lab names another.
+ */
 export function launcherOf(lab: Lab, host: LabHost): string {
   return lab.launchers?.[host.name] ?? join(installation, "weave");
 }
 
-/** First on the path inside the host; the product's folder itself holds other things too. */
+/** The folder that comes first on the host's PATH. It holds only `weave`, unlike the installation's own folder. */
 export function programsFolder(host: LabHost): string {
   return join(host.folder, "bin");
 }
 
-/** Each host has its own copy. */
+/** Returns the path of a host's copy of the mesh's password. */
 export function passwordFile(lab: string, host = "h1"): string {
   return join(labFolder(lab), host, "etc/password");
 }
@@ -37,15 +40,21 @@ export function tokenFile(lab: string): string {
   return join(labFolder(lab), "token");
 }
 
-/** A client of a host's router, from outside the host. The routers of a whole lab may share one processor. */
+/**
+ * Returns a client with which code outside the host calls the host's router. The default timeout is long, because all
+ * routers of a lab may share one processor.
+ */
 export function clientOf(host: Pick<LabHost, "folder">, timeoutMs = 20_000): WeaveClient {
   return new WeaveClient({ socket: join(host.folder, "run/weave.sock"), timeoutMs });
 }
 
-/** The lab's own flags come last, and so win. The targets are the neighbours that can be dialled: those behind NATs dial. */
+/**
+ * Returns the arguments that launch a host's router. The lab's own flags come last, and so override the others.
+ * The targets are the linked hosts that can be dialled; a host behind a NAT must dial this host instead.
+ */
 export function launchArguments(lab: Lab, host: LabHost): readonly string[] {
   const targets = hostsOf(lab)
-    .filter((other) => other.number !== host.number && isLinked(lab, host.number, other.number))
+    .filter((peer) => peer.number !== host.number && isLinked(lab, host.number, peer.number))
     .flatMap((neighbour) => addressToDial(host, neighbour) ?? []);
   const isFounder = host.number === founderOf(lab)?.number;
   return [
@@ -59,7 +68,7 @@ export function launchArguments(lab: Lab, host: LabHost): readonly string[] {
   ];
 }
 
-/** The first host that others can dial founds a mesh with invitations. */
+/** Returns the host that founds the mesh: the first that others can dial. Undefined in a mesh without invitations. */
 export function founderOf(lab: Lab): LabHost | undefined {
   if (!lab.encrypt || lab.password === true) return undefined;
   const hosts = hostsOf(lab);
@@ -72,7 +81,7 @@ function membershipFlags(lab: Lab, host: LabHost, isFounder: boolean): readonly 
   return isFounder ? [] : [`--join=${readFileSync(tokenFile(lab.name), "utf8")}`];
 }
 
-/** Invites all other hosts of a lab with invitations. */
+/** Has the founder create a token for all other hosts, and stores it in the lab's token file. */
 export async function inviteHosts(lab: Lab, founder: LabHost): Promise<void> {
   const request = {
     uses: usesMax,
@@ -83,7 +92,7 @@ export async function inviteHosts(lab: Lab, founder: LabHost): Promise<void> {
   await writeFile(tokenFile(lab.name), token, { mode: 0o600 });
 }
 
-/** Starts the host's router, unless it runs; ready only after `awaitRouter`. @throws LAB_HOST_DOWN */
+/** Starts the host's router, unless it runs already. `awaitRouter` waits until it is ready. @throws LAB_HOST_DOWN */
 export async function startRouter(lab: Lab, host: LabHost): Promise<void> {
   if ((await processesOf(host, "router")).length > 0) return;
   await mkdir(join(host.folder, "run"), { recursive: true, mode: 0o755 });
@@ -97,7 +106,10 @@ export async function startRouter(lab: Lab, host: LabHost): Promise<void> {
   if (launched !== undefined) launchedOf.set(host.netns, launched);
 }
 
-/** Waits until the router answers, until `deadline` on the monotonic clock. @throws LAB_NOT_READY with the end of its log, at once when its process ended */
+/**
+ * Waits until the host's router answers. `deadline` is a value of `performance.now()`.
+ * @throws LAB_NOT_READY with the last line of the router's log, at the deadline or as soon as its process has ended
+ */
 export async function awaitRouter(lab: Lab, host: LabHost, deadline: number, signal?: AbortSignal): Promise<void> {
   const client = clientOf(host);
   let ended = false;
@@ -108,7 +120,8 @@ export async function awaitRouter(lab: Lab, host: LabHost, deadline: number, sig
     );
     if (answer === "ready") return;
     const launched = launchedOf.get(host.netns);
-    // One more question after its end: it may have handed over to another process.
+    // `ended` was set in the previous round, so the API is tried once more after the launched process has ended. That
+    // process may have left another one running as the router.
     if (ended || performance.now() > deadline) {
       const said = await lastLineOf(consoleLog(host));
       const how = ended ? "its process ended" : answer;
@@ -127,7 +140,7 @@ export async function awaitRouter(lab: Lab, host: LabHost, deadline: number, sig
 export function hostEnvironment(lab: Lab, host: LabHost): Readonly<Record<string, string>> {
   return {
     PATH: `${programsFolder(host)}:${process.env["PATH"] ?? "/usr/sbin:/usr/bin:/sbin:/bin"}`,
-    // Hosts of a lab share the machine's firmware and disk, which must not make them look like one.
+    // Lab hosts share the ids of firmware and disk. Override these ids, so that they look like separate machines.
     WEAVE_MACHINE_FACTS: `${lab.name}/${host.name}/${lab.createdAt}`,
     WEAVE_LAB: lab.name,
     WEAVE_LAB_HOST: host.name,
@@ -139,9 +152,9 @@ export function consoleLog(host: LabHost): string {
   return join(host.folder, "log/console.log");
 }
 
-/** Empty when there is none. */
+/** Returns the end of the file's last line, or an empty string if the file is missing or empty. */
 async function lastLineOf(file: string): Promise<string> {
-  const text = await readFile(file, "utf8").catch(() => "");
+  const text = await readFile(file, "utf8").catch(fallBackTo("", "lab-log-is-unreadable"));
   return text.trimEnd().split("\n").at(-1)?.slice(-500) ?? "";
 }
 
@@ -163,7 +176,8 @@ function isKind(words: readonly string[], kind: "router" | "datapath"): boolean 
   const first = words.slice(0, 8);
   const runs = (program: string) => first.some((word) => isProgram(word, program));
   if (kind === "datapath") return runs("build/weave-datapath");
-  // A router that a user launched inside without --foreground has a supervisor, which would start it again.
+  // Count the supervisor as part of the router. A router that a user launched in the host without --foreground has one,
+  // which would restart a killed router.
   if (runs("router/main") || runs("router/supervisor")) return true;
   return (runs("weave-cli/main") || first.some((word) => word.endsWith("/weave"))) && words.includes("launch");
 }

@@ -11,7 +11,7 @@ export async function ipBatch(lines: readonly string[], netns?: string): Promise
     acceptStatus: [0, 1, 2],
   });
   if (status === 0) return;
-  // `Command failed -:3` names the line.
+  // `ip` reports the number of the failed line in a message such as `Command failed -:3`.
   const line = lines[Number(/Command failed -:(\d+)/.exec(stderr)?.[1] ?? 1) - 1];
   const reason = stderr.replace(/\s*Command failed -:\d+\s*/, "").trim();
   throw hostError("HOST_COMMAND_FAILED", `ip ${line}: ${reason}`, { command: `ip ${line}`, status, stderr });

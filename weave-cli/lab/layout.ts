@@ -1,13 +1,13 @@
 /**
- * Layouts: how a host of a lab is connected when one cable to the switch is not enough. Hosts with the same layout share
- * its private network. `underlay.ts` and `nat-router.ts` build them, and docs/guides/lab.md describes them. Pure.
+ * Layouts: how a host of a lab is connected when one cable to the switch is not enough. Hosts with the same layout
+ * share its private network. `underlay.ts` and `nat-router.ts` build them, and docs/guides/lab.md describes them. Pure.
  */
 import type { NatKind } from "./nat.ts";
 
 export const layouts = ["cloud", "two-cards", "vagrant", "two-uplinks"] as const;
 export type Layout = (typeof layouts)[number];
 
-/** `one-to-one` gives the host a public address of its own, and admits all packets to that address. */
+/** The NAT in front of a host. `one-to-one` gives the host its own public address, and admits all packets to it. */
 export type HostNat = NatKind | "one-to-one";
 
 interface Wiring {

@@ -1,12 +1,13 @@
 /**
- * The line between one host and the switch: a process of our own (`native/line.cc`) that carries every frame and adds
- * delay, loss, reordering, duplication, a rate or a smaller MTU, by direction and by the host at the other end. It is
- * added at the first such setting, and ends with its cables. Its settings are in a file, and survive the host's power cut.
+ * A line is a link emulator between one host and the switch. It is a process (`native/line.cc`) that carries every
+ * frame and adds delay, loss, reordering, duplication, a rate limit or a smaller MTU, separately for each direction and
+ * each remote host. A line is inserted when the first impairment is set, and ends when its interfaces are deleted.
+ * Its settings are in a file, so they survive a power cut of the host.
  *
  *     host (or its outermost NAT router) eth0 === h1 (line) h1-in === h1-sw (bridge)
  *
- * A sender's segmentation would hide what a small MTU or a loss does to single packets, so the cables at a line take no
- * segments: `gso_max_segs 1` makes the kernel cut them before.
+ * Segmentation offload (GSO) would hide what a small MTU or a loss does to single packets. So the interfaces at a line
+ * have `gso_max_segs 1`, which makes the kernel segment packets before they enter the line.
  */
 
 import { constants, existsSync } from "node:fs";
@@ -23,13 +24,19 @@ import { farPort, switchBridge, underlayInterface, underlayMtu } from "./underla
 /** The fields of `Rule` in `native/line.cc`, in its order. */
 const effects = ["delayUs", "lossPpm", "reorderPpm", "duplicatePpm", "rateBps", "queueUs", "mtu"] as const;
 
-/** The impairments of one direction of one pair. Zero: none. */
+/** The impairments of one direction between two hosts. A value of zero turns an impairment off. */
 export type LineRule = Readonly<Record<(typeof effects)[number], number>>;
 
-/** Changes the rule for frames from one host to another. It holds from the next frame on. @throws HOST_COMMAND_FAILED */
+/**
+ * Changes the impairments of frames from one host to another, starting with the next frame.
+ * @throws HOST_COMMAND_FAILED
+ */
 export async function changeRule(lab: Lab, from: LabHost, to: LabHost, change: Partial<LineRule>): Promise<void> {
-  // The first of the two hosts has the pair's line.
-  const [near, index] = from.number < to.number ? [from, 2 * to.number] : [to, 2 * from.number + 1];
+  // Both directions between two hosts are impaired by the line (link emulator) of the host with the lower number.
+  // `native/line.cc` defines the rule's index.
+  const isOutgoing = from.number < to.number;
+  const near = isOutgoing ? from : to;
+  const index = isOutgoing ? 2 * to.number : 2 * from.number + 1;
   await using file = await open(rulesFile(near), constants.O_WRONLY | constants.O_CREAT);
   for (const [at, effect] of effects.entries()) {
     if (change[effect] === undefined) continue;
@@ -39,10 +46,14 @@ export async function changeRule(lab: Lab, from: LabHost, to: LabHost, change: P
   await ensureLine(lab, near);
 }
 
-/** Puts the line in, if the host has settings and no line. @throws HOST_COMMAND_FAILED */
+/**
+ * Inserts a line (link emulator) into the host's cable, if the host has impairments but no line yet.
+ * @throws HOST_COMMAND_FAILED
+ */
 export async function ensureLine(lab: Lab, host: LabHost): Promise<void> {
   const netns = netnsOfName(switchNetns(lab));
-  const [inner, far] = [`${host.name}-in`, farPort(host.name)];
+  const inner = `${host.name}-in`;
+  const far = farPort(host.name);
   if (!existsSync(rulesFile(host)) || (await getLink(far, netns)) !== undefined) return;
   await ipBatch([`link set dev ${underlayInterface} gso_max_segs 1`], netnsOfName(host.edgeNetns));
   await ipBatch(

@@ -1,6 +1,7 @@
 /**
- * Faults on the underlay between two hosts: cutting and healing it, and impairments by a line. Both directions unless
- * `oneWay`, which means from the first to the second only. A cut can also be of one cable of a host, such as its first uplink.
+ * Injects faults into the underlay between two hosts: cuts and heals their link, and sets impairments such as loss
+ * (`line.ts`). A fault affects both directions or, with `oneWay`, only that from the first host to the second.
+ * A cut can also affect a single cable of a host, such as its first uplink.
  */
 import { invalidArgument, labError } from "./error.ts";
 import { cables } from "./layout.ts";
@@ -11,22 +12,27 @@ import { changeDeadPorts, changePairs, type HostPair, isLinked, portsOfCable } f
 export interface LinkChoice {
   readonly lab: string;
   readonly from: string;
-  /** A host. For a cut it can also be a cable of `from`: `uplink1`, `uplink2` or `private`. */
+  /** The second host. For a cut, this can also be a cable of `from`: `uplink1`, `uplink2` or `private`. */
   readonly to: string;
   readonly oneWay: boolean;
 }
 
-/** Drops everything between two hosts, or on a cable. @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_LINK_ABSENT, LAB_INVALID_ARGUMENT */
+/**
+ * Drops everything between two hosts, or on a cable.
+ * @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_LINK_ABSENT, LAB_INVALID_ARGUMENT
+ */
 export async function labCut(choice: LinkChoice): Promise<void> {
   await changeCut(choice, "add");
 }
 
-/** Undoes cuts; lines keep their settings. Throws as `labCut`. */
+/** Undoes a cut. Impairments such as loss and delay stay. Throws the same errors as `labCut`. */
 export async function labHeal(choice: LinkChoice): Promise<void> {
   await changeCut(choice, "delete");
 }
 
-/** Changes only the given settings; zero removes an effect. Throws as `labCut`, and HOST_COMMAND_FAILED. */
+/**
+ * Changes the given impairments of a link; zero removes one. Throws the errors of `labCut`, and HOST_COMMAND_FAILED.
+ */
 export async function labSetLine(choice: LinkChoice, change: Partial<LineRule>): Promise<void> {
   const { lab, pairs } = await chosen(choice);
   for (const [from, to] of pairs) await changeRule(lab, from, to, change);
@@ -34,9 +40,10 @@ export async function labSetLine(choice: LinkChoice, change: Partial<LineRule>):
 
 async function chosen(choice: LinkChoice): Promise<{ lab: Lab; pairs: readonly HostPair[] }> {
   const lab = await readLab(choice.lab);
-  const [from, to] = [hostNamed(lab, choice.from), hostNamed(lab, choice.to)];
+  const from = hostNamed(lab, choice.from);
+  const to = hostNamed(lab, choice.to);
   if (from.number === to.number) {
-    throw invalidArgument(to.name, `a link has two ends, and ${from.name} is one`);
+    throw invalidArgument(to.name, `both ends of the link are ${from.name}. Name two different hosts`);
   }
   if (!isLinked(lab, from.number, to.number)) {
     throw labError("LAB_LINK_ABSENT", `the ${lab.topology} of lab ${lab.name} has no link ${from.name} - ${to.name}`, {

@@ -1,6 +1,7 @@
 /** Lists the labs and their contents, from their files and from the routers that answer. */
 
 import { existsSync } from "node:fs";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { clientOf } from "./host-process.ts";
@@ -20,14 +21,14 @@ export interface LabHostView {
   readonly name: string;
   /** `up`: its router answers; `router down`: the host is up, its router does not answer; `down`: powered off. */
   readonly state: "up" | "router down" | "down";
-  /** On the underlay: where others see it. */
+  /** The underlay address at which other hosts see this host. */
   readonly address: string;
   readonly nat: HostNat;
   /** Absent for a host with one cable to the switch. */
   readonly layout?: Layout | undefined;
-  /** In the private network of its layout. */
+  /** The host's address in the private network of its layout. */
   readonly privateAddress?: string | undefined;
-  /** Where others see its second uplink. */
+  /** The underlay address at which other hosts see this host's second uplink. */
   readonly uplink2Address?: string | undefined;
   readonly netns: string;
   readonly containers: readonly LabContainerView[];
@@ -36,7 +37,7 @@ export interface LabHostView {
 export interface LabContainerView {
   readonly name: string;
   readonly netns: string;
-  /** On the overlay, without prefix length; empty when it is not attached. */
+  /** The container's IPv4 addresses on the mesh, without prefix length. Empty if the container is not attached. */
   readonly addresses: readonly string[];
   readonly ipv6: readonly string[];
 }
@@ -45,7 +46,7 @@ export async function labShow(name: string): Promise<LabView> {
   return describeLab(await readLab(name));
 }
 
-/** All labs of this machine, also those that a crash left behind (without hosts, when nothing more is known). */
+/** Lists all labs of this machine, also those that a crash left behind. A lab that cannot be read has no hosts. */
 export async function labList(): Promise<readonly LabView[]> {
   const names = await labNames();
   return Promise.all(names.map(async (name) => labShow(name).catch(() => unreadable(name))));
@@ -64,9 +65,7 @@ export async function describeLab(lab: Lab): Promise<LabView> {
 async function describeHost(host: LabHost): Promise<LabHostView> {
   const up = await isUp(host);
   const attached = up
-    ? await clientOf(host)
-        .call("GET /v1/containers")
-        .catch(() => undefined)
+    ? await clientOf(host).call("GET /v1/containers").catch(fallBackTo(undefined, "lab-router-does-not-answer"))
     : undefined;
   const containers = await Promise.all(
     host.containers.map(async (container): Promise<LabContainerView> => {
@@ -81,7 +80,8 @@ async function describeHost(host: LabHost): Promise<LabHostView> {
       };
     }),
   );
-  const state = !up ? "down" : attached === undefined ? "router down" : "up";
+  let state: LabHostView["state"] = "down";
+  if (up) state = attached === undefined ? "router down" : "up";
   const { name, address, nat, layout, privateAddress, netns } = host;
   return {
     name,

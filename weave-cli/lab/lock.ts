@@ -1,9 +1,10 @@
 /**
- * One lab at a time registers itself, or removes what labs share on a machine (the mount points, the folder of labs).
- * Without this lock a lab that goes down could remove `/run/weave` under one that comes up: Linux allows removing a folder
- * that is a mount point in another namespace, and unmounts it there, so that a router's socket is suddenly elsewhere.
+ * A lock that lets only one lab at a time register itself, or remove what all labs of a machine share: the mount points
+ * and the folder of labs. Without it, a lab that goes down could remove `/run/weave` while another lab comes up. Linux
+ * allows removing a folder that is a mount point in another namespace, and unmounts it there, so a router's socket
+ * would suddenly be in the wrong place.
  *
- * The lock is an abstract unix socket: nothing on disk, and the kernel ends it with its process, however that ends.
+ * The lock is an abstract unix socket. It leaves nothing on disk, and the kernel releases it however its process ends.
  */
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
@@ -20,9 +21,13 @@ export async function takeLock(): Promise<AsyncDisposable> {
     const server = await listenIfFree();
     if (server !== undefined) return server;
   }
-  throw labError("LAB_NOT_READY", `another weave lab command has been at work for ${patienceMs / 1_000} s`, {
-    what: "lock",
-  });
+  throw labError(
+    "LAB_NOT_READY",
+    `another weave lab command has held the lock for ${patienceMs / 1_000} s. Try again when it has ended`,
+    {
+      what: "lock",
+    },
+  );
 }
 
 async function listenIfFree(): Promise<Server | undefined> {

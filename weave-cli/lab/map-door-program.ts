@@ -1,4 +1,7 @@
-/** `node map-door-program.ts PORT`: forwards connections of the server that it inherits to PORT on its own loopback. */
+/**
+ * A TCP proxy, started as `node map-door-program.ts PORT`. It receives a listening socket from its parent, and forwards
+ * that socket's connections to PORT on the loopback interface of its own network namespace.
+ */
 import { connect, type Server } from "node:net";
 import { pipeline } from "node:stream/promises";
 
@@ -7,7 +10,7 @@ const port = Number(process.argv[2]);
 process.once("message", (_: unknown, server: Server) => {
   server.on("connection", (browser) => {
     const router = connect(port, "127.0.0.1");
-    // Either end may hang up, and a router may be away.
+    // Copy both directions. Either end may close the connection, and the router may not be running.
     for (const [from, to] of [
       [browser, router],
       [router, browser],

@@ -1,7 +1,7 @@
 /**
- * The map of a host in a lab is served on the host's own loopback, which no browser of the machine reaches. So a
- * process in the host's network listens on the machine's (a socket stays where it was made) and forwards connections.
- * It ends with the host.
+ * Makes the map of a lab host available to the machine's browsers. The router serves the map on the host's own loopback
+ * interface, which they cannot reach. So a proxy (the "door") runs in the host's network namespace, with a listening
+ * socket that was created in the machine's namespace and stays there. The proxy ends with the host.
  */
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
@@ -16,13 +16,13 @@ import { isAlive, type ProcessRecord, recordOf } from "./process.ts";
 import { hostNamed, type LabHost, readJson, readLab, writeJson } from "./state.ts";
 
 interface Door {
-  /** On the machine's loopback. */
+  /** The port on the machine's loopback interface at which the proxy listens. */
   readonly port: number;
   readonly process: ProcessRecord;
 }
 
 /**
- * A link to a host's map for the machine's browsers, good for one use.
+ * Returns a single-use link with which the machine's browsers open a host's map.
  * @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, API_UNREACHABLE, MAP_NOT_SERVED
  */
 export async function labMapLink(lab: string, member: string): Promise<MapLinkView> {
@@ -48,7 +48,7 @@ async function openDoor(host: LabHost, mapPort: string): Promise<Door> {
       server,
     },
   );
-  // Closes only our descriptor: the child has its own.
+  // This closes only the parent's descriptor. The child process keeps listening on its own copy.
   server.close();
   const door = { port, process: (await recordOf(pid)) as ProcessRecord };
   await writeJson(doorFile(host), door);

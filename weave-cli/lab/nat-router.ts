@@ -4,17 +4,21 @@
  * a provider (RFC 6598).
  *
  *     switch === eth0 [router] lan === eth0 [host]          192.168.1.1 - 192.168.1.2
- *     switch === eth0 [outer] lan === eth0 [inner] lan === eth0 [host]    100.64.0.1 - 100.64.0.2, 192.168.1.1 - 192.168.1.2
+ *     switch === eth0 [outer] lan === eth0 [inner] lan === eth0 [host]
+ *         100.64.0.1 - 100.64.0.2, 192.168.1.1 - 192.168.1.2
  *
- * Layouts change the addresses: a host of Vagrant is 10.0.2.15, and a second uplink is 192.168.8.2 on `eth1`. A cloud's router also
- * routes between the host and the private network on its `eth1`. As in real clouds, broadcasts and multicasts do not pass.
+ * Layouts change the addresses: a host of Vagrant is 10.0.2.15, and a second uplink is 192.168.8.2 on `eth1`. A cloud's
+ * router also routes between the host and the private network on its `eth1`. As in real clouds, broadcasts and
+ * multicasts do not pass.
  *
  * Linux's masquerading keeps ports and admits only endpoints that the host sent to: that is `port-restricted`. The more
  * open kinds record outgoing packets in a set, and forward matching inbound packets to the host. Other packets are
  * dropped silently, before they create a conntrack entry: an entry for a peer's early packet would take the port from
- * the host's own packet to that peer, and hole punching would fail. Only `no-firewall` accepts them, as some home routers do.
+ * the host's own packet to that peer, and hole punching would fail. Only `no-firewall` accepts them, as some home
+ * routers do.
  */
 import { randomInt } from "node:crypto";
+import { writeSysctls } from "../../host/devices/sysctl.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import {
@@ -30,13 +34,12 @@ import {
   update,
 } from "../../host/nftables/rules.ts";
 import { type Hook, Transaction } from "../../host/nftables/transaction.ts";
-import { writeSysctls } from "../../host/sysctl.ts";
 import { ipBatch } from "./ip-batch.ts";
 import type { HostNat } from "./layout.ts";
 import type { Lab, LabHost } from "./state.ts";
 import { secondInterface, underlayInterface, underlayMtu } from "./underlay.ts";
 
-/** RFC 4787 asks for two minutes at least. */
+/** How long a NAT keeps an unused UDP mapping by default. RFC 4787 requires at least two minutes. */
 export const natTimeoutSecondsDefault = 120;
 
 /** The network between a NAT router and the host or router behind it. */
@@ -46,7 +49,7 @@ interface Lan {
   /** The address of the host, or of the inner router. */
   readonly address: string;
   readonly prefixLength: number;
-  /** The interface that has `address`; default: eth0. */
+  /** The name of the interface that has `address`. The default is eth0. */
   readonly link?: string;
   /** The metric of the default route; default: 0. */
   readonly metric?: number;
@@ -54,7 +57,10 @@ interface Lan {
 
 const homeLan: Lan = { gateway: "192.168.1.1", address: "192.168.1.2", prefixLength: 24 };
 const providerLan: Lan = { gateway: "100.64.0.1", address: "100.64.0.2", prefixLength: 24 };
-/** The metrics of both uplinks are NetworkManager's for Ethernet and for a modem. */
+/**
+ * The LAN of a second uplink. Its default route has the metric 700, and that of the first uplink 100. These are
+ * NetworkManager's defaults for a modem and for Ethernet.
+ */
 const modemLan: Lan = {
   gateway: "192.168.8.1",
   address: "192.168.8.2",
@@ -88,7 +94,8 @@ export async function connectNat(lab: Lab, host: LabHost): Promise<void> {
   if (host.uplink2 !== undefined) {
     await connectRouter(lab, host.uplink2.router, host.netns, modemLan);
     await commit(rulesOf("port-restricted", modemLan, timeoutOf(lab), 1), netnsOfName(host.uplink2.router));
-    // Loose, as systemd sets it. A strict filter drops the replies that arrive on the second uplink.
+    // Use loose reverse-path filtering, as systemd does. A strict filter drops replies that arrive on the second
+    // uplink.
     const filters = ["all", underlayInterface, secondInterface].map((link) => [`net/ipv4/conf/${link}/rp_filter`, "2"]);
     await writeSysctls(Object.fromEntries(filters), netnsOfName(host.netns));
   }
@@ -137,7 +144,7 @@ async function routePrivateNetwork(host: LabHost): Promise<void> {
   await writeSysctls(Object.fromEntries(settings), netns);
 }
 
-/** Forgets every mapping at once, as a router does that gets another address. */
+/** Makes the host's NAT routers forget all their mappings, as a real router does when it gets a new address. */
 export async function renewMappings(lab: Lab, host: LabHost): Promise<void> {
   const kind = host.nat === "double" ? "port-restricted" : host.nat;
   for (const router of host.routers) {
@@ -149,7 +156,10 @@ function timeoutOf(lab: Lab): number {
   return lab.natTimeoutSeconds ?? natTimeoutSecondsDefault;
 }
 
-/** Conntrack entries of another zone do not match, so a new zone forgets all mappings in one transaction. */
+/**
+ * Returns the nftables rules of a NAT router. Conntrack entries of another zone do not match, so rules with a new
+ * `zone` discard all mappings in one transaction.
+ */
 function rulesOf(kind: HostNat, lan: Lan, timeoutSeconds: number, zone: number): Transaction {
   const { passing = [], inbound = [], source = [], own = [] } = peculiarities(translateTo(lan.address))[kind] ?? {};
   const to = new Transaction({ family: "ip", name: "nat" });
@@ -180,14 +190,15 @@ function rulesOf(kind: HostNat, lan: Lan, timeoutSeconds: number, zone: number):
   return to;
 }
 
+/** The rules by which a kind of NAT differs from Linux's plain masquerading. */
 interface Peculiarity {
-  /** On each packet that is forwarded, before anything else. */
+  /** Rules that see each forwarded packet, before the common rules do. */
   readonly passing?: readonly Rule[];
-  /** On the first packet of a flow from either side. */
+  /** DNAT rules, which see the first packet of each flow, from whichever side it comes. */
   readonly inbound?: readonly Rule[];
-  /** How the host's flows get their external port, when they do not keep their own. */
+  /** SNAT rules that choose the external port of the host's flows. Without them, a flow keeps its source port. */
   readonly source?: readonly Rule[];
-  /** On packets from outside that are for the router itself. */
+  /** Rules for packets from outside that are addressed to the NAT router itself. */
   readonly own?: readonly Rule[];
 }
 
@@ -195,8 +206,10 @@ const isOutbound = [match("oifname", "==", underlayInterface), match("meta l4pro
 const isInbound = match("iifname", "==", underlayInterface);
 
 /**
- * Uses a map, because the counter itself would be taken as a port with swapped bytes. The sequence wraps around. It begins at a random
- * port, or else the ports that peers remember would often be right again after a power cut.
+ * Returns a rule that gives each new UDP flow the next external port, and wraps around after 1024 flows. It looks the
+ * port up in a map, because nftables would use the counter itself as a port in the wrong byte order. The first port is
+ * random. Otherwise the NAT would repeat its ports after a power cut, and the ports that peers remember would often
+ * work by accident.
  */
 function nextPort(): Rule {
   const first = randomInt(20_000, 60_000);

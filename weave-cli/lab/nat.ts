@@ -1,4 +1,7 @@
-/** The kinds of NAT that a host of a lab can be behind. `nat-router.ts` builds them, and docs/guides/lab.md describes them. Pure. */
+/**
+ * The kinds of NAT that a host of a lab can be behind. `nat-router.ts` builds them, and docs/guides/lab.md describes
+ * them. Pure.
+ */
 
 export const natKinds = [
   "none",

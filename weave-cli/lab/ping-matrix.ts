@@ -11,19 +11,19 @@ import type { LabView } from "./list.ts";
 export interface PingResult {
   readonly from: string;
   readonly to: string;
-  /** Round trip of the answer; undefined when none came. */
+  /** The round-trip time. Undefined if the ping was not answered. */
   readonly rttMs: number | undefined;
 }
 
 export interface PingOptions {
   /** How long an answer may take; 2 s when absent. */
   readonly waitMs?: number;
-  /** IPv6 addresses instead of IPv4. */
+  /** Whether to ping the containers' IPv6 addresses instead of their IPv4 addresses. */
   readonly ipv6?: boolean;
 }
 
 const pingsAtOnce = 4;
-/** A broadcast may be lost while hosts connect, and the kernel repeats an ARP request after one second. */
+/** Allows for a second ARP request: the first may be lost while hosts connect, and the kernel repeats it after 1 s. */
 const defaultWaitMs = 2_000;
 
 /** A result for each ordered pair of containers that have an address, ordered by from, then to. */
@@ -44,7 +44,9 @@ export async function pingMatrix(lab: LabView, options: PingOptions = {}): Promi
   );
 }
 
-/** One ping; the round trip in milliseconds, undefined when no answer came. */
+/**
+ * Sends one ping from a network namespace. Returns the round-trip time in milliseconds, or undefined without answer.
+ */
 export async function ping(netns: string, address: string, waitMs: number): Promise<number | undefined> {
   const args = ["-n", "-c", "1", "-W", String(waitMs / 1000), address];
   const { status, stdout } = await run("ping", args, { netns, acceptStatus: [0, 1, 2], timeoutMs: waitMs + 5_000 });

@@ -10,7 +10,9 @@ import { hostNamed, readLab } from "./state.ts";
 import { attachContainers, awaitConnections, startHosts } from "./up.ts";
 import { isUp, powerOff, powerOn } from "./virtual-host.ts";
 
-/** `router`: its process alone; `datapath`: the process that moves packets; `host`: everything, as a power cut does. */
+/**
+ * What `labKill` kills: only the router's process, only the datapath process, or the whole host, as a power cut does.
+ */
 export type Victim = "router" | "datapath" | "host";
 
 /** Returns how many processes were killed. @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN */
@@ -19,26 +21,26 @@ export async function labKill(name: string, hostName: string, victim: Victim): P
   const host = hostNamed(lab, hostName);
   if (victim === "host") return powerOff(lab, host);
   let killed = 0;
-  // A child that the router had just forked still carries its command line: look again until there is none.
+  // Repeat until no process is found, because the router may just have forked a child that still has its command line.
   for (;;) {
     const found = await processesOf(host, victim);
     if (found.length === 0) return killed;
     await killAndWait(found);
     killed += found.length;
-    // The datapath process cannot fork. A second look would find the one that the router starts in its place.
+    // Search only once for the datapath process: it cannot fork, and a second search would kill the router's new one.
     if (victim === "datapath") return killed;
   }
 }
 
 export interface LabStartOptions {
-  /** Waits for the connections of the whole lab too. */
+  /** Whether to wait, too, until all hosts of the lab are connected. */
   readonly connected?: boolean;
   readonly timeoutMs?: number;
 }
 
 /**
- * Brings a host back to where `up` left it: powered on, its line in, its router running, its containers attached. Running parts are
- * not touched.
+ * Restores a host to its state after `labUp`: powered on, with its impairments in effect, its router running and its
+ * containers attached. Parts that still run are not touched.
  * @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_NOT_READY
  */
 export async function labStart(name: string, hostName: string, options: LabStartOptions = {}): Promise<void> {
@@ -46,12 +48,12 @@ export async function labStart(name: string, hostName: string, options: LabStart
   const host = hostNamed(lab, hostName);
   const deadline = performance.now() + (options.timeoutMs ?? 60_000);
   if (!(await isUp(host))) {
-    // If the holder process was killed, the namespaces still exist: remove them.
+    // If the holder (the idle process that keeps the host's namespaces) was killed, remove the remaining namespaces.
     await powerOff(lab, host);
     await powerOn(lab, host);
   }
   await startHosts(lab, [host], deadline);
-  // An ejected or fenced host starts too, but attaches no containers.
+  // A host that is ejected, or fenced because another host has its identity, starts too, but attaches no containers.
   await attachContainers(host).catch(ignoring("NOT_A_MEMBER")).catch(ignoring("ROUTER_FENCED"));
   if (options.connected === true) await awaitConnections(lab, deadline);
 }

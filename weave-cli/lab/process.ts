@@ -1,10 +1,11 @@
 /**
- * Processes of a lab, identified by id and start time, because ids are reused. Nothing is ever found or ended by its
- * name. Everything that runs in a host's namespaces is found through these.
+ * Finds and kills the processes of a lab. A process is identified by its id and start time, because ids are reused.
+ * Processes are never found or killed by name, but by the namespaces in which they run.
  */
 
 import { readdir, readFile, readlink } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { signalProcess } from "../../host/run.ts";
 
 export interface ProcessRecord {
@@ -13,11 +14,11 @@ export interface ProcessRecord {
   readonly startTime: number;
 }
 
-/** Undefined: there is no such process, or it has ended and its parent has not read its status yet. */
+/** Identifies a running process. Returns undefined if the process does not exist or is a zombie. */
 export async function recordOf(pid: number): Promise<ProcessRecord | undefined> {
   try {
     const stat = await readFile(`/proc/${pid}/stat`, "utf8");
-    // The program's name, in parentheses, may hold anything.
+    // Skip the program's name, which stands in parentheses and may itself contain spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     return fields[0] === "Z" || fields[0] === "X" ? undefined : { pid, startTime: Number(fields[19]) };
   } catch {
@@ -29,7 +30,7 @@ export async function isAlive(process: ProcessRecord): Promise<boolean> {
   return (await recordOf(process.pid))?.startTime === process.startTime;
 }
 
-/** Kills without any chance to clean up, and waits until it is gone. Does nothing when it is gone already. */
+/** Sends SIGKILL to those of the processes that still run, and waits up to five seconds until they are gone. */
 export async function killAndWait(victims: readonly ProcessRecord[]): Promise<void> {
   for (const victim of victims) if (await isAlive(victim)) signalProcess(victim.pid, "SIGKILL");
   const deadline = performance.now() + 5_000;
@@ -38,7 +39,10 @@ export async function killAndWait(victims: readonly ProcessRecord[]): Promise<vo
   }
 }
 
-/** The processes in any of these network namespaces, or in the mount namespace of any of these; never ourselves. */
+/**
+ * Lists the processes that run in one of the network namespaces `netnsInodes`, or in the mount namespace of one of the
+ * processes `mountsOf`. The calling process is never included.
+ */
 export async function processesIn(
   netnsInodes: ReadonlySet<number>,
   mountsOf: readonly ProcessRecord[],
@@ -60,13 +64,13 @@ export async function processesIn(
   return found;
 }
 
-/** The words of its command line; empty when it is gone. */
+/** Returns the arguments of a process, starting with the program. The list is empty if the process is gone. */
 export async function commandLineOf(pid: number): Promise<readonly string[]> {
-  const line = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "");
+  const line = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(fallBackTo("", "process-is-unreadable"));
   return line.split("\0").filter((word) => word !== "");
 }
 
-/** `net:[4026531840]`. */
+/** Returns the id of a process's namespace, such as `net:[4026531840]`, or undefined if it cannot be read. */
 async function namespaceOf(pid: number, kind: "net" | "mnt"): Promise<string | undefined> {
-  return readlink(`/proc/${pid}/ns/${kind}`).catch(() => undefined);
+  return readlink(`/proc/${pid}/ns/${kind}`).catch(fallBackTo(undefined, "process-is-unreadable"));
 }

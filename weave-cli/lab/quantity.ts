@@ -1,21 +1,29 @@
 /** Parses percentages, durations and rates as users type them. Errors show the accepted form. */
 import { invalidArgument } from "./error.ts";
 
-/** `5%`, `0.1%` or `5` (percent), in parts per million. @throws LAB_INVALID_ARGUMENT */
+/** Parses a percentage such as `5%`, `0.1%` or `5`, and returns parts per million. @throws LAB_INVALID_ARGUMENT */
 export function parsePercentPpm(text: string): number {
   const percent = number(text, /^(\d+(?:\.\d+)?)%?$/);
   if (percent === undefined || percent > 100) throw invalid(text, "a percentage from 0% to 100%");
   return Math.round(percent * 10_000);
 }
 
-/** `20ms`, `1.5s`, `500us`, or milliseconds without a unit; in microseconds, a minute at most. @throws LAB_INVALID_ARGUMENT */
+/**
+ * Parses a duration of at most a minute, such as `20ms`, `1.5s` or `500us`, and returns microseconds.
+ * A number without a unit means milliseconds.
+ * @throws LAB_INVALID_ARGUMENT
+ */
 export function parseDurationUs(text: string): number {
   const micros = scaled(text, { us: 1, ms: 1_000, s: 1_000_000 }, "ms");
   if (micros === undefined || micros > 60_000_000) throw invalid(text, "a duration such as 20ms, 1.5s or 500us");
   return Math.round(micros);
 }
 
-/** `10mbit`, `500kbit`, `1gbit`, or bits a second without a unit; 0 or `none`: no limit. @throws LAB_INVALID_ARGUMENT */
+/**
+ * Parses a rate such as `10mbit`, `500kbit` or `1gbit`, and returns bits per second, which is also the default unit.
+ * `0` and `none` mean no limit, and return 0.
+ * @throws LAB_INVALID_ARGUMENT
+ */
 export function parseRateBps(text: string): number {
   if (text === "none") return 0;
   const rate = scaled(text, { bit: 1, kbit: 1e3, mbit: 1e6, gbit: 1e9 }, "bit");
@@ -23,7 +31,10 @@ export function parseRateBps(text: string): number {
   return Math.round(rate);
 }
 
-/** IP packet size in bytes; 0 or `none`: no limit. @throws LAB_INVALID_ARGUMENT */
+/**
+ * Parses the size of an IP packet in bytes. `0` and `none` mean no limit, and return 0.
+ * @throws LAB_INVALID_ARGUMENT
+ */
 export function parseMtu(text: string): number {
   const mtu = text === "none" ? 0 : number(text, /^(\d+)$/);
   if (mtu === undefined || mtu > 65_535) throw invalid(text, "a size in bytes, such as 1400");

@@ -1,7 +1,7 @@
 /**
- * A host that moves to another address of the underlay while it runs, as a laptop does between networks, or a home
- * whose provider gives it another address at night. The host's sockets stay open, but connections from the old address
- * stop working. Behind a NAT it is the outermost router's address that changes, and the host does not notice.
+ * Moves a running host to another underlay address, like a laptop that changes networks, or a home to which the
+ * provider gives a new address at night. The host's sockets stay open, but connections from the old address stop
+ * working. If the host is behind a NAT, the outermost NAT router's address changes, and the host does not notice.
  */
 import { netnsOfName } from "../../host/netns.ts";
 import { writeHostNames } from "./build.ts";
@@ -15,13 +15,14 @@ import { isUp } from "./virtual-host.ts";
 
 export interface Move {
   readonly host: string;
-  /** Addresses on the underlay. */
+  /** The host's underlay address before the move; `to` is the address after it. */
   readonly from: string;
   readonly to: string;
 }
 
 /**
- * `family`: the host's address families afterwards; default: unchanged. A host that is down comes up at its new address.
+ * Moves a host to its next underlay address. A host that is down comes up at the new address.
+ * @param family the host's IP versions after the move; by default they stay the same
  * @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_INVALID_ARGUMENT
  */
 export async function labRoam(name: string, hostName: string, family?: Family): Promise<Move> {
@@ -44,7 +45,7 @@ export async function labRoam(name: string, hostName: string, family?: Family): 
   return { host: hostName, from: from.address, to: to.address };
 }
 
-/** The lab with the host at its next place. @throws LAB_INVALID_ARGUMENT */
+/** Returns the lab's description as it is after the host's next move. @throws LAB_INVALID_ARGUMENT */
 function moved(lab: Lab, host: LabHost, wanted: Family | undefined): Lab {
   const family = wanted ?? lab.places?.[host.name]?.family ?? lab.underlay ?? "both";
   const refuse = (why: string) => invalidArgument(host.name, why);

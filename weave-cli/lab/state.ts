@@ -1,6 +1,6 @@
 /**
- * A lab's state on disk: a folder of files below /run/weave-lab/NAME, each written whole to a temporary name and then
- * renamed, so that every later command finds it as it is, also after a crash of the command that made it.
+ * A lab's state on disk, in the folder /run/weave-lab/NAME. Each file is written under a temporary name and then
+ * renamed, so that later commands always find it complete, even after a crash of the command that wrote it.
  *
  *   lab.json            the request, and where hosts have moved since; written first, so that `down` finds even a
  *                       lab that never came up
@@ -10,7 +10,7 @@
  *   HOST/{run,log,state,etc}  bound over /run/weave, /var/log/weave, /var/lib/weave and /etc/weave inside the host
  *   HOST/bin/weave      first on the path inside the host
  *   HOST/machine-id     bound over /etc/machine-id
- *   HOST/map.json       the process by which the machine's browsers reach the host's map, and its port (absent: the map was not opened)
+ *   HOST/map.json       the process and the port of the proxy to the host's map (absent: the map was not opened)
  *   HOST/line.rules     the settings of the line between the host and the switch (absent: no line)
  *
  * Cuts are stored only in the switch's rules (`link.ts`).
@@ -18,7 +18,8 @@
 
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { parseJson } from "../../base/fields.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
+import { parseJson } from "../../base/json/values.ts";
 import { invalidArgument, labError } from "./error.ts";
 import { type HostNat, type Layout, wiringOf } from "./layout.ts";
 import type { NatKind } from "./nat.ts";
@@ -35,67 +36,70 @@ export type Underlay = (typeof underlays)[number];
 export const families = ["both", "ipv4", "ipv6"] as const;
 export type Family = (typeof families)[number];
 
-/** A host's place after its last move. */
+/** Determines a host's underlay addresses after its last move (`weave lab roam`). */
 export interface Place {
-  /** How often it moved. */
+  /** How many times the host has moved. */
   readonly moves: number;
   readonly family: Family;
 }
 
 export interface Lab {
   readonly name: string;
-  /** How many; they are called h1, h2, … */
+  /** The number of hosts. They are called h1, h2, … */
   readonly hosts: number;
-  /** How many a host; h1's are called h1c1, h1c2, … */
+  /** The number of containers on each host. Those of h1 are called h1c1, h1c2, … */
   readonly containers: number;
   readonly topology: Topology;
-  /** Absent: both. */
+  /** The IP versions of the underlay. The default is both. */
   readonly underlay?: Underlay;
-  /** By host; absent: none. */
+  /** The kind of NAT in front of each host, by host name. A host without an entry has no NAT. */
   readonly nats?: Readonly<Record<string, NatKind>>;
-  /** By host; absent: one cable to the switch. If the field is present, the switch has public addresses. */
+  /**
+   * The layout of each host, by host name. A host without an entry has a single cable to the switch.
+   * If this field is present, the underlay uses public addresses.
+   */
   readonly layouts?: Readonly<Record<string, Layout>>;
   /** How long the NATs keep a mapping that is not used; 120 when absent. */
   readonly natTimeoutSeconds?: number;
-  /** By host; absent for a host that never moved. */
+  /** Where each host has moved to, by host name. A host that has never moved has no entry. */
   readonly places?: Readonly<Record<string, Place>>;
-  /** An encrypted mesh, founded by h1; the other hosts join with an invitation. */
+  /** Whether the mesh is encrypted. Unless `password` is set, one host founds it and invites the others. */
   readonly encrypt: boolean;
   /** Hosts join with a password, not with an invitation. */
   readonly password?: boolean;
   /** Further flags of `weave launch`, the same on every host. */
   readonly launchFlags?: readonly string[];
-  /** By host: the `weave` that it runs, when it is not this one. */
+  /** The path of the `weave` command that a host runs, by host name. The default is that of this installation. */
   readonly launchers?: Readonly<Record<string, string>>;
-  /** Milliseconds since 1970, for listings. */
+  /** When the lab was created, in milliseconds since 1970. */
   readonly createdAt: number;
 }
 
 export interface LabHost {
-  /** `h1`. */
+  /** The host's name, such as `h1`. */
   readonly name: string;
-  /** Counted from 1. */
+  /** The number in the host's name, counted from 1. */
   readonly number: number;
   readonly netns: string;
   readonly layout: Layout | undefined;
   readonly nat: HostNat;
   /** Whether every other host can dial `address`. */
   readonly isPublic: boolean;
-  /** In the private network of its layout, if that has one. */
+  /** The host's address in the private network of its layout, if the layout has such a network. */
   readonly privateAddress: string | undefined;
   /** The namespace and the public address of the second uplink's NAT router. */
   readonly uplink2: { readonly router: string; readonly address: string } | undefined;
   /** Namespaces of the NAT routers between the switch and the host, from the switch inwards. */
   readonly routers: readonly string[];
-  /** The namespace that has the host's place on the underlay: its own, or its outermost router's. */
+  /** The network namespace that is plugged into the switch: the host's own, or that of its outermost NAT router. */
   readonly edgeNetns: string;
-  /** How often it moved to another address. */
+  /** How many times the host has moved to another address. */
   readonly moves: number;
-  /** On the underlay: where others see it, and dial it unless it is behind a NAT. */
+  /** The underlay address at which other hosts see this host. They can dial it unless the host is behind a NAT. */
   readonly address: string;
-  /** Undefined when it has no IPv4 there. */
+  /** The host's IPv4 address on the underlay, if it has one. */
   readonly address4: string | undefined;
-  /** Undefined when it has no IPv6 there, as behind a NAT. */
+  /** The host's IPv6 address on the underlay, if it has one. A host behind a NAT has none. */
   readonly address6: string | undefined;
   readonly mac: string;
   readonly folder: string;
@@ -103,7 +107,7 @@ export interface LabHost {
 }
 
 export interface LabContainer {
-  /** `h1c1`. */
+  /** The container's name, such as `h1c1`. */
   readonly name: string;
   /** The namespace's name under /run/netns. */
   readonly netns: string;
@@ -112,11 +116,11 @@ export interface LabContainer {
 export const labsFolder = "/run/weave-lab";
 export const hostsMax = 200;
 export const containersMax = 100;
-/** How often one host can move to a new address. 10.99.255.0/24 is for the NAT probe. */
+/** How many times a host can move. After move N it is in 10.99.N.0/24, and 10.99.255.0/24 is reserved for tests. */
 export const movesMax = 254;
 /**
- * The first three bytes of addresses in a lab with layouts. Weave treats private and public addresses differently, so these are
- * the documentation ranges of RFC 5737. They suffice for one move of each host.
+ * The first three bytes of addresses in a lab with layouts. Weave treats private and public addresses differently, so
+ * these are the documentation ranges of RFC 5737. They suffice for one move of each host.
  */
 export const publicSubnets = { first: "198.51.100", moved: "192.0.2", uplink2: "203.0.113" } as const;
 const namePattern = /^[a-z0-9][a-z0-9-]{0,23}$/;
@@ -154,7 +158,7 @@ export function nameFlag(name: string): string {
 
 /** Names of all labs that have left anything on this machine. */
 export async function labNames(): Promise<readonly string[]> {
-  const entries = await readdir(labsFolder, { withFileTypes: true }).catch(() => []);
+  const entries = await readdir(labsFolder, { withFileTypes: true }).catch(fallBackTo([], "lab-folder-is-unreadable"));
   return entries.filter((entry) => entry.isDirectory()).map((entry) => entry.name);
 }
 
@@ -193,12 +197,12 @@ export function switchNetns(lab: Pick<Lab, "name">): string {
   return `wl-${lab.name}-sw`;
 }
 
-/** Whether a namespace of this name is of the lab; `a` and `a-b` do not mix. */
+/** Whether a network namespace belongs to the lab. The namespaces of a lab `a-b` do not count as those of a lab `a`. */
 export function isNetnsOf(lab: string, netns: string): boolean {
   return netns.startsWith(`wl-${lab}-`) && /^(sw|h\d+([cn]\d+)?)$/.test(netns.slice(`wl-${lab}-`.length));
 }
 
-/** Undefined when the host is down. */
+/** Returns the idle process that keeps the host's namespaces alive, or undefined if the host is down. */
 export function readHolder(host: LabHost): Promise<ProcessRecord | undefined> {
   return readJson<ProcessRecord>(join(host.folder, "holder.json"));
 }
@@ -211,7 +215,7 @@ export async function writeHolder(host: LabHost, holder: ProcessRecord | undefin
 
 /** Undefined when there is no such file, or it is not JSON. */
 export async function readJson<T>(file: string): Promise<T | undefined> {
-  return parseJson(await readFile(file, "utf8").catch(() => "")) as T | undefined;
+  return parseJson(await readFile(file, "utf8").catch(fallBackTo("", "lab-state-is-unreadable"))) as T | undefined;
 }
 
 let written = 0;
@@ -230,9 +234,9 @@ function hostNumber(lab: Lab, number: number): LabHost {
   const { nat, privateSubnet } = layout ? wiringOf[layout] : { nat: lab.nats?.[name] ?? "none" };
   const routers = Array.from({ length: routersOf(nat) }, (_, i) => `${prefix}${name}n${i + 1}`);
   const { moves, family } = lab.places?.[name] ?? { moves: 0, family: lab.underlay ?? "both" };
-  const [subnet4, subnet6] = lab.layouts
-    ? [moves === 0 ? publicSubnets.first : publicSubnets.moved, "2001:db8"]
-    : [`10.99.${moves}`, "fd99"];
+  const publicSubnet = moves === 0 ? publicSubnets.first : publicSubnets.moved;
+  const subnet4 = lab.layouts ? publicSubnet : `10.99.${moves}`;
+  const subnet6 = lab.layouts ? "2001:db8" : "fd99";
   const ipv4 = `${subnet4}.${number}`;
   const ipv6 = `${subnet6}::${moves === 0 ? "" : `${moves.toString(16)}:`}${number.toString(16)}`;
   const address4 = family === "ipv6" ? undefined : ipv4;
@@ -270,5 +274,6 @@ export function namespacesOf(host: LabHost): readonly string[] {
 }
 
 function routersOf(nat: HostNat): number {
-  return nat === "none" ? 0 : nat === "double" ? 2 : 1;
+  if (nat === "none") return 0;
+  return nat === "double" ? 2 : 1;
 }

@@ -7,22 +7,26 @@
  * (`left4`, `left6`) are dropped, too: neighbours would still send to the old MAC, and a host that forwards would
  * answer for them.
  *
- * A layout (`layout.ts`) gives a host a second cable: to the switch from the NAT router of its second uplink, or to a private
- * network, which is another bridge in the switch's namespace. The set `dead` lists the ports of cables that carry nothing.
+ * A layout (`layout.ts`) gives a host a second cable: to the switch from the NAT router of its second uplink, or to a
+ * private network, which is another bridge in the switch's namespace. The set `dead` lists the ports of cables that
+ * carry nothing.
  */
 
+import { hasIpv6, readSysctl, writeSysctls } from "../../host/devices/sysctl.ts";
 import { deleteLink } from "../../host/netlink/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { counter, discard, type Element, match, type NamedSet, set } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { run } from "../../host/run.ts";
-import { hasIpv6, readSysctl, writeSysctls } from "../../host/sysctl.ts";
 import { ipBatch } from "./ip-batch.ts";
 import { type Cable, cables } from "./layout.ts";
 import { hostsOf, type Lab, type LabHost, publicSubnets, switchNetns } from "./state.ts";
 
-/** The switch's ports for one cable of a host; none if the host lacks the cable. The first uplink may have a line in it. */
+/**
+ * Returns the switch's ports for one cable of a host, or none if the host lacks that cable. The first uplink has two
+ * port names, because a link emulator (`line.ts`) may be inserted into it.
+ */
 export function portsOfCable(host: LabHost, cable: Cable): readonly string[] {
   if (cable === "uplink1") return [host.name, farPort(host.name)];
   const exists = cable === "uplink2" ? host.uplink2 !== undefined : host.privateAddress !== undefined;
@@ -37,7 +41,7 @@ function secondPort(host: LabHost): string {
   return `${host.name}-2`;
 }
 
-/** The end of the line's own cable that is in the bridge, while the host has a line. */
+/** Returns the name of the bridge port that takes the place of the host's port while a link emulator is inserted. */
 export function farPort(host: string): string {
   return `${host}-sw`;
 }
@@ -50,9 +54,11 @@ export const underlayInterface = "eth0";
 /** Name of a host's interface for its second uplink or its private network. */
 export const secondInterface = "eth1";
 export const underlayMtu = 1500;
-/** IPv4: 10.99.0.1 is h1, and 10.99.1.1 is h1 after its first move. */
+/** A /16 holds all IPv4 addresses of the underlay: 10.99.0.1 is h1, and 10.99.1.1 is h1 after its first move. */
 const underlayPrefixLength = 16;
-/** The default route of public addresses. No interface has the MAC, so packets to unknown addresses vanish without an error. */
+/**
+ * The default gateway on a public underlay. No interface has its MAC, so packets to unknown addresses vanish silently.
+ */
 const internetGateway = { address: `${publicSubnets.first}.254`, mac: "02:99:00:00:01:00" };
 
 export type HostPair = readonly [LabHost, LabHost];
@@ -64,12 +70,12 @@ const left6: NamedSet = { name: "left6", key: "ipv6_addr" };
 function switchRules(): Transaction {
   const to = changes();
   to.addTable();
-  for (const one of [pairSet("apart"), pairSet("cut"), dead, left4, left6]) to.addSet(one);
+  for (const namedSet of [pairSet("apart"), pairSet("cut"), dead, left4, left6]) to.addSet(namedSet);
   to.addChain("passing", { type: "filter", hook: "forward", priority: 0 });
   to.replaceRules("passing", [
     [match(["iifname", "oifname"], "==", set("apart")), counter, discard],
     [match(["iifname", "oifname"], "==", set("cut")), counter, discard],
-    // ARP passes, or else the NAT router would report the loss with ICMP errors.
+    // On a dead cable drop only IP and let ARP pass. Otherwise the NAT router would report the loss with ICMP errors.
     ...(["ip", "ip6"] as const).flatMap((protocol) =>
       (["iifname", "oifname"] as const).map((port) => [
         match("meta protocol", "==", protocol),
@@ -88,7 +94,7 @@ function changes(): Transaction {
   return new Transaction({ family: "bridge", name: "lab" });
 }
 
-/** Makes the switch, with no host in it, and the topology's missing links. */
+/** Creates the switch, still without hosts, and blocks the pairs of hosts that the topology does not link. */
 export async function makeSwitch(lab: Lab): Promise<void> {
   const name = switchNetns(lab);
   const netns = netnsOfName(name);
@@ -109,14 +115,16 @@ export async function makeSwitch(lab: Lab): Promise<void> {
   await changePairs(lab, "apart", "add", absentPairs(lab));
 }
 
-/** Keeps bridged frames of a namespace from its IP firewall. With br_netfilter loaded, a new namespace filters them. */
+/** Keeps bridged frames out of a namespace's IP firewall. If br_netfilter is loaded, a new namespace filters them. */
 export async function unfilterBridges(netns: string): Promise<void> {
   const filters = ["net/bridge/bridge-nf-call-iptables", "net/bridge/bridge-nf-call-ip6tables"];
   if ((await readSysctl(filters[0] as string)) === undefined) return;
   await writeSysctls(Object.fromEntries(filters.map((filter) => [filter, "0"])), netns);
 }
 
-/** Lays the cables between the switch and the host, or its outermost NAT routers, and gives those ends their addresses. */
+/**
+ * Lays the cables between the switch and the host, or its outermost NAT routers, and gives those ends their addresses.
+ */
 export async function plugIn(lab: Lab, host: LabHost): Promise<void> {
   const layCable = async (port: string, bridge: string, end: CableEnd) => {
     const netns = netnsOfName(end.netns);
@@ -141,10 +149,9 @@ export async function plugIn(lab: Lab, host: LabHost): Promise<void> {
   }
   if (host.layout !== undefined && host.privateAddress !== undefined) {
     // A cloud's host has one card, and reaches the private network through its NAT router.
-    const [netns, address] =
-      host.layout === "cloud"
-        ? [host.edgeNetns, `172.31.1.${host.number}/16`]
-        : [host.netns, `${host.privateAddress}/24`];
+    const isCloud = host.layout === "cloud";
+    const netns = isCloud ? host.edgeNetns : host.netns;
+    const address = isCloud ? `172.31.1.${host.number}/16` : `${host.privateAddress}/24`;
     const lines = [`address add ${address} dev ${secondInterface}`];
     await layCable(secondPort(host), host.layout, { netns, link: secondInterface, lines });
   }
@@ -153,7 +160,7 @@ export async function plugIn(lab: Lab, host: LabHost): Promise<void> {
 interface CableEnd {
   readonly netns: string;
   readonly link: string;
-  /** Default: a random one, which lines do not impair. */
+  /** The interface's MAC. The default is random, and link emulators do not impair frames for an unknown MAC. */
   readonly mac?: string;
   /** Lines of `ip -batch` that configure the interface. */
   readonly lines: readonly string[];
@@ -169,7 +176,10 @@ export function addressLines(host: LabHost, link = underlayInterface): readonly 
   ];
 }
 
-/** Lines of `ip -batch` for the routes of a public address. All public subnets are on the link, because lines know hosts by MAC. */
+/**
+ * Returns the lines of `ip -batch` that add the routes of a host with a public address. All public subnets are on-link,
+ * so that a frame has the MAC of its destination host and not that of a gateway. Link emulators recognize hosts by MAC.
+ */
 export function routeLines(lab: Lab, { address4 }: Pick<LabHost, "address4">): readonly string[] {
   if (lab.layouts === undefined || address4 === undefined) return [];
   return [
@@ -179,7 +189,7 @@ export function routeLines(lab: Lab, { address4 }: Pick<LabHost, "address4">): r
   ];
 }
 
-/** Lets a host's addresses lead nowhere from now on. */
+/** Makes the switch drop all packets to the host's present addresses, which the host is about to give up. */
 export async function leaveAddresses(lab: Lab, host: LabHost): Promise<void> {
   const { address4, address6 } = host;
   const to = changes();
@@ -188,7 +198,7 @@ export async function leaveAddresses(lab: Lab, host: LabHost): Promise<void> {
   await commit(to, netnsOfName(switchNetns(lab)));
 }
 
-/** Pulls a host's cables out, which also ends its line. */
+/** Deletes the host's cables to the switch. That also ends the host's link emulator. */
 export async function unplug(lab: Lab, host: LabHost): Promise<void> {
   for (const port of portsOf(host)) await deleteLink(port, netnsOfName(switchNetns(lab)));
 }
@@ -208,7 +218,10 @@ export function isLinked(lab: Pick<Lab, "hosts" | "topology">, a: number, b: num
   }
 }
 
-/** The address at which one host can dial another from the start: the public one, or else one in a network that they share. */
+/**
+ * Returns the address at which `from` can dial `to`: its public address, or else its address in a shared private
+ * network.
+ */
 export function addressToDial(from: LabHost, to: LabHost): string | undefined {
   if (to.isPublic) return to.address;
   return from.layout === to.layout ? to.privateAddress : undefined;

@@ -1,9 +1,10 @@
 /**
- * Bringing a lab up: hosts, routers, connections, containers. Returns when every container has its address and every
+ * Brings a lab up: hosts, routers, connections, containers. Returns when every container has its address and every
  * connection of the topology is established on both ends. A lab that does not come up is taken down again.
  */
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { atOnce } from "./at-once.ts";
 import { buildLab, type LabRequest } from "./build.ts";
@@ -16,15 +17,15 @@ import { hostsOf, type Lab, type LabHost } from "./state.ts";
 import { isDialable, isLinked } from "./underlay.ts";
 
 export interface LabUpOptions extends LabRequest {
-  /** One short sentence for each thing that is done. */
+  /** Called with a short sentence at the start of each step. */
   readonly onProgress?: (text: string) => void;
-  /** For the whole start. Default: 60 s, plus 5 s for each host. */
+  /** The time limit for the whole start. The default is 60 s, plus 5 s for each host. */
   readonly timeoutMs?: number;
-  /** Gives up when it is aborted; the lab has been taken down when the promise rejects, with the signal's reason. */
+  /** Aborts the start. The lab is then removed, and afterwards the promise rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** @throws the errors of `buildLab` and of an attach; LAB_NOT_READY; the signal's reason */
+/** @throws LAB_NOT_READY, the errors of `buildLab` and of attaching a container, or the reason of an aborted signal */
 export async function labUp(options: LabUpOptions): Promise<LabView> {
   const { onProgress = () => {}, timeoutMs, signal, ...request } = options;
   const deadline = performance.now() + (timeoutMs ?? 60_000 + 5_000 * request.hosts);
@@ -51,7 +52,7 @@ export async function labUp(options: LabUpOptions): Promise<LabView> {
   }
 }
 
-/** Starts the routers of hosts that are powered on, puts their lines in, and waits until each router answers. */
+/** Starts the link emulators and the routers of hosts that are powered on, and waits until each router answers. */
 export async function startHosts(
   lab: Lab,
   hosts: readonly LabHost[],
@@ -71,7 +72,7 @@ export async function startHosts(
   await atOnce(hosts, start);
 }
 
-/** Gives every container of the host its address; those that have one keep it. */
+/** Attaches every container of the host to the mesh. A container that is attached already keeps its address. */
 export async function attachContainers(host: LabHost): Promise<void> {
   const client = clientOf(host);
   await atOnce(host.containers, async (container) => {
@@ -80,8 +81,8 @@ export async function attachContainers(host: LabHost): Promise<void> {
 }
 
 /**
- * Waits until the routers of every link of the topology list each other as established, or reach each other in a mesh that
- * is sparse by `--conn-limit` or when both are behind NATs, and the mesh has a ring.
+ * Waits until the mesh has an address ring, and the routers at both ends of every link list each other as established.
+ * If `--conn-limit` makes the mesh sparse, or both hosts are behind NATs, it is enough that they reach each other.
  */
 export async function awaitConnections(lab: Lab, deadline: number, signal?: AbortSignal): Promise<void> {
   const hosts = hostsOf(lab);
@@ -102,7 +103,7 @@ async function awaitPeers(
 ): Promise<void> {
   const client = clientOf(host);
   for (;;) {
-    const status = await client.call("GET /v1/status").catch(() => undefined);
+    const status = await client.call("GET /v1/status").catch(fallBackTo(undefined, "lab-router-is-asked-again"));
     const connections = status?.connections ?? [];
     // The datapath learns of a new peer up to half a second after the router, and drops its frames until then.
     const known = new Set<string | null>(status?.datapath.peers.map(({ id }) => id));

@@ -1,8 +1,8 @@
 /**
- * A virtual host: a network namespace, and a mount and host-name namespace in which the places that are a machine's own
- * (/run/weave, /var/log/weave, /var/lib/weave, /etc/weave, /etc/hosts, /etc/machine-id) are the host's. Everything else
- * is the machine's; /run/netns is shared both ways, so that a container's namespace is seen by all. The namespaces are
- * held by one idle process, recorded with its start time.
+ * A virtual host consists of a network, a mount and a UTS namespace. In its mount namespace, the host has its own
+ * /run/weave, /var/log/weave, /var/lib/weave, /etc/weave, /etc/hosts and /etc/machine-id. All other files are the
+ * machine's. Mounts in /run/netns propagate both ways, so that every host sees the namespaces of containers. One idle
+ * process, the holder, keeps the namespaces alive. It is recorded with its start time.
  *
  * A host that is powered down has no namespaces: whatever a reboot would clear is gone, its state directory is not.
  */
@@ -11,9 +11,9 @@ import { existsSync, statSync } from "node:fs";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { writeSysctls } from "../../host/devices/sysctl.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run, runInBackground } from "../../host/run.ts";
-import { writeSysctls } from "../../host/sysctl.ts";
 import { atOnce } from "./at-once.ts";
 import { labError } from "./error.ts";
 import { connectNat } from "./nat-router.ts";
@@ -39,15 +39,17 @@ const ownFolders: readonly (readonly [string, string])[] = [
   ["etc", "/etc/weave"],
 ];
 
-/** Makes the namespaces of the host and its NAT routers, plugs it into the switch, and makes its containers' namespaces. */
+/**
+ * Makes the namespaces of the host and its NAT routers, plugs it into the switch, and makes its containers' namespaces.
+ */
 export async function powerOn(lab: Lab, host: LabHost): Promise<void> {
   for (const [folder] of ownFolders) await mkdir(join(host.folder, folder), { recursive: true, mode: 0o755 });
   for (const netns of namespacesOf(host)) await run("ip", ["netns", "add", netns]);
-  // As on a stock kernel, where br_netfilter is a module that nothing has loaded.
+  // Imitate a stock kernel, where br_netfilter is a module that nothing has loaded.
   await unfilterBridges(netnsOfName(host.netns));
   await plugIn(lab, host);
   if (host.nat !== "none") await connectNat(lab, host);
-  // As an operator sets it for a mesh that routes.
+  // Turn on forwarding, as the operator of a routed mesh would.
   if (lab.launchFlags?.includes("--mode=routed"))
     await writeSysctls({ "net/ipv4/ip_forward": "1" }, netnsOfName(host.netns));
   const holder = await startHolder(host);
@@ -59,7 +61,7 @@ export async function powerOn(lab: Lab, host: LabHost): Promise<void> {
   await writeHolder(host, holder);
 }
 
-/** Ends everything of the host at once, its NAT routers too, as when the power of the house fails. Returns how many processes ran. */
+/** Simulates a power cut: ends the host, its containers and its NAT routers. Returns the number of killed processes. */
 export async function powerOff(lab: Lab, host: LabHost): Promise<number> {
   const holder = await readHolder(host);
   const namespaces = [...namespacesOf(host), ...host.containers.map((container) => container.netns)];
@@ -82,7 +84,7 @@ export async function clearNamespaces(names: readonly string[], holders: readonl
   for (let round = 0; round < 10; round++) {
     const victims = await processesIn(inodes, holders);
     for (const { pid } of victims) killed.add(pid);
-    // The holders last: the mount namespace is found through them.
+    // Kill the holder processes last, because the mount namespaces are found through them.
     const others = victims.filter((victim) => !holders.some((holder) => holder.pid === victim.pid));
     if (others.length === 0) break;
     await killAndWait(others);
@@ -124,7 +126,8 @@ export async function makeContainer(netns: string): Promise<void> {
 }
 
 async function startHolder(host: LabHost): Promise<ProcessRecord> {
-  // Propagation stays as it is, or /run/netns would be cut off; the rest is made private afterwards.
+  // Leave mount propagation unchanged, or new mounts in /run/netns would not be shared. `mountOwnPlaces` later makes
+  // the other mounts private.
   const args = ["--mount", "--uts", "--propagation", "unchanged", "--", "sleep", "infinity"];
   const pid = await runInBackground("unshare", args, { netns: netnsOfName(host.netns), workingDirectory: "/" });
   const deadline = performance.now() + 5_000;
@@ -157,7 +160,10 @@ async function mountOwnPlaces(lab: Lab, host: LabHost, holder: ProcessRecord): P
   await run("nsenter", [...inside, "mount", "--all", "--fstab", table]);
 }
 
-/** The folders that hosts' own are bound over; those that we make are remembered, to be removed with the last lab. */
+/**
+ * Creates the machine's folders over which each host bind-mounts its own. Records the folders that it had to create,
+ * so that they can be removed with the last lab.
+ */
 export async function makeMountPoints(): Promise<void> {
   const made: string[] = [];
   for (const [, place] of ownFolders) {
@@ -192,7 +198,7 @@ async function mountPointsAbove(places: readonly string[]): Promise<ReadonlySet<
   return new Set(above);
 }
 
-/** Another for each host and each life of a lab, as machines have; the same after a reboot. */
+/** Returns a machine id that differs for each host and each new lab, but stays the same when the host reboots. */
 function machineIdOf(lab: Lab, host: LabHost): string {
   return createHash("sha256").update(`${lab.name}/${host.name}/${lab.createdAt}`).digest("hex").slice(0, 32);
 }

@@ -1,4 +1,7 @@
-/** Finds the errors of a mesh file that concern several fields, or the present mesh. Each check runs before the first change. Pure. */
+/**
+ * Finds the errors of a mesh file that concern several fields, or the present mesh. Each check runs before the first
+ * change. Pure.
+ */
 import { routeNamesMax } from "../../api/announced-routes.ts";
 import { type Cidr, cidrContains, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
@@ -16,12 +19,18 @@ const cidrOf = (text: string) => parseCidr(text) as Cidr;
 const isPartOf = (whole: Cidr, part: Cidr) =>
   cidrContains(whole, part.address) && part.prefixLength > whole.prefixLength;
 
-/** `prune`: the networks that the file lacks will be removed. @throws MESH_FILE_INVALID */
+/**
+ * Checks a mesh file against itself and against the present mesh.
+ * @param prune whether the networks that the file lacks will be removed
+ * @throws MESH_FILE_INVALID
+ */
 export function checkFile(file: ReadFile, mesh: Mesh, prune: boolean): void {
   checkNetworks(file, mesh, prune);
   const hosts = Object.entries(file.hosts);
   for (const [at, [name, host]] of hosts.entries()) {
-    const twin = hosts.find(([other, { key }]) => sameName(other, name) || (key !== undefined && key === host.key));
+    const twin = hosts.find(
+      ([otherName, { key }]) => sameName(otherName, name) || (key !== undefined && key === host.key),
+    );
     if (twin !== hosts[at]) throw file.errorAt(["hosts", name], `has the same name or key as ${twin?.[0]}`);
     checkHostNetworks(file, mesh, name, host);
     checkRoutes(file, mesh, name, host);
@@ -33,24 +42,25 @@ export function checkFile(file: ReadFile, mesh: Mesh, prune: boolean): void {
 function checkNetworks(file: ReadFile, mesh: Mesh, prune: boolean): void {
   const removed = new Set(prune ? unwantedNetworks(file, mesh) : []);
   const staying = mesh.networks.filter((network) => network.name !== defaultNetworkName && !removed.has(network));
-  // Only an admin creates networks, and other hosts may not know yet which ones it has removed.
+  // Compare with existing networks only on an admin. Other hosts create no networks, and may not know yet which
+  // networks were removed.
   const known: { name: string; subnet: string | undefined }[] = isOnAdmin(mesh) ? [...staying] : [];
   for (const [name, { subnet }] of Object.entries(file.networks)) {
     const path = ["networks", name];
     if (name === defaultNetworkName) throw file.errorAt(path, "the default network always exists. Leave it out");
-    const twin = known.find((other) => other.name !== name && numberOf(other.name) === numberOf(name));
+    const twin = known.find((network) => network.name !== name && numberOf(network.name) === numberOf(name));
     if (twin) throw file.errorAt(path, `would have the same number as ${twin.name}. Choose another name`);
     const refuse = (reason: string) => file.errorAt([...path, "subnet"], reason);
     if (subnet !== undefined) {
       if (!isPartOf(cidrOf(mesh.range), cidrOf(subnet)) || cidrOf(subnet).prefixLength > prefixLengthMax)
         throw refuse(`must be a part of the mesh's range ${mesh.range}, /${prefixLengthMax} or larger`);
-      const present = known.find((other) => other.name === name);
+      const present = known.find((network) => network.name === name);
       if (present !== undefined && present.subnet !== subnet)
         throw refuse(`the network exists with the subnet ${present.subnet}. Use that, or run weave network rm ${name}`);
-      const other = known.find(
-        (other) => other !== present && other.subnet && overlap(cidrOf(other.subnet), cidrOf(subnet)),
+      const rival = known.find(
+        (network) => network !== present && network.subnet && overlap(cidrOf(network.subnet), cidrOf(subnet)),
       );
-      if (other) throw refuse(`overlaps ${other.subnet} of the network ${other.name}`);
+      if (rival) throw refuse(`overlaps ${rival.subnet} of the network ${rival.name}`);
     }
     known.push({ name, subnet });
   }
@@ -68,7 +78,7 @@ function checkHostNetworks(file: ReadFile, mesh: Mesh, name: string, host: Host)
   for (const [path, network] of uses) {
     const refuse = (reason: string) => file.errorAt(["hosts", name, ...path], reason);
     const exists = Object.hasOwn(file.networks, network) || mesh.networks.some((known) => known.name === network);
-    // A confined host does not see all networks.
+    // Report a missing network only on an admin, because a confined host does not see all networks.
     if (!exists && isOnAdmin(mesh)) throw refuse(`there is no network ${network}. Add it to networks`);
     if (granted?.includes(network) === false) throw refuse(`needs the network ${network}, which the confinement lacks`);
   }
@@ -127,7 +137,7 @@ function checkPorts(file: ReadFile, name: string, { publish }: Host): void {
       throw file.errorAt(path, "needs either host, with which the port stays, or mayMove: true");
     if (port.host !== undefined && hostIn(file, port.host) === undefined)
       throw file.errorAt([...path, "host"], `the file has no host ${port.host}. Add "${port.host}: {}" to hosts`);
-    const first = publish.find((other) => portsOverlap(other.ports.hostPorts, port.ports.hostPorts));
+    const first = publish.find((candidate) => portsOverlap(candidate.ports.hostPorts, port.ports.hostPorts));
     if (first !== undefined && first !== port)
       throw file.errorAt([...path, "ports"], `overlaps ${portsText(first.ports.hostPorts)} of ${first.container}`);
   }

@@ -15,7 +15,8 @@ type Options = ApplyOptions & OutputOptions;
 const signs = { add: "+", change: "~", remove: "-" } as const;
 
 export async function apply(path: string, options: Options): Promise<void> {
-  const [file, client] = [await load(path), new WeaveClient()];
+  const file = await load(path);
+  const client = new WeaveClient();
   const plan = await applyFile(client, file, options, (step) => {
     if (!options.json) printLines(escapeControls(stepText(step)));
   });
@@ -62,7 +63,7 @@ async function load(path: string): Promise<ReadFile> {
   return readMeshFile(path, text);
 }
 
-/** `lines`: the beginning of the text. */
+/** Prints a plan. The text starts with `lines`, and goes on with the unaccepted hosts and the settings that wait. */
 function report({ steps, waiting, unaccepted, warnings }: Plan, options: Options, lines: readonly string[]): void {
   const changes = steps.map(({ action, host, setting, replaces }) => ({
     action,

@@ -1,16 +1,17 @@
 /**
- * Writes the present settings as a mesh file. A host's answer is only a claim, and the file would approve whatever it lists. So a
- * setting that needs an approval is written only if an admin has given one (decision 0182). Pure.
+ * Writes the mesh's present settings as a mesh file. What a host reports about itself is only a claim, and applying the
+ * file would approve everything in it. So a setting that needs an approval is written only if an admin has approved it
+ * (features/mesh-file/README.md#accepted-keys-and-exports). Pure.
  */
 import { Document, isMap, isPair, isScalar, visit } from "yaml";
 import type { MemberView } from "../../api/members.ts";
 import type { GrantView, HostSettings } from "../../api/mesh-file.ts";
 import { WeaveError } from "../../base/error.ts";
-import { isFields } from "../../base/fields.ts";
+import { isFields } from "../../base/json/values.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { idOf, readPorts } from "../../features/publish/ports.ts";
 import { cliError } from "../error.ts";
-import { commentOf } from "../manifest-text.ts";
+import { commentOf } from "../policy/manifest-text.ts";
 import { checkFile } from "./check.ts";
 import { grantText, includes, isInEffect } from "./grant-steps.ts";
 import { activeMembers, type Mesh, memberWith, overlapsRange, sameName, shortName } from "./mesh.ts";
@@ -18,15 +19,15 @@ import { readMeshFile } from "./read.ts";
 import { isBlankNamespace } from "./shared-steps.ts";
 
 export interface Exported {
-  /** The content of the file. */
+  /** The content of the file as data, for `--json`. `text` has the same content as YAML. */
   readonly file: object;
   readonly text: string;
-  /** A sentence for each setting that the file lacks. */
+  /** A sentence for each setting that was left out of the file, with the reason. */
   readonly leftOut: readonly string[];
 }
 
 const heading = "# yaml-language-server: $schema=/usr/share/weave/mesh.schema.json";
-/** A collection whose JSON is shorter is written on one line. */
+/** A list or mapping whose JSON has fewer characters than this is written on a single line. */
 const inlineLengthMax = 90;
 /** Each item of these fields has a line of its own, so that a change in git shows one item. */
 const blockKeys: ReadonlySet<unknown> = new Set(["expose", "routes", "publish"]);
@@ -40,7 +41,7 @@ export function exportOf(mesh: Mesh): Exported {
     const text = `cannot export the mesh: no valid answer from ${silent}. Start each of these hosts, or remove it with weave host rm`;
     throw cliError("EXPORT_INCOMPLETE", text, { hosts: silent });
   }
-  const twin = members.find((member) => members.some((other) => other !== member && sameName(other.name, member.name)));
+  const twin = members.find((member) => members.some((rival) => rival !== member && sameName(rival.name, member.name)));
   if (twin)
     throw new WeaveError("PEER_AMBIGUOUS", `several hosts are called ${twin.name}. Run weave host rename`, {
       peer: twin.name,
@@ -48,7 +49,7 @@ export function exportOf(mesh: Mesh): Exported {
 
   const entries = members.map((member) => new HostExport(mesh, member, settingsOf(member) as HostSettings));
   const targets = new Set(entries.flatMap((entry) => entry.targets));
-  // Nodes and ephemeral hosts come and go, and would make each export differ.
+  // List Kubernetes nodes and ephemeral hosts only if needed. They come and go, and would make each export differ.
   const isListed = ({ member, fields }: HostExport) =>
     (member.cluster === null && member.ephemeralSeconds === null) ||
     targets.has(member.name) ||
@@ -72,7 +73,10 @@ export function exportOf(mesh: Mesh): Exported {
   return { file, text, leftOut };
 }
 
-/** A host may have answered with values that no router would store. @throws EXPORT_INCOMPLETE */
+/**
+ * Validates the exported file, because a host may have reported values that no router would store.
+ * @throws EXPORT_INCOMPLETE
+ */
 function assertValid(text: string, mesh: Mesh): void {
   try {
     checkFile(readMeshFile("the export", text), mesh, false);
@@ -85,7 +89,7 @@ function assertValid(text: string, mesh: Mesh): void {
 /** One host's entry in the file. */
 class HostExport {
   readonly member: MemberView;
-  /** Without the key. */
+  /** The fields of the host's entry, except for its public key. */
   readonly fields: object;
   readonly leftOut: string[] = [];
   /** The names of the networks and hosts that the entry refers to. */
@@ -109,7 +113,7 @@ class HostExport {
       names: this.#names(claimed),
       publish: claimed.published.flatMap((port) => this.#port(port) ?? []),
     });
-    // An empty confinement is the strictest one, and must stay.
+    // Keep the confinement (the networks that the host may use) even if the list is empty, which permits no network.
     this.fields = { ...(confinement && { confinement }), ...fields };
     for (const grant of this.#grants.filter((grant) => !this.#usedGrants.has(grant)))
       this.#leaveOut(grantText(grant, mesh), "the host has no such setting");
@@ -151,10 +155,12 @@ class HostExport {
 
   #port({ name, network, ports, masquerade, host }: HostSettings["published"][number]): object | undefined {
     const setting = `published port ${ports} to ${name}`;
-    const [target, parsed] = [memberWith(this.#mesh, host), readPorts(ports)];
+    const target = memberWith(this.#mesh, host);
+    const parsed = readPorts(ports);
     if (parsed === undefined) return this.#leaveOut(setting, "the ports are not valid");
     if (host !== null && target === undefined) return this.#leaveOut(setting, "its container's host is unknown");
-    // The name of a removed host may belong to another one now, which the file would accept by its key.
+    // Leave out a published port whose container's host was removed. Another host may have taken that name since, and
+    // applying the file would accept the new host's key.
     if (target?.state === "ejected") return this.#leaveOut(setting, `its container's host ${target.name} was removed`);
     if (!this.#mayUse(network, setting)) return undefined;
     const id = idOf({ network, name, ports: parsed.ports });
@@ -181,14 +187,19 @@ class HostExport {
     );
   }
 
-  /** Returns the host's approvals of this kind, or those that permit `id`, and notes that the file has them. */
+  /**
+   * Returns the host's approvals of this kind, or only those that permit `id`, and marks the exact matches as exported.
+   */
   #take(kind: GrantView["kind"], id?: string): readonly GrantView[] {
     const found = this.#grants.filter((grant) => includes(grant, { kind, id: id ?? grant.id }));
     for (const grant of found) if (id === undefined || grant.id === id) this.#usedGrants.add(grant);
     return found.toSorted((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  /** An admin could approve its settings itself. */
+  /**
+   * Whether an admin has approved the setting. If not, records the setting as left out. The DNS names that an admin has
+   * added count as approved, because that admin could approve them itself.
+   */
   #isApproved(kind: GrantView["kind"], id: string, setting: string): boolean {
     if (this.#take(kind, id).length > 0 || (kind === "name" && this.member.state === "admin")) return true;
     this.#leaveOut(setting, "no admin has approved it");
@@ -238,7 +249,7 @@ function withoutEmpty(fields: Readonly<Record<string, unknown>>): object {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => !isEmpty(value)));
 }
 
-/** Quotes each text that YAML 1.1 would take for something else, such as `no` or `2222:22`. */
+/** Formats the file as YAML. Quotes strings that YAML 1.1 would read as another type, such as `no` or `2222:22`. */
 function yamlOf(file: object): string {
   const document = new Document(file, { version: "1.1", aliasDuplicateObjects: false });
   visit(document, {

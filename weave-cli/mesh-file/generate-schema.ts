@@ -1,9 +1,15 @@
-/** `node weave-cli/mesh-file/generate-schema.ts` writes `mesh.schema.json`, the JSON Schema for editors, from `schema.ts`. */
+/**
+ * `node weave-cli/mesh-file/generate-schema.ts` writes `mesh.schema.json`, the JSON Schema for editors, from
+ * `schema.ts`.
+ */
 import { writeFileSync } from "node:fs";
 import { toJsonSchema } from "@valibot/to-json-schema";
 import { MeshFile } from "./schema.ts";
 
-/** The text of `mesh.schema.json`. It has the fields and their types. Only `weave diff` checks addresses, names and policies. */
+/**
+ * The text of `mesh.schema.json`. It has the fields and their types. Only `weave diff` checks addresses, names and
+ * policies.
+ */
 export function jsonSchemaText(): string {
   const schema = toJsonSchema(MeshFile, { typeMode: "input", ignoreActions: ["check"] });
   return `${JSON.stringify({ title: "A mesh file of weave", ...schema }, null, 2)}\n`;

@@ -1,4 +1,7 @@
-/** Plans the admin's part for one host of a mesh file: its confinement, and the approvals that its settings need. Pure. */
+/**
+ * Plans the admin's part for one host of a mesh file: its confinement (the networks that the host may use), and the
+ * approvals that its settings need. Pure.
+ */
 import type { GrantView } from "../../api/mesh-file.ts";
 import { checkedName } from "../../features/containers/dns-name.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
@@ -12,7 +15,10 @@ type Grant = Pick<GrantView, "kind" | "id" | "names">;
 
 interface WantedGrant extends Grant {
   readonly path: Path;
-  /** False: the setting works without the approval, which an admin may have given itself. */
+  /**
+   * False if the setting works without this approval. Such an approval is still listed, so that `--prune` keeps it if
+   * an admin has given it.
+   */
   readonly isNeeded: boolean;
 }
 
@@ -20,7 +26,10 @@ export function grantSteps(planning: HostPlanning): readonly (Step | Wait)[] {
   return [...confinementSteps(planning), ...approvalSteps(planning)];
 }
 
-/** A change that both takes and gives networks has two steps, so that the host never has the old networks with the new approvals. */
+/**
+ * Plans the change of a host's confinement. A change that both removes and adds networks has two steps. The removal
+ * runs before any new approval is given, so that the host never has its old networks together with its new approvals.
+ */
 function confinementSteps(planning: HostPlanning): readonly Step[] {
   const { mesh, member, host } = planning;
   const { widen, narrow } = stepsFor(planning);
@@ -78,23 +87,24 @@ function approvalSteps(planning: HostPlanning): readonly (Step | Wait)[] {
   const wanted = wantedGrants(planning);
   const isSame = (a: Grant, b: Grant) => a.kind === b.kind && a.id === b.id;
   const present = mesh.grants.filter((grant) => grant.host === member.key && isInEffect(grant, mesh));
-  const unwanted = present.filter((grant) => prune && !wanted.some((other) => isSame(grant, other)));
+  const unwanted = present.filter((grant) => prune && !wanted.some((candidate) => isSame(grant, candidate)));
   const staying = present.filter((grant) => !unwanted.includes(grant));
   const removed = unwanted.map((grant) => ({
     ...remove([], grantText(grant, mesh), requestFor("DELETE", grant, member.key)),
     replaces: otherAdmin(mesh, grant.by),
-    // Another approval covers the same ports.
+    // The router returns this error if another approval covers the same ports. The removal has still taken effect.
     ...(grant.kind === "publish" && { harmlessError: "PUBLISH_REFUSED" }),
   }));
   const added = wanted.flatMap((grant, at): readonly (Step | Wait)[] => {
-    if (!grant.isNeeded || wanted.findIndex((other) => other.isNeeded && isSame(grant, other)) < at) return [];
+    if (!grant.isNeeded || wanted.findIndex((candidate) => candidate.isNeeded && isSame(grant, candidate)) < at)
+      return [];
     const stepTo = (make: typeof add, next: Grant) =>
       make(grant.path, grantText(next, mesh), requestFor("PUT", next, member.key));
-    const old = staying.find((other) => includes(other, grant));
+    const old = staying.find((candidate) => includes(candidate, grant));
     if (old === undefined) {
       const network = grant.kind === "publish" ? serviceIn(grant.id)?.network : undefined;
       const isConfinedFrom =
-        network && host.confinement === undefined && member.networks?.every((other) => other.name !== network);
+        network && host.confinement === undefined && member.networks?.every((granted) => granted.name !== network);
       if (!isConfinedFrom) return [stepTo(add, grant)];
       return [
         {
@@ -103,7 +113,8 @@ function approvalSteps(planning: HostPlanning): readonly (Step | Wait)[] {
         },
       ];
     }
-    const [before, after] = [namesText(old, mesh), namesText(grant, mesh)];
+    const before = namesText(old, mesh);
+    const after = namesText(grant, mesh);
     const kept = { ...grant, names: grant.names.filter((entry) => before.includes(nameText(entry, mesh))) };
     return [
       ...(lacking(before, after).length > 0 ? [stepTo(narrow, kept)] : []),
@@ -117,7 +128,10 @@ function approvalSteps(planning: HostPlanning): readonly (Step | Wait)[] {
   return [...removed, ...added];
 }
 
-/** False for the approval of a port on a network that was removed. The router cannot withdraw it until the network exists again. */
+/**
+ * Whether an approval has any effect. The approval of a published port has no effect if the port's network was removed,
+ * and the router cannot withdraw that approval until the network exists again.
+ */
 export function isInEffect({ kind, id }: Grant, mesh: Mesh): boolean {
   return kind !== "publish" || mesh.networks.some(({ name }) => name === serviceIn(id)?.network);
 }
@@ -125,7 +139,9 @@ export function isInEffect({ kind, id }: Grant, mesh: Mesh): boolean {
 /** Whether the approval `whole` permits what `part` does, apart from a route's names. */
 export function includes(whole: Omit<Grant, "names">, part: Omit<Grant, "names">): boolean {
   if (whole.kind !== part.kind) return false;
-  const [outer, inner] = whole.kind === "publish" ? [serviceIn(whole.id), serviceIn(part.id)] : [];
+  if (whole.kind !== "publish") return whole.id === part.id;
+  const outer = serviceIn(whole.id);
+  const inner = serviceIn(part.id);
   return outer && inner ? covers(outer, inner) : whole.id === part.id;
 }
 
@@ -149,7 +165,10 @@ export function grantText(grant: Grant, mesh: Mesh): string {
   }
 }
 
-/** `host`: a key, because the name may pass to another host while the steps run. */
+/**
+ * Returns the API call that gives (PUT) or withdraws (DELETE) an approval.
+ * @param host the host's public key. Its name could pass to another host while the steps run.
+ */
 function requestFor(method: "PUT" | "DELETE", { kind, id, names }: Grant, host: string): Call {
   switch (kind) {
     case "route":

@@ -12,7 +12,7 @@ import type { Host, Port } from "./schema.ts";
 import { type Call, call, lacking, type Planning, type Step, type Wait } from "./step.ts";
 
 export interface HostPlanning extends Planning {
-  /** As the file spells it. */
+  /** The host's name, as the mesh file spells it. */
   readonly name: string;
   readonly host: Host;
   readonly member: MemberView;
@@ -21,7 +21,7 @@ export interface HostPlanning extends Planning {
 type Planned = readonly (Step | Wait)[];
 type Published = HostSettings["published"][number];
 
-/** `present`: the settings that the host has now. */
+/** Plans the steps that change the host's own settings from `present` to those in the mesh file. */
 export function hostSteps(planning: HostPlanning, present: HostSettings): Planned {
   return [exposureSteps, routeSteps, acceptanceSteps, nameSteps, portSteps].flatMap((steps) =>
     steps(planning, present),
@@ -40,7 +40,10 @@ export function stepsFor({ name }: HostPlanning) {
   };
 }
 
-/** Undefined: the host can use the network, or the admin's steps of this run see to that. */
+/**
+ * Returns a `Wait` (a change that another host must make first) if the host cannot use the network yet. Returns
+ * undefined if the host can, or if the admin's steps of this run create the network.
+ */
 function waitForNetwork(
   { file, mesh, name, member }: HostPlanning,
   network: string,
@@ -52,7 +55,7 @@ function waitForNetwork(
   return { waitsFor: null, text: `${name}: ${setting} waits until ${name} may use the network ${network}` };
 }
 
-/** Undefined: the host may publish the name. */
+/** Returns a `Wait` if the full DNS name `whole` still needs an admin's approval, and otherwise undefined. */
 function waitForApproval({ mesh, name, member }: HostPlanning, whole: string): Wait | undefined {
   const isApproved = mesh.grants.some(({ kind, host, id }) => kind === "name" && host === member.key && id === whole);
   if (isApproved || member.state === "admin") return undefined;
@@ -68,12 +71,14 @@ function exposureSteps(planning: HostPlanning, { exposed }: HostSettings): Plann
     remove(["expose"], `exposure on ${network}`, call("POST /v1/hide", { network })),
   );
   const wanted = Object.entries(host.expose).flatMap(([network, { from, names: given }]): Planned => {
-    const [path, setting] = [["expose", network], `exposure on ${network}`];
+    const path = ["expose", network];
+    const setting = `exposure on ${network}`;
     const present = exposed.find((exposure) => exposure.network === network);
     const wait = waitForNetwork(planning, network, setting);
     if (wait) return [wait];
     const names = given.map((text) => wholeName(text, mesh));
-    const [closed, opened] = [lacking(present?.from ?? [], from), lacking(from, present?.from ?? [])];
+    const closed = lacking(present?.from ?? [], from);
+    const opened = lacking(from, present?.from ?? []);
     const expose = (origins: readonly string[]) => call("POST /v1/expose", { network, from: origins });
     const steps: (Step | Wait)[] = [];
     if (closed.length > 0)
@@ -104,8 +109,11 @@ function routeSteps(planning: HostPlanning, { routes }: HostSettings): Planned {
   const wanted = Object.entries(host.routes).flatMap(([network, { twoWay }]): Planned => {
     const present = routes.find((route) => route.network === network);
     if (overlapsRange(network, mesh) || present?.twoWay === twoWay) return [];
-    const setting = `route ${network}${twoWay ? ", two-way" : present ? ", no longer two-way" : ""}`;
-    const make = present === undefined ? add : twoWay ? widen : narrow;
+    let setting = `route ${network}`;
+    if (twoWay) setting += ", two-way";
+    else if (present) setting += ", no longer two-way";
+    let make = add;
+    if (present !== undefined) make = twoWay ? widen : narrow;
     const step = make(["routes", network], setting, call("PUT /v1/routes", { network, twoWay }));
     return [waitForNetwork(planning, defaultNetworkName, setting) ?? step];
   });
@@ -116,14 +124,16 @@ function acceptanceSteps(planning: HostPlanning, { acceptedRoutes }: HostSetting
   const { add, remove } = stepsFor(planning);
   const wanted = planning.host.acceptsRoutes;
   const isWithin = (part: string, whole: string) => {
-    const [inner, outer] = [parseCidr(part), parseCidr(whole)];
+    const inner = parseCidr(part);
+    const outer = parseCidr(whole);
     return inner && outer && inner.prefixLength > outer.prefixLength && cidrContains(outer, inner.address);
   };
-  // The router takes back all acceptances within a network at once, and none within one that stays.
+  // Skip an accepted route that lies within a larger accepted route. Withdrawing the larger route also withdraws all
+  // routes within it, and while the larger route stays accepted, the router withdraws none of them.
   const removed = (planning.prune ? lacking(acceptedRoutes, wanted) : []).filter(
-    (network) => ![...acceptedRoutes, ...wanted].some((other) => isWithin(network, other)),
+    (network) => ![...acceptedRoutes, ...wanted].some((enclosing) => isWithin(network, enclosing)),
   );
-  const staying = acceptedRoutes.filter((network) => !removed.some((other) => isWithin(network, other)));
+  const staying = acceptedRoutes.filter((network) => !removed.some((enclosing) => isWithin(network, enclosing)));
   const path = ["acceptsRoutes"];
   return [
     ...removed.map((network) =>
@@ -181,7 +191,8 @@ function portSteps(planning: HostPlanning, { published }: HostSettings): Planned
     const same = overlapping(port).find(
       (present) =>
         portText(present, undefined) === portText(request, undefined) &&
-        // While the name has no accepted key, the port stays with the host that had the name.
+        // If the target's name has passed to a new host, the port keeps forwarding to the former host until an admin
+        // accepts the new host's key.
         (present.host === target.key ||
           (target.wait && sameName(memberWith(mesh, present.host)?.name ?? "", port.host ?? ""))),
     );
@@ -205,7 +216,10 @@ function portSteps(planning: HostPlanning, { published }: HostSettings): Planned
   return [...removed, ...wanted];
 }
 
-/** The key of the host that gets the port's visitors; null: any host. With `wait`, no port may be bound to that key yet. */
+/**
+ * Finds the host to which a published port forwards. `key` is its public key, or null if the port may move to any host.
+ * If the result has `wait`, the port must not be bound to that key yet.
+ */
 function targetOf(planning: HostPlanning, { host }: Port, setting: string): { key?: string | null; wait?: Wait } {
   const { file, mesh, name, member } = planning;
   if (host === undefined) return { key: null };

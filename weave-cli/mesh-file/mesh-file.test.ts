@@ -26,6 +26,7 @@ const member = (key: string, name: string, state: MemberView["state"], networks?
   ephemeralSeconds: null,
   cluster: null,
   limit: null,
+  nodeRole: null,
   networks: networks?.map((name) => ({ name, subnet: null })) ?? null,
 });
 const network = (name: string, subnet: string, ofRuntime = false) => ({

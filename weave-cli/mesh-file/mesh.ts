@@ -1,4 +1,7 @@
-/** The present state of the mesh as one host sees it, and which member a name in a mesh file means (decision 0182). Pure. */
+/**
+ * The present state of the mesh as one host sees it, and which member a name in a mesh file means
+ * (features/mesh-file/README.md#accepted-keys-and-exports). Pure.
+ */
 import type { MemberView } from "../../api/members.ts";
 import type { HostSettings, SettingsView } from "../../api/mesh-file.ts";
 import { parseCidr } from "../../base/address.ts";
@@ -9,9 +12,12 @@ import type { ReadFile } from "./read.ts";
 import type { Host, Port } from "./schema.ts";
 
 export interface Mesh extends SettingsView {
-  /** Also ejected hosts. */
+  /** All hosts of the mesh, including those that were ejected. */
   readonly members: readonly MemberView[];
-  /** The settings that other hosts claim to have, by key. Only an admin has them. Null: the host did not answer. */
+  /**
+   * The settings that other hosts report, by public key, or null for a host that did not answer. Empty except on an
+   * admin.
+   */
   readonly others: ReadonlyMap<string, HostSettings | null>;
 }
 
@@ -20,7 +26,7 @@ export const activeMembers = (mesh: Mesh) => mesh.members.filter(({ state }) => 
 export const memberWith = (mesh: Mesh, key: string | null) => mesh.members.find((member) => member.key === key);
 export const isOnAdmin = (mesh: Mesh) => memberWith(mesh, mesh.self)?.state === "admin";
 
-/** Names of hosts are compared without case. */
+/** Finds a host's entry in the mesh file. Host names are compared case-insensitively. */
 export function hostIn(file: ReadFile, name: string): readonly [name: string, host: Host] | undefined {
   return Object.entries(file.hosts).find(([given]) => sameName(given, name));
 }
@@ -30,7 +36,11 @@ export type Identity =
   /** `reason` completes the sentence "waits until ...". */
   | { readonly member: undefined; readonly reason: string };
 
-/** Any invited host can take a free name, so a name alone proves nothing. Only the recovery phrase makes an admin. */
+/**
+ * Finds the member that a host name in the file refers to. Any invited host can take a free name, so a name alone
+ * proves nothing. A member counts as accepted if the file has its key, if `--accept` has stored its key, or if it is an
+ * admin, which only the recovery phrase can make it.
+ */
 export function identityOf(file: ReadFile, mesh: Mesh, name: string): Identity {
   const key = hostIn(file, name)?.[1].key;
   const withKey = activeMembers(mesh).find((member) => member.key === key);
@@ -52,7 +62,10 @@ export function hasAcceptance(mesh: Mesh, { key, name }: MemberView): boolean {
   return mesh.accepted.some((accepted) => accepted.key === key && sameName(accepted.name, name));
 }
 
-/** `printer` becomes `printer.weave.internal`, and a name outside the domain stays. @throws NAME_INVALID */
+/**
+ * Qualifies a DNS name: `printer` becomes `printer.weave.internal`. A name outside the mesh's domain stays as it is.
+ * @throws NAME_INVALID
+ */
 export function wholeName(text: string, { domain }: Mesh): string {
   return outsideName(text, domain) ?? checkedName(text, domain);
 }
@@ -63,18 +76,22 @@ export function shortName(whole: string, { domain }: Mesh): string {
   return short.replace(/^\*\./, "").includes(".") ? whole : short;
 }
 
-/** A route within the mesh's range is only an approval: the host's containers route for it, and the host announces nothing. */
+/**
+ * Whether a route's destination overlaps the mesh's range. The host does not announce such a route. Its entry stands
+ * only for an admin's approval that the host's containers may act as routers for that subnet.
+ */
 export function overlapsRange(destination: string, mesh: Mesh): boolean {
-  const [network, range] = [parseCidr(destination), parseCidr(mesh.range)];
+  const network = parseCidr(destination);
+  const range = parseCidr(mesh.range);
   return network !== undefined && range !== undefined && overlap(network, range);
 }
 
-/** With the container's name as the router stores it. */
+/** Returns the container, network and ports to which a published port leads, with the name as the router stores it. */
 export function serviceOf({ container, network, ports }: Port, { domain }: Mesh): Service {
   return { network, name: nameFor(container, domain).slice(0, -domain.length - 1), ports: ports.ports };
 }
 
-/** Reads the id of a published port's approval. */
+/** Parses the id of a published port's approval, which has the form `NETWORK/CONTAINER/PORTS`. */
 export function serviceIn(id: string): Service | undefined {
   const [network = "", name = "", ...rest] = id.split("/");
   const ports = readPorts(rest.join("/"))?.ports;

@@ -1,4 +1,7 @@
-/** Reads the present state from a router, and runs the steps of a plan. It keeps no state, so any run completes an interrupted one. */
+/**
+ * Reads the mesh's present state from the router, and runs the steps of a plan. Nothing is stored between runs, so any
+ * run completes an interrupted run.
+ */
 import type { WeaveClient } from "../../api/client.ts";
 import { apiError } from "../../api/error.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
@@ -16,11 +19,14 @@ export type Client = Pick<WeaveClient, "call">;
 
 export interface ApplyOptions {
   readonly prune?: boolean;
-  /** Names or keys of hosts. */
+  /** The names or public keys of the hosts that `--accept` names. */
   readonly accept?: readonly string[];
 }
 
-/** A step can make another one possible, such as the removal of a network after the end of a confinement. */
+/**
+ * How often `applyFile` plans again. A step can make a further step possible: for example, a network can be removed
+ * only after no host is confined to that network any more.
+ */
 const roundsMax = 4;
 
 /** @throws MESH_FILE_REFUSED, NOT_A_MEMBER */
@@ -40,7 +46,7 @@ async function readMesh(client: Client, others?: Mesh["others"]): Promise<Mesh> 
   return { ...mesh, others: new Map(answers.map(({ key, settings }) => [key, settings])) };
 }
 
-/** Changes nothing. @throws MESH_FILE_INVALID, HOST_NOT_ACCEPTED, and as `readMesh` */
+/** Plans the steps, but runs none. @throws MESH_FILE_INVALID, HOST_NOT_ACCEPTED, and the errors of `readMesh` */
 export async function diffFile(
   client: Client,
   file: ReadFile,
@@ -52,9 +58,10 @@ export async function diffFile(
 }
 
 /**
- * Returns the steps that ran, with their warnings and what still waits. It stops at the first step that fails, because later steps may give access that
- * the failed one should have limited. `done` is called after each step.
- * @throws as `diffFile`, before any change; the router's error with the line of the file; MESH_FILE_CONTESTED
+ * Applies a mesh file. Returns the steps that ran, with their warnings and the settings that still wait. Stops at the
+ * first step that fails, because later steps may give access that the failed step should have limited.
+ * @param done called after each step
+ * @throws the errors of `diffFile`, before any change; the router's error, with the file's line; MESH_FILE_CONTESTED
  */
 export async function applyFile(
   client: Client,
@@ -80,13 +87,14 @@ export async function applyFile(
       done(step);
     }
     mesh = await readMesh(client, mesh.others);
-    // The acceptances are stored now. A host that has taken one of the names since must not get one too.
+    // Plan again without `--accept`. The keys are stored now, and a host that has since taken one of the names must not
+    // be accepted too.
     plan = planOf({ file, mesh, prune }, []);
   }
   return { ...plan, steps: ran, warnings: [...new Set([...warnings, ...plan.warnings])] };
 }
 
-/** Returns the warnings that the single command would print. */
+/** Runs one step, and returns the warnings that the equivalent single `weave` command would print. */
 async function run(
   client: Client,
   file: ReadFile,
@@ -108,7 +116,7 @@ function warningsIn(answer: unknown): readonly string[] {
   return [...warnings, ...idle.map((id) => `the policy ${id} selects no container yet, so it restricts nothing`)];
 }
 
-/** @throws NOT_AN_ADMIN, and as `readMesh` and `exportOf` */
+/** @throws NOT_AN_ADMIN, and the errors of `readMesh` and `exportOf` */
 export async function exportMesh(client: Client): Promise<Exported> {
   const mesh = await readMesh(client);
   if (isOnAdmin(mesh)) return exportOf(mesh);

@@ -1,6 +1,9 @@
-/** Compares a mesh file with the mesh: the steps that this host runs, in their order, and what waits for other hosts. Pure. */
+/**
+ * Compares a mesh file with the mesh: the steps that this host runs, in their order, and what waits for other hosts.
+ * Pure.
+ */
 import { unacceptedGrant } from "../../api/network-limit.ts";
-import { isFields } from "../../base/fields.ts";
+import { isFields } from "../../base/json/values.ts";
 import { hostLabel } from "../../features/policy/objects/owner-labels.ts";
 import { cliError } from "../error.ts";
 import { grantSteps } from "./grant-steps.ts";
@@ -13,9 +16,12 @@ import { call, isStep, type Planning, phases, type Step, type Wait } from "./ste
 export interface UnacceptedHost {
   readonly name: string;
   readonly key: string;
-  /** The grants that it does not get. */
+  /** The grants that the host does not get until its key is accepted. */
   readonly withheld: readonly string[];
-  /** `FILE:LINE` of each policy that names the host. Routers match `weave.host` by the name, so these policies apply to any key. */
+  /**
+   * `FILE:LINE` of each policy that names the host. Routers match `weave.host` by name, so these policies apply to
+   * whichever host has that name, even if its key is not accepted.
+   */
   readonly policies: readonly string[];
 }
 
@@ -26,7 +32,11 @@ export interface Plan {
   readonly warnings: readonly string[];
 }
 
-/** `accept`: the names or keys from `--accept`. @throws HOST_NOT_ACCEPTED if one of them is not a member that the file names */
+/**
+ * Plans what this host must do to apply the mesh file.
+ * @param accept the names or public keys from `--accept`
+ * @throws HOST_NOT_ACCEPTED if an item of `accept` is not a member that the file names
+ */
 export function planOf(given: Planning, accept: readonly string[]): Plan {
   const acceptances = acceptanceSteps(given, accept);
   const accepted = [...given.mesh.accepted, ...acceptances.map(({ accepted }) => accepted)];
@@ -51,11 +61,12 @@ function acceptanceSteps({ file, mesh }: Planning, accept: readonly string[]) {
     if (!isOnAdmin(mesh)) throw refuse("this host is not an admin. Use --accept on an admin");
     const name = activeMembers(mesh).find(({ key }) => key === text)?.name ?? text;
     if (name === text && /^[0-9a-f]{64}$/.test(text)) throw refuse("no member has this key");
-    if (!named.some((other) => sameName(other, name))) throw refuse(`the file does not name a host ${name}`);
+    if (!named.some((namedHost) => sameName(namedHost, name))) throw refuse(`the file does not name a host ${name}`);
     const identity = identityOf(file, mesh, name);
     if (identity.member === undefined) throw refuse(`wait until ${identity.reason}`);
     if (name !== text && identity.member.key !== text) throw refuse(`the file has another key for ${name}`);
-    // An admin, or a host whose key is in the file, is stored too: the admin may change, and the key may be deleted from the file.
+    // Store the acceptance even for an admin, or a host whose key is in the file. The host may stop being an admin,
+    // and the key may be deleted from the file.
     if (hasAcceptance(mesh, identity.member)) return [];
     const accepted = { key: identity.member.key, name: identity.member.name };
     const step: Step = {
@@ -70,7 +81,9 @@ function acceptanceSteps({ file, mesh }: Planning, accept: readonly string[]) {
   });
 }
 
-/** This host's root has chosen the file, so the host's name is enough for its own part. */
+/**
+ * Finds this host's own entry in the file. The name suffices without a key, because this host's root chose the file.
+ */
 function ownPlanning(planning: Planning): HostPlanning | undefined {
   const member = memberWith(planning.mesh, planning.mesh.self);
   const entry = member && hostIn(planning.file, member.name);
@@ -82,7 +95,7 @@ function ownPart(planning: Planning): readonly (Step | Wait)[] {
   return own === undefined ? [] : [...hostSteps(own, planning.mesh.own), ...waitForLimit(own)];
 }
 
-/** On a host that is not an admin. */
+/** On a host that is not an admin, lists the grants that the host needs and that an admin has not applied yet. */
 function missingGrants(planning: Planning): readonly Wait[] {
   const own = ownPlanning(planning);
   if (own === undefined) return [];
@@ -108,7 +121,7 @@ function adminsPart(planning: Planning) {
     const grants = grantSteps(forHost);
     const withheld = grants.filter(isStep).filter(({ phase }) => !identity.isAccepted && phase === "open");
     withheldByName.set(name, withheld);
-    // A step that only takes access away is safe for any key.
+    // Keep the steps that only take access away. They are safe even if the host's key is not accepted.
     items.push(...grants.filter((item) => !isStep(item) || !withheld.includes(item)));
     if (identity.member.key !== mesh.self) items.push(...waitForHost(forHost), ...waitForLimit(forHost));
   }
@@ -133,7 +146,11 @@ function waitForHost(planning: HostPlanning): readonly Wait[] {
   );
 }
 
-/** A file never raises the limit of a host that joined for some networks: its root may have got the file from the admin (decision 0160). */
+/**
+ * Returns a `Wait` if an admin has granted the host networks that its root user must still accept. If a host joined for
+ * some networks only, a mesh file never adds to them, because root may have got the file from the admin, whom this
+ * limit is meant to restrain (mesh/members/README.md#limits-set-by-root).
+ */
 function waitForLimit({ name, host, member }: HostPlanning): readonly Wait[] {
   const grant = host.confinement === undefined ? undefined : unacceptedGrant(member);
   if (grant === undefined) return [];
@@ -155,7 +172,10 @@ function warningsOf(planning: Planning): readonly string[] {
   return [...outdated, ...freeNameWarnings(planning)];
 }
 
-/** The policy is applied all the same: without it, its containers would have no protection. */
+/**
+ * Warns of policies that name a host which is not a member, because any host could take that name. Such a policy is
+ * still applied, because otherwise its containers would have no protection.
+ */
 function freeNameWarnings({ file, mesh }: Planning): readonly string[] {
   return namedHosts(file)
     .filter((name) => identityOf(file, mesh, name).member === undefined)
@@ -166,7 +186,7 @@ function freeNameWarnings({ file, mesh }: Planning): readonly string[] {
     );
 }
 
-/** The names under `hosts` and in policies, each once. */
+/** Returns each host name that the file mentions, under `hosts` or in a policy. */
 function namedHosts(file: ReadFile): readonly string[] {
   const inPolicies = hostsInPolicies(file.policies.map(({ content }) => content));
   return [...Object.keys(file.hosts), ...inPolicies.filter((name) => hostIn(file, name) === undefined)];
@@ -175,7 +195,7 @@ function namedHosts(file: ReadFile): readonly string[] {
 /** Returns `FILE:LINE` of each policy that selects by the host's name. */
 function policiesNaming(file: ReadFile, name: string): readonly string[] {
   return file.policies.flatMap(({ content }, at) =>
-    hostsInPolicies(content).some((other) => sameName(other, name)) ? file.placeOf(["policies", at]) : [],
+    hostsInPolicies(content).some((selected) => sameName(selected, name)) ? file.placeOf(["policies", at]) : [],
   );
 }
 

@@ -1,19 +1,19 @@
 /** Reads the text of a mesh file, as strictly as `weave policy apply` reads manifests. Pure. */
-import * as v from "valibot";
 import { parseAllDocuments } from "yaml";
 import type { WeaveError } from "../../base/error.ts";
-import { jsonIn, mustBe, shown } from "../../base/fields.ts";
+import { match } from "../../base/json/read.ts";
+import { jsonIn, shown } from "../../base/json/values.ts";
 import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
 import { cliError } from "../error.ts";
-import { lineOf } from "../manifest-line.ts";
-import { asKubectl, survivesJson } from "../policy-apply.ts";
+import { lineOf } from "../policy/manifest-line.ts";
+import { asKubectl, survivesJson } from "../policy/policy-apply.ts";
 import { MeshFile } from "./schema.ts";
 
 /** The keys and indexes that lead to a field. */
 export type Path = readonly (string | number)[];
 
 export interface FilePolicy {
-  /** As in `SettingsView.policies`. */
+  /** The object's id, such as `policy/shop/db`, as in `SettingsView.policies`. */
   readonly id: string;
   readonly content: unknown;
   readonly manifest: unknown;
@@ -21,13 +21,17 @@ export interface FilePolicy {
 
 export interface ReadFile extends Omit<MeshFile, "policies"> {
   readonly policies: readonly FilePolicy[];
-  /** Returns `FILE:LINE`. */
+  /** Returns where a field is, as `FILE:LINE`. */
   placeOf(path: Path): string;
-  /** Returns MESH_FILE_INVALID with the line of the field. */
+  /** Returns an error with the code MESH_FILE_INVALID, whose message names the field and its line. */
   errorAt(path: Path, reason: string): WeaveError;
 }
 
-/** `name`: the file's name in messages. `check.ts` has the checks that concern several fields. @throws MESH_FILE_INVALID */
+/**
+ * Parses a mesh file and validates each field. `check.ts` has the checks that concern several fields.
+ * @param name the file's name, for messages
+ * @throws MESH_FILE_INVALID
+ */
 export function readMeshFile(name: string, text: string): ReadFile {
   const invalid = (line: number, reason: string) =>
     cliError("MESH_FILE_INVALID", `${name}:${line}: ${reason}`, { file: name, line });
@@ -50,16 +54,17 @@ export function readMeshFile(name: string, text: string): ReadFile {
   } catch (cause) {
     throw invalid(1, (cause as Error).message);
   }
-  // On its way to the router, `.inf` would become null and a set `{}`. In a policy both admit everything.
+  // The router gets JSON, in which `.inf` would become null, and a YAML set would become `{}`. In a policy, both
+  // would allow everything.
   if (!survivesJson(value))
     throw errorAt(
       pathOutsideJson(value),
       "has a value that JSON cannot hold, such as .inf, a set, or an alias inside its own anchor",
     );
-  const result = v.safeParse(MeshFile, value, { abortEarly: true });
-  if (!result.success) {
-    const [issue] = result.issues;
-    throw errorAt(issue.path?.map(({ key }) => key as string | number) ?? [], reasonOf(issue));
+  const result = match(MeshFile, value);
+  if ("problem" in result) {
+    const path = result.path.map(({ key }) => key as string | number);
+    throw errorAt(path, result.problem);
   }
   const manifests = result.output.policies;
   try {
@@ -76,18 +81,16 @@ export function readMeshFile(name: string, text: string): ReadFile {
   }
 }
 
-function reasonOf({ type, path, expected, message, input }: v.BaseIssue<unknown>): string {
-  if (type !== "strict_object" || path?.at(-1)?.origin !== "key") return mustBe(message, input);
-  return expected === "never" ? `unknown field ${shown(input)}` : "is missing";
-}
-
 function fieldText(path: Path): string {
   const stepText = (step: Path[number]) =>
     typeof step === "string" && /^[\w-]+$/.test(step) ? `.${step}` : `[${shown(step)}]`;
   return path.map(stepText).join("").replace(/^\./, "");
 }
 
-/** `above`: the values around this one, to which an alias may lead back. */
+/**
+ * Returns the path to the first value that JSON cannot represent.
+ * @param above the values that enclose `value`. A YAML alias may lead back to them, and so form a cycle.
+ */
 function pathOutsideJson(value: unknown, above: readonly unknown[] = []): Path {
   if (typeof value !== "object" || value === null || above.includes(value)) return [];
   const [key, inner] = Object.entries(value).find(([, field]) => !survivesJson(field)) ?? [];

@@ -3,8 +3,9 @@ import * as v from "valibot";
 import { routeNamesMax } from "../../api/announced-routes.ts";
 import { about } from "../../api/schema.ts";
 import { parseCidr, parseIpv4 } from "../../base/address.ts";
-import { isFields } from "../../base/fields.ts";
 import { parseIp } from "../../base/ip.ts";
+import { listOf, textThat } from "../../base/json/schema.ts";
+import { isFields } from "../../base/json/values.ts";
 import { nameOf } from "../../features/containers/dns-name.ts";
 import { isOrigin, originsMax } from "../../features/containers/ingress-rules.ts";
 import { defaultNetworkName, isNetworkName } from "../../features/networks/network.ts";
@@ -12,7 +13,9 @@ import { readPorts } from "../../features/publish/ports.ts";
 import { whyNotRoutable } from "../../features/subnet-routes/destinations.ts";
 import { isHostName } from "../../mesh/members/host-name.ts";
 
-/** Valibot takes a list for an object, and drops these keys in silence. */
+/**
+ * The keys that Valibot silently drops. `mapping` rejects them, and also lists, which Valibot would accept as objects.
+ */
 const droppedKeys = ["__proto__", "prototype", "constructor"];
 
 function mapping<const Schema extends v.GenericSchema>(schema: Schema) {
@@ -30,10 +33,8 @@ const mapOf = <const Value extends v.GenericSchema>(key: v.GenericSchema<string>
   v.optional(about(mapping(v.record(key, value, "a mapping")), description), {});
 
 const itemsMax = 1_000;
-const list = <const Item extends v.GenericSchema>(item: Item, lengthMax = itemsMax) =>
-  v.pipe(v.array(item, "a list"), v.maxLength(lengthMax, `a list of at most ${lengthMax} items`));
+const list = <const Item extends v.GenericSchema>(item: Item, lengthMax = itemsMax) => listOf(item, lengthMax);
 
-const text = (isValid: (text: string) => boolean, wanted: string) => v.pipe(v.string(wanted), v.check(isValid, wanted));
 const flag = (description: string) => v.optional(about(v.boolean("true or false"), description), false);
 
 function isRoutable(text: string): boolean {
@@ -41,15 +42,15 @@ function isRoutable(text: string): boolean {
   return network !== undefined && network.prefixLength > 0 && whyNotRoutable(network) === undefined;
 }
 
-const hostName = text(isHostName, "a host's name of 1 to 63 letters, digits and - _ .");
-const networkName = text(isNetworkName, "a network's name of up to 128 letters, digits and _ . -");
-const dnsName = text((name) => nameOf(name) !== undefined, "a DNS name, such as printer or *.apps");
+const hostName = textThat(isHostName, "a host's name of 1 to 63 letters, digits and - _ .");
+const networkName = textThat(isNetworkName, "a network's name of up to 128 letters, digits and _ . -");
+const dnsName = textThat((name) => nameOf(name) !== undefined, "a DNS name, such as printer or *.apps");
 const routable = "a network without host bits, /8 or smaller and not reserved, such as 192.168.5.0/24";
-const destination = text((given) => given === "default" || isRoutable(given), `default, or ${routable}`);
+const destination = textThat((given) => given === "default" || isRoutable(given), `default, or ${routable}`);
 
-/** One address, or a list of them. */
+/** A schema that accepts a single address or a list of addresses, and always yields a list without duplicates. */
 function addresses(isValid: (text: string) => boolean, wanted: string) {
-  const address = text(isValid, wanted);
+  const address = textThat(isValid, wanted);
   return v.pipe(
     v.union([address, list(address, routeNamesMax)], `${wanted}, or a list of them`),
     v.transform((given) => [...new Set([given].flat().map((item) => parseIp(item) ?? item))]),
@@ -59,7 +60,7 @@ function addresses(isValid: (text: string) => boolean, wanted: string) {
 const Network = fields({
   subnet: v.optional(
     about(
-      text((given) => parseCidr(given) !== undefined, "a subnet without host bits, such as 10.36.1.0/24"),
+      textThat((given) => parseCidr(given) !== undefined, "a subnet without host bits, such as 10.36.1.0/24"),
       "A part of the mesh's range. Absent: a free part.",
     ),
   ),
@@ -69,7 +70,7 @@ const Network = fields({
 const Exposure = fields({
   from: v.optional(
     about(
-      list(text(isOrigin, "an interface outside the mesh such as wg0, or a network without host bits"), originsMax),
+      list(textThat(isOrigin, "an interface outside the mesh such as wg0, or a network without host bits"), originsMax),
       "Interfaces and networks whose machines may connect to containers through the host. Those behind an interface also use its routes.",
     ),
     [],
@@ -100,7 +101,7 @@ const Port = fields({
     "Such as 25, 8080:80 (the host's port first), 53/udp or 27015-27020/udp.",
   ),
   container: about(
-    text((name) => /^\w[\w.-]*$/.test(name) && parseIpv4(name) === undefined, "the name of one container"),
+    textThat((name) => /^\w[\w.-]*$/.test(name) && parseIpv4(name) === undefined, "the name of one container"),
     "The container's name.",
   ),
   host: v.optional(about(hostName, "The container's host, with which the port stays.")),
@@ -129,7 +130,7 @@ const Host = fields({
   usesRoutes: v.optional(about(list(destination), "The addresses behind routes that a confined host may use."), []),
   acceptsRoutes: v.optional(
     about(
-      list(text(isRoutable, routable)),
+      list(textThat(isRoutable, routable)),
       "The host's programs use the routes within these networks, also public ones.",
     ),
     [],

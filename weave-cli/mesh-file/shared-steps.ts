@@ -1,7 +1,9 @@
-/** Plans the part of a mesh file that belongs to no host: networks and policies. Only an admin runs these steps. Pure. */
+/**
+ * Plans the part of a mesh file that belongs to no host: networks and policies. Only an admin runs these steps. Pure.
+ */
 import { isDeepStrictEqual } from "node:util";
 import type { SettingsView } from "../../api/mesh-file.ts";
-import { isFields } from "../../base/fields.ts";
+import { isFields } from "../../base/json/values.ts";
 import { abridged } from "../../base/lists.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { activeMembers, type Mesh } from "./mesh.ts";
@@ -37,8 +39,9 @@ export function networkSteps({ file, mesh, prune }: Planning): readonly (Step | 
     const text = `the removal of the network ${name} waits until no host uses it or is confined to it: ${abridged(holders, hostsNamedMax)}`;
     return { waitsFor: holders[0] ?? null, text };
   });
-  // A free subnet that the router chooses could be one that the file gives to another network.
-  const wanted = Object.entries(file.networks).toSorted(([, a], [, b]) => Number(!a.subnet) - Number(!b.subnet));
+  // Create networks with a fixed subnet first. Otherwise the router could give that subnet to a network without one.
+  const entries = Object.entries(file.networks);
+  const wanted = [...entries.filter(([, { subnet }]) => subnet), ...entries.filter(([, { subnet }]) => !subnet)];
   const added = wanted.flatMap(([name, { subnet, ipv6 }]): readonly Step[] => {
     const present = mesh.networks.find((network) => network.name === name);
     if (present !== undefined && (present.ipv6 || !ipv6)) return [];
@@ -51,7 +54,7 @@ export function networkSteps({ file, mesh, prune }: Planning): readonly (Step | 
   return [...removed, ...added];
 }
 
-/** A Namespace object without labels of its own has no effect. */
+/** Whether an object is a Namespace with no label except its automatic name label. Such an object has no effect. */
 export function isBlankNamespace({ id, content }: { readonly id: string; readonly content: unknown }): boolean {
   return id.startsWith("namespace/") && isFields(content) && Object.keys(content).length <= 1;
 }
@@ -60,7 +63,8 @@ export function isBlankNamespace({ id, content }: { readonly id: string; readonl
 const policyText = (id: string) => id.replace("/", " ").replace(/^cluster-policy/, "cluster policy");
 
 export function policySteps({ file, mesh, prune }: Planning): readonly Step[] {
-  // All steps have the same request, which runs once: the router then puts the policies in force together.
+  // The steps for all changed policies share one request, which is sent once, so that the policies take effect
+  // together.
   const changed = file.policies.flatMap((policy, at) => {
     const present = mesh.policies.find(({ id }) => id === policy.id);
     const isSame =

@@ -1,28 +1,32 @@
-/** One request of `weave apply`, and one thing that it must leave to another host. Pure. */
+/**
+ * The items of a plan: a `Step` is a request that `weave apply` sends; a `Wait` is a change that another host must
+ * make. Pure.
+ */
 import type { RequestOf, RouteName } from "../../api/routes.ts";
 import { type Mesh, memberWith } from "./mesh.ts";
 import type { Path, ReadFile } from "./read.ts";
 
 /**
- * Steps run in this order. Whatever takes access away comes before whatever gives access, and policies are in force before a port or
- * route opens. So a host of an interrupted run has no setting that it had neither before nor would have afterwards (decision 0181).
- * A new policy comes before the removal of an old one, which may be the only one that isolates a container.
+ * Steps run in the order of these phases. Steps that take access away come before steps that give access, and policies
+ * are in force before a port or route opens. So after an interrupted run, a host has only settings that it had before
+ * or would have had at the end (decision 0181). New policies are added before old policies are removed, because an old
+ * policy may be the only one that isolates a container.
  */
 export const phases = ["close", "remove-network", "add-network", "add-policy", "remove-policy", "open"] as const;
 
 export interface Step {
   readonly phase: (typeof phases)[number];
   readonly action: "add" | "change" | "remove";
-  /** The host whose setting it is. Absent: the mesh's. */
+  /** The name of the host whose setting changes. Absent for a setting of the whole mesh. */
   readonly host?: string;
-  /** Such as `route 192.168.5.0/24`. */
+  /** The setting in words for the user, such as `route 192.168.5.0/24`. */
   readonly setting: string;
-  /** The name of another admin that wrote the present value. */
+  /** The name of the admin that wrote the value which this step replaces, unless that admin is this host. */
   readonly replaces?: string | undefined;
-  /** The field in the file, or the nearest one. */
+  /** The path of the setting's field in the mesh file, or of the nearest enclosing field. */
   readonly path: Path;
   readonly call: Call;
-  /** The router answers with this error although the step has taken effect. */
+  /** An error code that the router may return although the step has taken effect. */
   readonly harmlessError?: string;
 }
 
@@ -32,9 +36,9 @@ export interface Call {
 }
 
 export interface Wait {
-  /** The name of the host that must act. Null: any admin. */
+  /** The name of the host that must act, or null if any admin can. */
   readonly waitsFor: string | null;
-  /** A whole sentence. */
+  /** A whole sentence that tells the user what is waiting, and for what. */
   readonly text: string;
 }
 

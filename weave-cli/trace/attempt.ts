@@ -1,41 +1,45 @@
 /** Sends a real packet from this host or one of its containers. */
 import type { MapContainerView } from "../../api/mesh-map.ts";
 import { WeaveError } from "../../base/error.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
-import { interfacesIn } from "../../host/attached-interface.ts";
-import { listPorts } from "../../host/attachment.ts";
-import { resolveContainer } from "../../host/container.ts";
+import { interfacesIn } from "../../host/containers/attached-interface.ts";
+import { listPorts } from "../../host/containers/attachment.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { type Route, routeTo } from "../../host/netlink/route.ts";
 import { listNamespaces } from "../../host/netns.ts";
 import type { Fate, Probe } from "../../host/probe/probe.ts";
 import type { RulePlace } from "../../host/probe/trace.ts";
 import { run } from "../../host/run.ts";
-import { announceProbes, sendAnnouncedProbes } from "../probes.ts";
+import { resolveContainer } from "../../host/runtimes/container.ts";
+import { announceProbes, sendAnnouncedProbes } from "../diagnosis/probes.ts";
 import type { End } from "./ends.ts";
 
 export interface Sender {
-  /** Undefined: the host's own. */
+  /** The network namespace of the sending container. Undefined if the host itself sends. */
   readonly netns: string | undefined;
-  /** The kernel's choice for the target; undefined: it has none. */
+  /** The route that the sender's kernel chooses for the target. Undefined if it has no route. */
   readonly route: Route | undefined;
 }
 
 export type Service = Pick<Probe, "protocol" | "port">;
 
 export type Attempt =
-  /** `refused`: the answer is a TCP reset, or an ICMP error that means the same. */
+  /** `refused` means that the answer was a TCP reset, or an ICMP error with the same meaning. */
   | { readonly kind: "answered" | "refused" | "silent" }
   | { readonly kind: "dropped"; readonly by: RulePlace; readonly isAnswer: boolean }
   | { readonly kind: "unsent"; readonly why: string };
 
-/** Enough for ARP, a new session between the hosts, and one lost packet. */
+/** How many packets to try: enough for ARP, a new session between the hosts, and one lost packet. */
 const triesMax = 3;
 const tryMs = 1_000;
-/** The rules of this host decide at once, and most answers arrive within this time. */
+/**
+ * After a TCP connection has failed, how long to follow a test packet to find the rule that drops it. This host's rules
+ * decide at once, and most answers arrive in this time.
+ */
 const explainMs = 300;
 
-/** Undefined: this host cannot send as the source. */
+/** Finds the namespace and the route with which to send to `to`. Undefined if this host cannot send as the source. */
 export async function senderOf({ host, container, isHost }: End, to: string): Promise<Sender | undefined> {
   if (host?.state !== "self") return undefined;
   if (isHost) return { netns: undefined, route: await routeTo(to) };
@@ -43,20 +47,26 @@ export async function senderOf({ host, container, isHost }: End, to: string): Pr
   return netns === undefined ? undefined : { netns, route: await routeTo(to, netns) };
 }
 
-/** The router's pod cannot ask a runtime, so it looks for the namespace that has the address and a port of this host. */
+/**
+ * Finds a container's network namespace by asking its runtime. In the router's pod no runtime can be asked, so the
+ * fallback searches for the namespace that has the container's address and is connected to a port of this host.
+ */
 async function namespaceOf({ id, addresses }: MapContainerView): Promise<string | undefined> {
-  const found = await resolveContainer(id.replace(/^pid-(\d+)-\d+$/, "pid:$1")).catch(() => undefined);
+  const found = await resolveContainer(id.replace(/^pid-(\d+)-\d+$/, "pid:$1")).catch(
+    fallBackTo(undefined, "container-is-found-by-its-address"),
+  );
   if (found !== undefined) return found.netns;
   const rows = (await listPorts()).map(({ name }) => ({ hostInterface: name }));
   const isIts = async (netns: string) =>
     (await listAddresses(undefined, netns)).some(({ address }) => addresses.includes(ipOf(address))) &&
     (await interfacesIn(netns, rows)).length > 0;
-  // A namespace may end meanwhile.
-  for (const netns of await listNamespaces()) if (await isIts(netns).catch(() => false)) return netns;
+  // Ignore errors, because a namespace may disappear during the search.
+  for (const netns of await listNamespaces())
+    if (await isIts(netns).catch(fallBackTo(false, "namespace-ended-meanwhile"))) return netns;
   return undefined;
 }
 
-/** `roundTripMs`: as in the router's status. */
+/** Tests one connection. `roundTripMs` comes from the router's status, and extends the timeouts on slow links. */
 export async function attempt(
   { netns, route }: Sender,
   to: string,
@@ -79,7 +89,9 @@ export async function attempt(
   }
 }
 
-/** A process of Node cannot change its network namespace, so a child connects. */
+/**
+ * The script of a child process that connects over TCP. A child is needed, because Node cannot change its namespace.
+ */
 const connecting = `
   const end = (word) => process.stdout.write(word, () => process.exit());
   require("node:net").connect({ host: process.argv[1], port: process.argv[2], timeout: Number(process.argv[3]) })
@@ -87,7 +99,10 @@ const connecting = `
     .on("timeout", () => end("silent"))
     .on("error", ({ code }) => end(code === "ECONNREFUSED" ? "refused" : "silent"));`;
 
-/** A real connection also meets the source's own firewall and address translation, which a traced packet's answer does not. */
+/**
+ * Opens a real TCP connection, and returns how the target reacted. This tests more than a traced packet does, because
+ * the answer must also pass the source's own firewall and NAT.
+ */
 async function connect(
   netns: string | undefined,
   to: string,

@@ -1,4 +1,6 @@
-/** Finds the hosts and containers that the user names. A target's name means what the source's DNS would answer. */
+/**
+ * Finds the hosts and containers that the user names. A target's name is resolved as the source's DNS would resolve it.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../api/client.ts";
 import type { MapContainerView, MapHostView } from "../../api/mesh-map.ts";
@@ -6,34 +8,38 @@ import type { NetworkView } from "../../api/networks.ts";
 import { parseHostPort } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import { familyOf, ipOf, type Prefix, parseIp, prefixContains } from "../../base/ip.ts";
-import { resolveContainer } from "../../host/container.ts";
+import { isOverlayDevice } from "../../host/devices/network-devices.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
-import { isOverlayDevice } from "../../host/network-devices.ts";
+import { resolveContainer } from "../../host/runtimes/container.ts";
 import { atMost } from "../../host/serialize.ts";
+import { attachedAs } from "../containers/ps.ts";
 import { cliError } from "../error.ts";
+import { isServiceName, resolveOutside, unknownServiceText } from "../networks/service-name.ts";
 import { note } from "../output.ts";
-import { attachedAs } from "../ps.ts";
-import { isServiceName, resolveOutside, unknownServiceText } from "../service-name.ts";
 import { resolveIn } from "./outside-name.ts";
 
+/** The source or the target of a traced connection. */
 export interface End {
-  /** As the user wrote it. */
+  /** The name or address, as the user wrote it. */
   readonly text: string;
-  /** Empty: the source cannot learn an address. */
+  /** The addresses of this end. Empty if the source cannot resolve the target's name. */
   readonly addresses: readonly string[];
-  /** Empty outside the mesh. */
+  /** The names of this end's networks. Empty for an address outside the mesh. */
   readonly networks: readonly string[];
-  /** Absent outside the mesh. */
+  /** The host on which this end is. Absent for an address outside the mesh. */
   readonly host?: MapHostView | undefined;
   readonly container?: MapContainerView | undefined;
-  /** It is `host` itself. */
+  /** Whether this end is the host itself, and not a container on it. */
   readonly isHost: boolean;
 }
 
 export const defaultNetwork = "weave";
-/** A name may have many containers. */
+/** The most addresses of one name that are tested. Many containers may share a name. */
 const targetsMax = 16;
-/** Hosts describe themselves each second while this host asks. */
+/**
+ * The timing of the wait for another host's description of itself: its greatest age, the longest wait, and the polling
+ * interval. While this host keeps asking, other hosts send a description every second.
+ */
 const describedMs = { fresh: 1_500, patience: 3_000, poll: 100 };
 
 export class Ends {
@@ -47,7 +53,7 @@ export class Ends {
     this.#networks = networks;
   }
 
-  /** An empty text is this host. @throws TRACE_END_UNKNOWN */
+  /** Finds the source of a connection. An empty text means this host. @throws TRACE_END_UNKNOWN */
   async source(text: string): Promise<End> {
     const literal = parseIp(text);
     const end = literal
@@ -60,7 +66,11 @@ export class Ends {
     return { ...end, addresses, networks };
   }
 
-  /** One for each address that the source may connect to. `netnsOfSource`: for a container of this host. @throws TRACE_END_UNKNOWN */
+  /**
+   * Returns a target for each address that the source may connect to.
+   * @param netnsOfSource returns the source's network namespace, if the source is a container of this host
+   * @throws TRACE_END_UNKNOWN
+   */
   async targets(text: string, source: End, netnsOfSource: () => Promise<string | undefined>): Promise<readonly End[]> {
     const all = (addresses: readonly string[]) => {
       if (addresses.length > targetsMax)
@@ -73,11 +83,12 @@ export class Ends {
     const found = literal
       ? [literal]
       : await this.#lookUp(text, source.container?.networks ?? [defaultNetwork], source.addresses[0]);
-    // Programs skip an address of a family that they cannot send in.
-    const usable = (await sendsIpv6(source)) ? found : found.filter((one) => !isIpv6(one));
+    // Skip IPv6 addresses if the source has no IPv6, as its programs would.
+    const usable = (await sendsIpv6(source)) ? found : found.filter((address) => !isIpv6(address));
     if (found.length > 0) return all(usable.length > 0 ? usable : found);
     const hidden = (await this.host(text)) ?? (await this.#anywhere(text));
-    // A pod's `namespace/name` is not meant as a DNS name.
+    // The target exists, but the source cannot resolve its name, so it gets no address. The exception is a pod given as
+    // `namespace/name`, which is not meant as a DNS name.
     if (hidden !== undefined) return [/^[^/]+\//.test(text) ? hidden : { ...hidden, addresses: [] }];
     const netns = text.includes(".") ? await netnsOfSource() : undefined;
     const asSource = netns === undefined ? [] : await resolveIn(netns, text);
@@ -104,7 +115,7 @@ export class Ends {
     return { text, addresses: [address], networks, host, container, isHost: host?.address === explained.address };
   }
 
-  /** Empty: this host. @throws PEER_AMBIGUOUS */
+  /** Finds a host by its name or id. An empty text means this host. @throws PEER_AMBIGUOUS */
   async host(text: string): Promise<End | undefined> {
     const { self, hosts } = await this.#client.call("GET /v1/map");
     const called = hosts.filter(({ id, name }) =>
@@ -118,7 +129,7 @@ export class Ends {
     return { text: text || host.name, addresses, networks: [defaultNetwork], host, isHost: true };
   }
 
-  /** The port that a member publishes at this address outside the mesh. Undefined: none is known. */
+  /** Finds the port that a member publishes at this address outside the mesh. Returns undefined if none is known. */
   async publishedAt(address: string, port: number, protocol: string) {
     const { self, hosts } = await this.#client.call("GET /v1/map");
     const isOwn = (await listAddresses()).some((own) => ipOf(own.address) === address);
@@ -139,7 +150,10 @@ export class Ends {
     return address === undefined ? undefined : this.at(text, address);
   }
 
-  /** A container on any network. Until its labels are known, only its runtime knows its name. */
+  /**
+   * Finds a container on any network and any host. Asks the local runtime last, because only the runtime knows a
+   * container's name until the router has learned its labels.
+   */
   async #anywhere(text: string): Promise<End | undefined> {
     const inDns = await Promise.all(this.#networks.map(({ name }) => this.#lookUp(text, [name])));
     const named = [...inDns.flat(), ...(await this.#addressesOf(text, () => true))];
@@ -160,7 +174,7 @@ export class Ends {
     return (await this.#client.call("POST /v1/names/lookup", { name, networks, from })).addresses;
   }
 
-  /** Waits for a current description, unless the host cannot send one. */
+  /** Returns the host with the id `name`. If that host is reachable, first waits for its current description. */
   async #described(name: string | undefined): Promise<MapHostView | undefined> {
     if (name === undefined) return undefined;
     for (
@@ -169,7 +183,7 @@ export class Ends {
       await sleep(describedMs.poll)
     ) {
       const { hosts } = await this.#client.call("GET /v1/map");
-      const host = hosts.find((one) => one.id === name);
+      const host = hosts.find((candidate) => candidate.id === name);
       if (host?.state !== "reachable" || performance.now() > deadline) return host;
       if (host.describedMs !== null && host.describedMs < describedMs.fresh + this.#roundTripMs) return host;
     }
@@ -178,10 +192,13 @@ export class Ends {
 
 export const isIpv6 = (address: string) => familyOf(address) === "IPv6";
 
-/** The map has only a host's IPv4 address. */
+/**
+ * Whether the source has an IPv6 address. For this host it asks the kernel, because the map lists only its IPv4
+ * address.
+ */
 async function sendsIpv6({ isHost, host, addresses }: End): Promise<boolean> {
   if (!isHost || host?.state !== "self") return addresses.some(isIpv6);
-  return (await listAddresses()).some((one) => isOverlayDevice(one.device) && !one.isLocal && isIpv6(one.address));
+  return (await listAddresses()).some((own) => isOverlayDevice(own.device) && !own.isLocal && isIpv6(own.address));
 }
 
 async function addressesInRuntime(text: string): Promise<readonly string[]> {

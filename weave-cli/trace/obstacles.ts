@@ -1,4 +1,7 @@
-/** The drops that weave makes on purpose, each with its remedy. They explain a failure, and never prove a success. Pure. */
+/**
+ * The reasons for which weave drops packets on purpose, each with its remedy. An obstacle explains a failure, but the
+ * absence of obstacles never proves that a connection works. Pure.
+ */
 
 import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
@@ -7,8 +10,8 @@ import type { MemberView } from "../../api/members.ts";
 import { unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
 import type { PolicyOpeningsView, PolicyVerdictView } from "../../api/policy.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
-import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { unacceptedText } from "../routes-text.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
+import { unacceptedText } from "../networks/routes-text.ts";
 import type { Sender } from "./attempt.ts";
 import { defaultNetwork, type End, isIpv6 } from "./ends.ts";
 
@@ -17,33 +20,28 @@ export interface Connection {
   readonly from: End;
   readonly to: End;
   readonly port: number | undefined;
-  /** Undefined: this host cannot send as the source. */
+  /** Undefined if this host cannot send packets as the source. */
   readonly sender: Sender | undefined;
   /** The announced route to a target outside the mesh. */
   readonly route: RouteView | undefined;
   readonly uses: RoutesView["uses"];
-  /** Between this host and the other one. */
+  /** The path between this host and the other end's host. Undefined unless one end is on this host. */
   readonly path: TraceView | undefined;
   readonly policy: PolicyVerdictView | PolicyOpeningsView | undefined;
   readonly members: readonly MemberView[];
-  /** In a routed mesh a host reaches containers by its other interfaces too. */
+  /** Whether the mesh is routed. A host then reaches containers through its other interfaces too. */
   readonly isRouted: boolean;
-  /** The routers' port. */
+  /** The port of the routers' control connections. */
   readonly controlPort: number;
 }
 
-/** By the cause in `--json`, in the order in which a user must remove them. */
+/** A check for each obstacle, keyed by its `cause` in `--json`, in the order in which a user must remove them. */
 const obstacles = {
   "cut-off": ({ from, to }) => cutOff(from) ?? cutOff(to),
   "confined-host": confinedHost,
   "separate-networks": separateNetworks,
   "not-exposed": notExposed,
-  "no-name": ({ from, to }) =>
-    to.addresses.length > 0
-      ? undefined
-      : from.networks.length === 0 || from.networks.includes(to.networks[0] ?? defaultNetwork)
-        ? `the DNS of ${from.text} does not have the name ${to.text}. Use an address, or a name of weave dns ls`
-        : `${from.text} is on ${networksText(from.networks)}, and the name ${to.text} is on network ${to.networks[0] ?? defaultNetwork}. Attach ${from.text} to that network too`,
+  "no-name": missingName,
   "no-ipv6": missingIpv6,
   "route-unusable": (connection) => unusableRoute(connection) ?? closedRoute(connection),
   "no-route": missingRoute,
@@ -73,7 +71,10 @@ export function entersMesh(from: End, { route }: Sender): boolean {
   return from.container?.addresses.includes(route?.source ?? "") === true;
 }
 
-/** The route that packets take, or else the one that the user expects them to take. */
+/**
+ * Returns the most specific active route that hosts announce for `address`. If no matching route is active, returns the
+ * most specific inactive one, which the user probably expects to work.
+ */
 export function routeFor(
   address: string,
   routes: readonly RouteView[],
@@ -88,9 +89,15 @@ export function routeFor(
   return candidates.find(({ state }) => state === "active") ?? candidates[0];
 }
 
-/** The cluster of which the end's host is a node. */
+/** Returns the Kubernetes cluster that runs the router of the end's host, if any (the host is a dedicated node). */
 export function clusterOf({ host }: End, members: readonly MemberView[]): string | undefined {
   return members.find(({ id }) => id === host?.id)?.cluster ?? undefined;
+}
+
+/** Returns the Kubernetes cluster of which the end's host is a node while it keeps its own router, if any. */
+export function nodeRoleClusterOf({ host }: End, members: readonly MemberView[]): string | undefined {
+  const role = members.find(({ id }) => id === host?.id)?.nodeRole;
+  return role?.state === "approved" ? role.cluster : undefined;
 }
 
 function cutOff(end: End): string | undefined {
@@ -121,7 +128,7 @@ function separateNetworks({ from, to, sender, route }: Connection): string | und
   if (!from.isHost) return `${apart}. Attach both to one network`;
   const remedy = `Run weave expose --network ${to.networks[0]} on ${from.text}`;
   if (to.addresses.length === 0) return `${apart}. ${remedy}, and connect by address`;
-  // An exposed host sends from its address on that network.
+  // A host that is exposed on the target's network sends from its address there, and not from its usual address.
   const isExposedThere =
     sender === undefined || (entersMesh(from, sender) && !from.addresses.includes(sender.route?.source ?? ""));
   return isExposedThere ? undefined : `${apart}. ${remedy}`;
@@ -131,6 +138,13 @@ function networksText(names: readonly string[]): string {
   return names.length === 0 ? "no network" : `network ${names.join(" and ")}`;
 }
 
+function missingName({ from, to }: Connection): string | undefined {
+  if (to.addresses.length > 0) return undefined;
+  const network = to.networks[0] ?? defaultNetwork;
+  if (from.networks.length === 0 || from.networks.includes(network))
+    return `the DNS of ${from.text} does not have the name ${to.text}. Use an address, or a name of weave dns ls`;
+  return `${from.text} is on ${networksText(from.networks)}, and the name ${to.text} is on network ${network}. Attach ${from.text} to that network too`;
+}
 function notExposed({ from, to: { host, isHost, addresses } }: Connection): string | undefined {
   if (from.isHost && from.host?.id === host?.id && addresses.length > 0) return undefined;
   if (!isHost || host === undefined || host.exposed || host.describedMs === null) return undefined;
@@ -158,11 +172,12 @@ function unusableRoute({ from, route, port, controlPort, members }: Connection):
 }
 
 function closedRoute({ from, to, route, uses, members }: Connection): string | undefined {
-  const [host, [address = ""]] = [members.find(({ id }) => id === from.host?.id), to.addresses];
+  const host = members.find(({ id }) => id === from.host?.id);
+  const [address = ""] = to.addresses;
   if (route === undefined || !host || !usableNetworks(host) || route.host.id === host.id) return undefined;
   const opens = (network: string) =>
     network === "default" ? route.network === network : prefixContains(network as Prefix, address);
-  if (uses.some((one) => one.host.id === host.id && opens(one.network))) return undefined;
+  if (uses.some((use) => use.host.id === host.id && opens(use.network))) return undefined;
   return `${host.name} is confined, and may not use the route to ${route.network}. To allow this address, run on an admin: weave route approve --use ${address}/32 ${hostArgument(host, members)}`;
 }
 

@@ -1,20 +1,23 @@
-/** `weave trace [FROM] TO[:PORT]`: tests a connection, and explains the result. Exit status 0 only if the target answered. */
+/**
+ * `weave trace [FROM] TO[:PORT]`: tests a connection, and explains the result. Exit status 0 only if the target
+ * answered.
+ */
 import { WeaveClient } from "../../api/client.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
 import { underlayText } from "../../api/host-path.ts";
 import type { PolicyEndView } from "../../api/policy.ts";
 import { WeaveError } from "../../base/error.ts";
 import { familyOf } from "../../base/ip.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
-import { parseTarget } from "../policy.ts";
-import { openingsText, verdictText } from "../policy-explain-text.ts";
-import { ownNetworkNotes } from "../policy-text.ts";
+import { parseTarget } from "../policy/policy.ts";
+import { openingsText, verdictText } from "../policy/policy-explain-text.ts";
+import { ownNetworkNotes } from "../policy/policy-text.ts";
 import { lossText, roundTrip, table } from "../render.ts";
 import { type Attempt, attempt, type Service, senderOf } from "./attempt.ts";
 import { type End, Ends } from "./ends.ts";
-import { type Connection, clusterOf, entersMesh, routeFor } from "./obstacles.ts";
+import { type Connection, clusterOf, entersMesh, nodeRoleClusterOf, routeFor } from "./obstacles.ts";
 import { type Verdict, verdictOf } from "./verdict.ts";
 
 export interface TraceOptions {
@@ -22,14 +25,14 @@ export interface TraceOptions {
   readonly protocol: "tcp" | "udp";
 }
 
-/** `--json` prints one for each address of the target. */
+/** The result for one address of the target. `--json` prints a list of these results. */
 export interface TraceResult extends Verdict, Pick<Connection, "route" | "path" | "policy" | "port"> {
   readonly from: string;
   readonly to: string;
   readonly address: string | undefined;
   /** The name of the target's host. */
   readonly host: string | undefined;
-  /** The ends that a policy restricts, and that are on a network of their runtime's own too. */
+  /** The ends that a policy restricts, but that are also on a container runtime's network, which has no policies. */
   readonly uncovered: readonly Pick<PolicyEndView, "pod" | "ownNetworks">[];
 }
 
@@ -63,7 +66,7 @@ export async function trace(words: readonly string[], { json = false, protocol }
   if (results.some(({ verdict }) => verdict !== "reachable")) process.exitCode = exitStatuses.failed.status;
 }
 
-/** At a published port the container answers, so a hint about the host's own programs would mislead. */
+/** Corrects the explanation if the port is published: a container answers there, and not one of the host's programs. */
 async function withPublishedPort(
   result: TraceResult,
   { to, port, protocol }: Question,
@@ -108,7 +111,10 @@ async function resultOf(client: WeaveClient, question: Question, roundTripMs: nu
   };
 }
 
-/** Asks for the source's address on the mesh, because policies do not know the one that it has on such a network. */
+/**
+ * Finds the ends of the connection that are also on a network of their container runtime, where policies do not apply.
+ * The query uses the source's mesh address, because policies do not know its address on the runtime's network.
+ */
 async function uncoveredOf(client: WeaveClient, question: Question): Promise<TraceResult["uncovered"]> {
   const view = await policyOf(client, question.from.addresses, { ...question, port: undefined });
   return (view ? [view.from, view.to] : []).flatMap(({ pod, ownNetworks }) =>
@@ -125,12 +131,17 @@ async function connectionOf(client: WeaveClient, question: Question): Promise<Co
     client.call("GET /v1/routes"),
   ]);
   const sender = address === undefined ? undefined : await senderOf(from, address);
-  // A node leaves Services to its kube-proxy.
-  const usable = routes.filter(({ services }) => services === null || clusterOf(from, members) === undefined);
+  // Ignore the routes to Services that the source's own kube-proxy translates, as it does on a Kubernetes node.
+  const isTranslatedThere = (cluster: string) =>
+    clusterOf(from, members) !== undefined || nodeRoleClusterOf(from, members) === cluster;
+  const usable = routes.filter(({ services }) => services === null || !isTranslatedThere(services.cluster));
   const route = address === undefined || to.networks.length > 0 ? undefined : routeFor(address, usable, sender);
-  const [start, end] = [from.host?.id, (route ?? to).host?.id];
-  const other = start === router.id ? end : end === router.id ? start : undefined;
-  const path = other === undefined ? undefined : await client.call("GET /v1/trace", { to: other });
+  const start = from.host?.id;
+  const end = (route ?? to).host?.id;
+  let remoteId: string | undefined;
+  if (start === router.id) remoteId = end;
+  else if (end === router.id) remoteId = start;
+  const path = remoteId === undefined ? undefined : await client.call("GET /v1/trace", { to: remoteId });
   const sources = sender?.route?.source === undefined ? from.addresses : [sender.route.source];
   const policy = router.policy.state === "unused" ? undefined : await policyOf(client, sources, question);
   return {
@@ -148,7 +159,7 @@ async function connectionOf(client: WeaveClient, question: Question): Promise<Co
   };
 }
 
-/** Undefined: no policy applies. */
+/** Asks the router how policies judge the connection. Returns undefined if no policy applies to it. */
 async function policyOf(
   client: WeaveClient,
   sources: readonly string[],
@@ -156,7 +167,7 @@ async function policyOf(
 ): Promise<Connection["policy"]> {
   const { port, protocol } = question;
   const [to] = question.to.addresses;
-  const from = sources.find((one) => to !== undefined && familyOf(one) === familyOf(to));
+  const from = sources.find((source) => to !== undefined && familyOf(source) === familyOf(to));
   if (from === undefined || to === undefined) return undefined;
   const view =
     port === undefined
@@ -166,11 +177,15 @@ async function policyOf(
   return applies ? view : undefined;
 }
 
-/** Without a port: a ping, or a port that policies allow, because they may drop the ping. */
+/**
+ * Chooses the protocol and port of the test packet. If the user named no port, picks one that policies allow, because
+ * they may drop a ping. If there is no such port, chooses a ping.
+ */
 function serviceOf({ port, protocol }: Question, policy: Connection["policy"]): Service {
   if (port !== undefined) return { protocol, port };
   const openings = policy !== undefined && "openings" in policy ? policy.openings : [];
-  const open = openings.find((one) => one.protocol === "TCP") ?? openings.find((one) => one.protocol === "UDP");
+  const open =
+    openings.find((opening) => opening.protocol === "TCP") ?? openings.find((opening) => opening.protocol === "UDP");
   if (open === undefined) return { protocol: "icmp", port: 0 };
   return { protocol: open.protocol === "TCP" ? "tcp" : "udp", port: open.lastPort };
 }
@@ -203,7 +218,9 @@ function resultText({
   policy,
   uncovered,
 }: TraceResult): string {
-  const way = route ? `by the route of ${route.host.name}` : host === undefined || host === to ? "" : `on ${host}`;
+  let way = "";
+  if (route) way = `by the route of ${route.host.name}`;
+  else if (host !== undefined && host !== to) way = `on ${host}`;
   const place = [address === to ? "" : address, way].filter(Boolean).join(" ");
   const target = port === undefined ? to : `${to.includes(":") ? `[${to}]` : to}:${port}`;
   const limit = verdict === "reachable" && port === undefined && policy ? " where policies allow it" : "";
@@ -216,7 +233,10 @@ function resultText({
   return lines.join("\n");
 }
 
-/** Not "reachable": the routers' path says nothing about the host's programs. */
+/**
+ * Formats the path to a host. The text says "connected" and not "reachable", because a working path does not prove that
+ * the programs on that host can be reached.
+ */
 function hostText({ path, exposed }: { readonly path: TraceView; readonly exposed: boolean }): string {
   const state = exposed ? "connected" : "connected; the host itself is not exposed";
   return [`${path.to.name}: ${path.reachable ? state : "not connected"}`, pathText(path), ...alternatives(path)].join(
@@ -231,7 +251,8 @@ function pathText({ sentence, rttMicros, reachable }: TraceView): string {
 function alternatives({ candidates, notes }: TraceView): readonly string[] {
   const rows = candidates.map((candidate) => {
     const { path, via, state, rttMicros, loss, why } = candidate;
-    const name = via === null ? (path === "fast" ? "fast path" : "direct") : `via ${via}`;
+    const directName = path === "fast" ? "fast path" : "direct";
+    const name = via === null ? directName : `via ${via}`;
     return [name, state, underlayText(candidate), roundTrip(rttMicros), lossText(loss), why];
   });
   if (rows.length > 0) rows.unshift(["PATH", "STATE", "SENT TO", "ROUND TRIP", "LOSS", "REASON"]);

@@ -1,18 +1,18 @@
-/** The verdict on a connection: the packet decides, and the obstacles explain. Pure. */
+/** Judges a connection. The test packet decides whether it works, and the known obstacles explain a failure. Pure. */
 import { anonymousClient } from "../../api/policy-types.ts";
 import { splitFullName } from "../../host/nftables/transaction.ts";
 import { isWeaves, placeText } from "../../host/probe/trace.ts";
 import type { Attempt, Service } from "./attempt.ts";
-import { type Connection, clusterOf, firstObstacle, type Obstacle } from "./obstacles.ts";
+import { type Connection, clusterOf, firstObstacle, nodeRoleClusterOf, type Obstacle } from "./obstacles.ts";
 
 export interface Verdict {
-  /** `unknown`: no packet was sent, or silence proves nothing. */
+  /** `unknown` means that no packet was sent, or that a missing answer proves nothing, as with UDP. */
   readonly verdict: "reachable" | "not reachable" | "unknown";
   readonly cause: Obstacle["cause"] | "port-closed" | "rule" | "no-answer" | null;
   readonly reason: string;
 }
 
-/** The jobs of weave's tables, for a drop that no obstacle explains. */
+/** The purpose of each group of weave's nftables rules, shown for a drop that no known obstacle explains. */
 const purposes: Readonly<Record<string, string>> = {
   allowlist:
     "the container's label weave.egress does not permit this address and port. A name opens only public addresses",
@@ -62,20 +62,25 @@ function dropText({ by, isAnswer }: Extract<Attempt, { kind: "dropped" }>): stri
 
 function hintFor({ from, to, route, members }: Connection): string {
   const { host, container, isHost, networks, addresses } = to;
-  const [own, cluster] = [clusterOf(from, members), clusterOf(to, members)];
+  const own = clusterOf(from, members);
+  const cluster = clusterOf(to, members);
   if (route?.services)
     return `Check that the Service has this port and a ready pod, and that the policies of the cluster ${route.services.cluster} admit the ipBlock ${anonymousClient}/32`;
   if (route !== undefined && own !== undefined && from.container)
     return `Check that the pod's annotation weave.route includes this address, and that ${route.host.name} reaches it`;
   if (route?.network === "default") return "The route default leads only to public addresses";
   if (route !== undefined) return `Check that ${route.host.name} reaches ${addresses[0]}, and run weave doctor there`;
-  if (networks.length === 0 && own !== undefined)
+  if (networks.length === 0 && (own ?? nodeRoleClusterOf(from, members)) !== undefined)
     return "The address is outside the mesh. If it is a Service's, use one of its ports, and check that it has a ready pod";
   if (networks.length === 0) return "The address is outside the mesh, and no host announces a route to it";
   if (host === undefined) return "No known host has this address";
   if (isHost) return `Check that the firewall of ${host.name} allows it on the interface weave`;
+  const byRole = nodeRoleClusterOf(to, members);
+  if (container === undefined && byRole !== undefined)
+    return `No container of ${host.name} has this address. If it is the node's in the cluster ${byRole}, only the kubelet and NodePorts are open until weave expose`;
   if (container === undefined) return `No container of ${host.name} has this address`;
   if (cluster !== undefined && cluster !== own)
     return `A policy of the cluster ${cluster} may forbid it. Run weave policy explain on ${host.name}`;
+  if (byRole !== undefined) return `A policy may forbid it. Run weave policy explain and weave doctor on ${host.name}`;
   return `Check the containers' own firewalls, and run weave doctor on ${host.name}`;
 }

@@ -1,5 +1,5 @@
 /** Trials for the rules of the fast path (fast-path-rules.ts). */
-import { acceptedMark, priorityFor, sleeveMark } from "../../../host/bridge.ts";
+import { acceptedMark, priorityFor, sleeveMark } from "../../../host/devices/bridge.ts";
 import {
   droppedWith,
   type Layout,

@@ -1,7 +1,7 @@
 /** Trials for the guard of a mesh that routes (routed-rules.ts), and of its tunnels (routed-tunnels.ts). */
 import { type Cidr, parseAddressWithPrefix } from "../../../base/address.ts";
-import { linkLocalAddress } from "../../../host/bridge.ts";
-import { tunnelDevices } from "../../../host/network-devices.ts";
+import { linkLocalAddress } from "../../../host/devices/bridge.ts";
+import { tunnelDevices } from "../../../host/devices/network-devices.ts";
 import {
   droppedWith,
   type Layout,

@@ -22,7 +22,7 @@
 #include <random>
 
 #include "../datapath.h"
-#include "../partial_frames.h"
+#include "../receiving/partial_frames.h"
 #include "seeds.h"
 
 namespace weave {

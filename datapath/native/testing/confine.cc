@@ -17,7 +17,7 @@
 #include <cstdio>
 #include <iterator>
 
-#include "../sandbox.h"
+#include "../process/sandbox.h"
 
 namespace {
 

@@ -3,20 +3,20 @@
 #include <map>
 #include <memory>
 
-#include "../addon_values.h"
-#include "../candidates.h"
-#include "../flood_rate_limit.h"
-#include "../frame_addresses.h"
-#include "../mac_table.h"
-#include "../moderation.h"
-#include "../ownership.h"
-#include "../path_choice.h"
-#include "../path_mtu.h"
-#include "../pending_frames.h"
-#include "../querier.h"
-#include "../relay_rate_limit.h"
-#include "../seal.h"
-#include "../window.h"
+#include "../addon/addon_values.h"
+#include "../frames/frame_addresses.h"
+#include "../io/moderation.h"
+#include "../liveness/path_mtu.h"
+#include "../multicast/flood_rate_limit.h"
+#include "../multicast/querier.h"
+#include "../nat/candidates.h"
+#include "../paths/path_choice.h"
+#include "../paths/relay_rate_limit.h"
+#include "../sending/pending_frames.h"
+#include "../sessions/seal.h"
+#include "../sessions/window.h"
+#include "../tables/mac_table.h"
+#include "../tables/ownership.h"
 
 namespace weave {
 namespace {

@@ -9,7 +9,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "../commands.h"
+#include "../process/commands.h"
 
 namespace weave {
 namespace {

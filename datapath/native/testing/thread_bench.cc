@@ -13,7 +13,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "../commands.h"
+#include "../process/commands.h"
 
 namespace weave {
 namespace {
@@ -114,7 +114,7 @@ class Trial {
 };
 
 [[noreturn]] void playInChild(const std::string &line, int peersSocket, const Address &peers) {
-  // A mutant may crash or loop (decision 0165).
+  // A mutant may crash or loop (docs/design/access-tests.md#packet-thread-mutants).
   const rlimit seconds = {2, 2};
   setrlimit(RLIMIT_CPU, &seconds);
   prctl(PR_SET_DUMPABLE, 0);

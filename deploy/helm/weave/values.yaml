@@ -8,7 +8,7 @@ join: ""
 
 # Options of `weave launch` for all nodes; see `weave launch --help-all`.
 options:
-  # The range of pod addresses. It must not overlap nodes or Services. For k3s: 10.42.0.0/16.
+  # The range of pod addresses. It must not overlap nodes or Services.
   ipalloc-range: 10.32.0.0/13
   # Interfaces and networks outside the mesh that may connect to pods through a node. NodePorts work without it.
   # expose-from: wg0,10.244.0.0/16
@@ -19,6 +19,9 @@ secondary: false
 # For a cluster in several sites (docs/guides/kubernetes-sites.md): the public address of each node that all sites reach, such as
 # `server: 203.0.113.1`. The controller then makes each node's address on the mesh its InternalIP.
 sites: {}
+
+# true: run k3s's CoreDNS on each node, and let its metrics-server ask kubelets by name. `weave cluster k3s` sets this.
+k3s: false
 
 services:
   # true: the containers and programs of the mesh's other hosts reach all ClusterIPs, and find their names.

@@ -1,8 +1,8 @@
 /** Trials for the host's rules for allowlists (rules.ts), and for those inside a container (containers/allowlist-guards.ts). */
 import type { Prefix } from "../../../base/ip.ts";
-import { linkLocalAddress } from "../../../host/bridge.ts";
-import { dockersResolver } from "../../../host/dns-ports.ts";
-import { egressBridge } from "../../../host/network-devices.ts";
+import { linkLocalAddress } from "../../../host/devices/bridge.ts";
+import { egressBridge } from "../../../host/devices/network-devices.ts";
+import { dockersResolver } from "../../../host/filter/dns-ports.ts";
 import {
   droppedWith,
   type Layout,

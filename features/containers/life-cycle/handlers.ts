@@ -1,10 +1,13 @@
-/** Carries out the effects of the endpoint machine, which `effects.ts` describes. No function here decides what comes next. */
+/**
+ * Carries out the effects of the endpoint machine, which `effects.ts` describes. No function here decides what comes
+ * next.
+ */
 import { apiError } from "../../../api/error.ts";
 import { ignoring } from "../../../base/error.ts";
-import { sandboxOf } from "../../../host/attachment.ts";
-import { assertProtected, missingProtections } from "../../../host/protections.ts";
+import { sandboxOf } from "../../../host/containers/attachment.ts";
+import { carriesIpv6 } from "../../../host/devices/sysctl.ts";
+import { assertProtected, missingProtections } from "../../../host/filter/protections.ts";
 import { atMost } from "../../../host/serialize.ts";
-import { carriesIpv6 } from "../../../host/sysctl.ts";
 import type { FeatureContext } from "../../feature.ts";
 import type { Networks } from "../../networks/host-networks.ts";
 import { granted, heldBy } from "../address-requests.ts";
@@ -34,7 +37,7 @@ interface HandlerDeps extends FeatureContext {
   readonly refresh: EffectHandlers["refresh"];
 }
 
-/** Containers that are attached or detached at a time: more only make each other, and the router, wait. */
+/** How many containers are attached or detached concurrently. More would only delay each other and the router. */
 const changesAtOnce = 6;
 
 export function effectHandlers(deps: HandlerDeps): EffectHandlers {
@@ -99,7 +102,7 @@ function ruleHandlers({ stored, names, datapath, hooks, kernel, table }: Handler
     },
     async enforce([row]) {
       await hooks.prepare(row);
-      // The cause may be gone, and the reconciler's next attempt seconds away.
+      // Retry failed firewall rules now: the cause may be gone, and the reconciler's next attempt may be seconds away.
       if (missingProtections().length > 0) await kernel.retry();
       assertProtected();
     },
@@ -115,8 +118,8 @@ function interfaceHandlers(deps: HandlerDeps) {
       const { containerId, interface: name, hostInterface: port, network, addresses, ipv6, mac, allowed } = row;
       const { gateway } = placeOf(deps.ipam(), [], undefined);
       const request = { ...extras, containerId, interface: name, network, addresses, ipv6, mac, allowed };
-      const attached = table.all().flatMap((other) => (other.hostInterface === port ? (before ?? []) : other));
-      // A repeated attach deletes routes of the container.
+      const attached = table.all().flatMap((listed) => (listed.hostInterface === port ? (before ?? []) : listed));
+      // A repeated attach deletes routes inside the container, so the declared state must be written again.
       if (before !== undefined) namespaces.doubt(port);
       const made = await limited(() => kernel.attachContainer({ ...request, netns, mtu, gateway }, attached));
       const { hostMac, isUngated = row.isUngated, lacksChecksumGuard = row.lacksChecksumGuard } = made;
@@ -130,7 +133,8 @@ function interfaceHandlers(deps: HandlerDeps) {
     changePortIdentity: ([before, after]) => kernel.changePortIdentity(before, after),
     locatePort: ([port]) => kernel.locatePort(port),
     async findInside([netns, rows]) {
-      // Docker's own file comes first, because a container's first process can leave its namespace.
+      // Prefer Docker's namespace file to the path of the container's first process, because that process can leave its
+      // namespace.
       const namespace =
         (await kernel.namespaceOfSandbox(sandboxOf(rows[0] ?? {}) ?? "")) ?? (await kernel.namespaceAt(netns));
       // The container may have ended since its runtime answered.

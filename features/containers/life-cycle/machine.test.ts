@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { Cidr } from "../../../base/address.ts";
 import { never } from "../../../base/time.ts";
-import { isClosed } from "../../../host/attachment.ts";
+import { isClosed } from "../../../host/containers/attachment.ts";
 import { a, closedPort, inSandbox, lifeCycleOver, MemoryMesh, rowOf } from "../testing/memory-mesh.ts";
 import { rowHandlers } from "./handlers.ts";
 import { EndpointMachine, type EndpointOutput } from "./machine.ts";

@@ -1,10 +1,11 @@
 /**
- * The endpoint machine: it queues the requests of each container, takes them through `steps.ts` one at a time, and repeats the jobs that
- * have not succeeded. Like the protocols it has no I/O (base/machine.ts). It reads the endpoint table, which only its own effects change.
+ * The endpoint machine: it queues the requests of each container, runs them through `steps.ts` one at a time, and
+ * repeats the jobs that have not succeeded. Like the protocols' state machines, it does no I/O (base/machine.ts). It
+ * reads the endpoint table, which only its own effects change.
  */
 import { type EventOutput, event, type Machine, type Wake } from "../../../base/machine.ts";
 import { type Millis, never } from "../../../base/time.ts";
-import { identityOf, sandboxOf } from "../../../host/attachment.ts";
+import { identityOf, sandboxOf } from "../../../host/containers/attachment.ts";
 import type { Rows } from "../endpoint-table.ts";
 import { type AddressOwner, portOf } from "../owners.ts";
 import { type Effect, effect, type Outcome, type Steps } from "./effects.ts";
@@ -15,13 +16,13 @@ import { attach, changeNames, detach, report, reportEgress, sweep, takeMac } fro
 export type Settled = { readonly value: unknown } | { readonly error: unknown };
 
 export type EndpointInput =
-  /** `caller`: a number that is new for each request. */
+  /** A new request. `caller` is a unique number, which the reply carries. */
   | { readonly kind: "request"; readonly caller: number; readonly request: Request }
   | { readonly kind: "result"; readonly operation: number; readonly settled: Settled }
   | Wake;
 
 export type EndpointOutput =
-  /** The operation waits for the result. `caller`: undefined in a retry. */
+  /** An effect to carry out; the operation waits for its result. `caller` is undefined if the operation is a retry. */
   | {
       readonly kind: "effect";
       readonly operation: number;
@@ -32,9 +33,9 @@ export type EndpointOutput =
   | EventOutput;
 
 export interface EndpointStatus {
-  /** The requests that run or wait. */
+  /** The number of requests that are running or queued. */
   readonly operations: number;
-  /** The jobs that will be repeated. */
+  /** The number of failed jobs that will be repeated. */
   readonly retries: number;
   /** Why jobs keep failing, a sentence each. */
   readonly problems: readonly string[];
@@ -42,7 +43,7 @@ export interface EndpointStatus {
 
 interface Waiting {
   readonly request: Request;
-  /** Several only for a job, because equal jobs that wait are done as one. */
+  /** The callers that wait for the reply. Only a job can have several, because equal jobs in the queue are merged. */
   readonly callers: number[];
 }
 
@@ -56,23 +57,29 @@ interface Retry {
   readonly failingSince: Millis;
   readonly pauseMs: Millis;
   readonly problem: string | undefined;
-  /** `never` while an attempt waits or runs. */
+  /** When the next attempt is due. It is `never` while an attempt is queued or running. */
   dueAt: Millis;
 }
 
 const firstPauseMs: Millis = 100;
-/** A runtime may recover at any time. A kernel that keeps refusing a container's state probably lacks a feature. */
+/**
+ * The longest pause between retries, for each kind of job. `refresh` is retried often, because a runtime may recover at
+ * any time. A kernel that keeps refusing `configure` probably lacks a feature.
+ */
 const pauseMsMax: Readonly<Record<Job["kind"], Millis>> = { refresh: 10_000, configure: 300_000 };
-/** Jobs also fail because their container is just ending, which is no problem. */
+/**
+ * A job's failure is reported only after it has lasted this long, because jobs also fail harmlessly when their
+ * container is exiting.
+ */
 const quietMs: Millis = 1_000;
 
 export class EndpointMachine implements Machine<EndpointInput, EndpointOutput, EndpointStatus> {
   readonly #rows: Rows;
-  /** In the order of their arrival. */
+  /** The requests that have not started yet, in the order of their arrival. */
   #waiting: Waiting[] = [];
-  /** By the operation's number. */
+  /** The running requests, keyed by operation number. */
   readonly #running = new Map<number, Running>();
-  /** By `nameOf` their job. */
+  /** The jobs to repeat, keyed by `nameOf(job)`. */
   readonly #retries = new Map<string, Retry>();
   #lastOperation = 0;
   #outputs: EndpointOutput[] = [];
@@ -104,7 +111,7 @@ export class EndpointMachine implements Machine<EndpointInput, EndpointOutput, E
 
   #enqueue(request: Request, callers: number[]): void {
     const name = isJob(request) ? nameOf(request) : undefined;
-    const equal = this.#waiting.find((other) => isJob(other.request) && nameOf(other.request) === name);
+    const equal = this.#waiting.find((waiting) => isJob(waiting.request) && nameOf(waiting.request) === name);
     if (equal === undefined) this.#waiting.push({ request, callers });
     else equal.callers.push(...callers);
   }
@@ -158,7 +165,10 @@ export class EndpointMachine implements Machine<EndpointInput, EndpointOutput, E
     return "ended";
   }
 
-  /** The pause doubles up to a second, and then is a tenth of the time for which the job has been failing. */
+  /**
+   * Schedules the next attempt of a failed job. The pause doubles up to one second. Later it is a tenth of the time for
+   * which the job has been failing, up to `pauseMsMax`.
+   */
   #planRetry(now: Millis, job: Job, outcome: Outcome): void {
     const before = this.#retries.get(nameOf(job));
     this.#retries.delete(nameOf(job));
@@ -197,8 +207,9 @@ function stepsOf(rows: Rows, request: Request): Steps<unknown> {
 }
 
 /**
- * The names of the queues in which a request waits. Docker names an interface's container only later, and two ids may mean one network
- * namespace. So a container has a queue under each of its names, and they are read again whenever a request might start.
+ * Returns the names of the queues in which a request waits. A container has a queue under each of its identifiers,
+ * because Docker names an interface's container only later, and two ids may share one network namespace. The names are
+ * computed again whenever a request might start.
  */
 function queuesOf(rows: Rows, request: Request): readonly string[] {
   const ofId = (id: string | undefined) => (id === undefined ? [] : [identityOf({ containerId: id })]);
@@ -224,13 +235,15 @@ function queuesOf(rows: Rows, request: Request): readonly string[] {
       return ofOwner(request.owner);
     case "changeNames":
       return request.ports.flatMap(ofPort);
-    // A new container may have the identity of an ended namespace, and must not hold up the sweep of all others.
+    // A sweep does not wait in the queues that are named after network namespaces. A new container may reuse the
+    // identity of a deleted namespace, and its start must not delay the clean-up of all the ended containers.
     case "sweep":
       return request.owners.flatMap((owner) => {
         const ended = rows.get(portOf(owner))?.inside?.identity;
         return ofOwner(owner).filter((queue) => queue !== ended);
       });
-    // Not the container's own queue: a runtime answers only when the start has ended, and the start waits for that queue.
+    // A refresh does not wait in the container's own queue, because that would deadlock: the runtime answers only after
+    // the container has started, and the requests of that start would be queued behind the refresh.
     case "refresh":
       return [nameOf(request)];
   }

@@ -1,8 +1,11 @@
-/** The requests that the runtimes, the API and the router's tasks send to the endpoint machine. `steps.ts` has a function for each. */
+/**
+ * The requests that the runtimes, the API and the router's tasks send to the endpoint machine. `steps.ts` has a
+ * function for each.
+ */
 import type { AddressRequest } from "../../../api/address-notation.ts";
 import type { LabelChange } from "../../../api/policy-types.ts";
-import type { AttachExtras } from "../../../host/attach.ts";
-import type { EgressInterface, Sandbox } from "../../../host/attachment.ts";
+import type { AttachExtras } from "../../../host/containers/attach.ts";
+import type { EgressInterface, Sandbox } from "../../../host/containers/attachment.ts";
 import type { Network } from "../../networks/network.ts";
 import type { Namespace } from "../container-kernel.ts";
 import type { FollowedRuntime } from "../container-spec.ts";
@@ -13,56 +16,73 @@ import type { Settings } from "../settings.ts";
 
 export type Request = Attach | Report | ReportEgress | TakeMac | ChangeNames | Detach | Sweep | Job;
 
-/** Makes an interface, or changes one. */
+/** A request to create a container's interface, or to change an existing one. */
 export interface Attach {
   readonly kind: "attach";
   readonly joining: Joining;
   readonly network: Network;
-  /** Undefined: the interface waits in the host's namespace until Docker moves it. */
+  /**
+   * The container's network namespace. Undefined if the interface waits in the host's namespace until Docker moves it.
+   */
   readonly namespace: Namespace | undefined;
 }
 
-/** A container that gets an interface. */
+/** Describes a container that joins a network, and the interface that it gets. */
 export interface Joining {
   readonly id: string;
-  /** Path of its network namespace; with `extras.waitsAs`, the host's. */
+  /** The path of the container's network namespace, or of the host's namespace if `extras.waitsAs` is set. */
   readonly netns: string;
   readonly interface: string;
   /** The name of a network that exists; the default network when absent. */
   readonly network?: string | undefined;
   readonly addressRequests: readonly AddressRequest[];
-  /** From `leaseKeyOn`: its leased addresses come first. Only for a container whose labels are not known yet. */
+  /**
+   * A lease key (a hash of a container's name and labels) from `leaseKeyOn`. Addresses that were last used under this
+   * key are allocated first. Set it only for a container whose labels are not known yet.
+   */
   readonly leaseKey?: string | undefined;
-  /** With prefix length. Default: the mesh's IPv6 addresses for its IPv4 addresses. */
+  /** The interface's IPv6 addresses, with prefix length. By default they are derived from its IPv4 addresses. */
   readonly ipv6?: readonly string[] | undefined;
-  /** The router's when absent. */
+  /** The interface's MTU. If absent, the router's MTU applies. */
   readonly mtu?: number | undefined;
-  /** How the interface is made. */
+  /** Further options for creating the interface, such as its routes and its MAC. */
   readonly extras?: AttachExtras & { readonly mac?: string | undefined };
-  /** Absent: `weave attach`. */
+  /** The runtime that requested the interface. Absent for `weave attach`. */
   readonly runtime?: EndpointRow["runtime"];
-  /** The fields that are absent stay as an earlier attach set them. */
+  /** Fields to set in the row. An absent field keeps the value from an earlier attach. */
   readonly spec?: Partial<
     Pick<EndpointRow, "name" | "names" | "description" | "pod" | "isPod" | "podRoutes" | "masquerade" | "routes">
   >;
-  /** For NetworkPolicy. A Kubernetes pod gets its labels from the API server. */
+  /**
+   * The namespace and labels by which policies select the container. A Kubernetes pod gets its labels from the API
+   * server instead.
+   */
   readonly labelled?: LabelChange | undefined;
 }
 
-/** A runtime has described a container, or `weave attach` changes its settings. This opens its closed ports. */
+/**
+ * A request to apply a runtime's description of a container, or new settings from `weave attach`. It opens the
+ * container's closed ports.
+ */
 export interface Report {
   readonly kind: "report";
-  /** By port. A port without a row is left out. */
+  /** The facts about each interface, keyed by port. A port that has no row is ignored. */
   readonly ports: Readonly<Record<string, Observed>>;
-  /** Its labels become the settings of these ports. Absent: they are not known yet, or stay as they are. */
+  /**
+   * The container whose labels become the settings of these ports. Absent if the labels are not known yet, or do not
+   * change.
+   */
   readonly container?: Reported | undefined;
-  /** The path of its network namespace, once it runs. */
+  /** The path of the container's network namespace. Absent until the container runs. */
   readonly netns?: string | undefined;
-  /** From `weave attach`. */
+  /** The settings that `weave attach` changes. */
   readonly changes?: Settings | undefined;
 }
 
-/** Facts about an interface that the router cannot refuse. They stay in the row even if the container's labels are refused. */
+/**
+ * Facts about an interface that the router cannot refuse. They stay in the row even if the container's labels are
+ * refused.
+ */
 export interface Observed
   extends Partial<
     Pick<
@@ -70,52 +90,59 @@ export interface Observed
       "isUnhealthy" | "priority" | "isForeign" | "ownNetworks" | "resolvers" | "dnsServers" | "published"
     >
   > {
-  /** They replace the names that the runtime gave earlier. */
+  /** The container's DNS names from its runtime. They replace the names that the runtime gave earlier. */
   readonly runtimeNames?: readonly RowName[] | undefined;
-  /** From Docker's call `Join`. */
+  /** The container's sandbox (network namespace), as Docker's call `Join` names it. */
   readonly sandbox?: Sandbox;
 }
 
-/** The container's port on docker_gwbridge has appeared, has got its addresses, or is gone. */
+/** Reports that the container's port on docker_gwbridge has appeared, has got its addresses, or is gone. */
 export interface ReportEgress {
   readonly kind: "reportEgress";
-  /** The row's own port. */
+  /** The container's port on weave's bridge, which identifies its row. */
   readonly port: string;
   readonly found: EgressInterface | undefined;
 }
 
-/** The runtime gave the interface another MAC than weave did. */
+/** Reports that the runtime has replaced the MAC that weave gave the interface. */
 export interface TakeMac {
   readonly kind: "takeMac";
   readonly owner: AddressOwner;
   readonly mac: string;
 }
 
-/** `weave dns add` and `weave dns rm`. */
+/** A request to change a container's DNS names, from `weave dns add` or `weave dns rm`. */
 export interface ChangeNames {
   readonly kind: "changeNames";
   readonly ports: readonly string[];
-  /** Gets the row as the container's earlier requests have left it. */
+  /** Computes the new names of a row. It is called after the container's earlier requests have finished. */
   readonly namesFor: (row: EndpointRow) => readonly RowName[];
 }
 
-/** A missing interface is not an error. */
+/** A request to remove a container's interface. It is not an error if the interface is missing. */
 export interface Detach {
   readonly kind: "detach";
   readonly owner: AddressOwner;
-  /** Docker releases the addresses of its address plugin by a call of their own. */
+  /** If true, the addresses stay allocated. Docker releases them later with a separate call to its address plugin. */
   readonly keepsAddresses?: boolean;
 }
 
-/** Cleans up after containers that ended without a detach. It leaves an interface alone that is in a container. */
+/**
+ * A request to clean up after containers that ended without a detach. An interface that is still in a container stays.
+ */
 export interface Sweep {
   readonly kind: "sweep";
   readonly owners: readonly AddressOwner[];
-  /** With this, an interface that waits in the host's namespace counts as gone too. */
+  /**
+   * Whether to release the addresses too. If true, an interface that waits in the host's namespace also counts as gone.
+   */
   readonly releasesAddresses: boolean;
 }
 
-/** Work that the machine repeats until it has succeeded. Its request succeeds after the first attempt, whatever the outcome. */
+/**
+ * Work that the endpoint machine repeats until it has succeeded. The caller gets a successful reply after the first
+ * attempt, even if that attempt failed.
+ */
 export type Job =
   /** Asks the runtime about a container, and reports the answer. */
   | { readonly kind: "refresh"; readonly runtime: FollowedRuntime; readonly id: string }

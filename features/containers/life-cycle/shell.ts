@@ -1,4 +1,4 @@
-/** Drives the endpoint machine: feeds it requests and time, and has its effects carried out. */
+/** Drives the endpoint machine: feeds it requests and time, and passes its effects to the handlers. */
 import { never } from "../../../base/time.ts";
 import type { FeatureContext } from "../../feature.ts";
 import type { EndpointRow } from "../endpoint-row.ts";
@@ -35,14 +35,18 @@ export class LifeCycle {
     this.#handlers = handlers;
   }
 
-  /** Resolves when the request has been carried out, after the container's earlier ones. @throws the errors of its effects */
+  /**
+   * Queues a request behind the container's earlier requests, and resolves when it is done.
+   * @throws the errors of its effects
+   */
   run(request: Attach, signal?: AbortSignal): Promise<EndpointRow>;
   run(request: Exclude<Request, Attach>): Promise<void>;
   run(request: Request, signal?: AbortSignal): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const caller = ++this.#lastCaller;
       this.#callers.set(caller, { signal, resolve, reject });
-      // A watcher of the table may be the caller, and the other watchers must have the same change first.
+      // Defer the request: the caller may be a watcher of the endpoint table, and the other watchers must see the
+      // current change first.
       queueMicrotask(() => this.#feed({ kind: "request", caller, request }));
     });
   }

@@ -1,28 +1,42 @@
 /**
- * The life cycle of a container's ports, and the only code that writes rows (decision 0167). Pure: each function yields effects, and
- * `machine.ts` runs one of them at a time for each container.
+ * The life cycle of a container's ports, and the only code that writes rows
+ * (features/containers/README.md#the-endpoint-machine). Pure: each function yields effects, and `machine.ts` runs one
+ * of them at a time for each container.
  *
  * From `docker run` to the first packet:
  *
- * 1. Docker asks for an interface, and does not say for which container. `attach` makes it with a closed port: *allocated*, *plugged*.
- * 2. Docker calls `Join`, during which its adapter finds the container's labels. `report` applies them: *enforced*, *open*.
- * 3. Docker adds a port on docker_gwbridge, which is held until `reportEgress` has taken it through the same phases.
- * 4. Docker announces the start. A second `report` notes where the interface is, and brings the names and the health.
+ * 1. Docker asks for an interface, and does not say for which container. `attach` creates it with a closed port:
+ *    *allocated*, *plugged*.
+ * 2. Docker calls `Join`, during which the adapter finds the container's labels. `report` applies them: *enforced*,
+ *    *open*.
+ * 3. Docker adds a port on docker_gwbridge, which stays blocked until `reportEgress` has taken it through the same
+ *    phases.
+ * 4. Docker announces the start. A second `report` records where the interface is, and the container's names and
+ *    health.
  *
- * podman's labels come only after the start, so it has steps 1 and 4, and step 4 opens the port. CNI and `weave attach` know the labels
- * from the beginning. Their `attach` makes the veth pair last, so that no rule has to close it: *allocated*, *enforced*, *open*.
+ * podman's labels come only after the start, so it has steps 1 and 4, and step 4 opens the port. CNI and `weave attach`
+ * know the labels from the beginning. For them, `attach` creates the veth pair last, when the policies are in force, so
+ * the port never has to be blocked: *allocated*, *enforced*, *open*.
  *
- * A change is *proposed* to the features first, and *committed* to the row's file when their rules are in force. A failure and a crash
- * both lead back to the committed rows. Only the facts that a runtime reports, and the routes into a closed port, stay after a failure.
+ * A change is *proposed* to the features first, and *committed* to the row's file when their rules are in force. A
+ * failure and a crash both lead back to the committed rows. Only two things stay after a failure: the facts that a
+ * runtime has reported, and the container's routes that lead to its closed port (`routeIntoClosedPort`).
  */
 import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../../api/error.ts";
 import type { Cidr } from "../../../base/address.ts";
 import { ignoreError } from "../../../base/ignored-errors.ts";
 import { event } from "../../../base/machine.ts";
-import { dockerPartOf, identityOf, isClosed, type Phase, sandboxOf, startsClosed } from "../../../host/attachment.ts";
-import { defaultNetwork } from "../../../host/network-devices.ts";
-import { portIdentityOf } from "../../../host/port.ts";
+import {
+  dockerPartOf,
+  identityOf,
+  isClosed,
+  type Phase,
+  sandboxOf,
+  startsClosed,
+} from "../../../host/containers/attachment.ts";
+import { portIdentityOf } from "../../../host/containers/port.ts";
+import { defaultNetwork } from "../../../host/devices/network-devices.ts";
 import { destinationsOf, routesNeedDefaultNetwork } from "../container-routes.ts";
 import { labelledIn, type Reported, settingsIn } from "../descriptions.ts";
 import { asStored, type EndpointRow, factsOf, withNames } from "../endpoint-row.ts";
@@ -45,12 +59,15 @@ import type {
   TakeMac,
 } from "./requests.ts";
 
-/** Makes an interface, or changes one. A repeated attach completes one that was interrupted. After a failure the new addresses are free again. */
+/**
+ * Creates an interface, or changes an existing one. A repeated attach completes an interrupted one. After a failure,
+ * the newly allocated addresses are released.
+ */
 export function* attach(rows: Rows, request: Attach): Steps<EndpointRow> {
   const { joining, network, namespace } = request;
   const owner = { container: joining.id, interface: joining.interface };
   const port = portOf(owner);
-  // The id of a namespace may mean a new one by now.
+  // First remove a stale row, because an id that names a network namespace may refer to a new namespace by now.
   yield* sweep(rows, { kind: "sweep", owners: [owner], releasesAddresses: false });
   const existing = rows.get(port);
   const heldBefore = yield* effect("checkAddresses", request, existing);
@@ -74,7 +91,8 @@ export function* attach(rows: Rows, request: Attach): Steps<EndpointRow> {
     yield* effect("checkMacs", row);
     yield* effect("admit", row);
     yield* change(rows, [row], existing ? plugAgain(row, joining, existing) : plugNew(row, joining));
-    // After the commit, because the interface has its new addresses whether or not this succeeds.
+    // Configure the container only after the commit, because the interface has its new addresses even if this step
+    // fails.
     if (existing?.inside) yield* effect("configure", port);
     return rows.get(port) as EndpointRow;
   } catch (error) {
@@ -88,7 +106,7 @@ export function* attach(rows: Rows, request: Attach): Steps<EndpointRow> {
 
 function* plugNew(row: EndpointRow, joining: Joining): Steps<readonly EndpointRow[]> {
   if (startsClosed(row)) yield* effect("updateClosedPorts");
-  // This runs also while the labels are unknown, because a host that cannot enforce its rules admits no container.
+  // Enforce the rules even while the labels are unknown, so that a host unable to do so admits no container.
   yield* effect("enforce", row);
   if (!startsClosed(row)) yield* effect("advance", inPhase("enforced", [row]));
   yield* effect("publish", row);
@@ -105,13 +123,16 @@ function* plugAgain(row: EndpointRow, joining: Joining, before: EndpointRow): St
   return [{ ...row, ...(yield* effect("plug", row, joining, before)) }];
 }
 
-/** If the labels are refused, a closed port stays closed, and an open one keeps its earlier settings. */
+/**
+ * Records the facts that a runtime reports about a container, and applies its labels. If the labels are refused, a
+ * closed port stays closed, and an open port keeps its earlier settings.
+ */
 export function* report(rows: Rows, { ports, container, netns, changes }: Report): Steps {
   const present = () => presentRows(rows, Object.keys(ports));
   const awaited = present().filter((row) => row.inside === undefined && sandboxOf(row) !== undefined);
   const found = netns && awaited.length > 0 ? yield* effect("findInside", netns, awaited) : undefined;
   const insideOf = (row: EndpointRow) => {
-    // The path by which podman's plugin passed the namespace has ended with that plugin.
+    // Replace the namespace path from podman's plugin, which was valid only while the plugin's process ran.
     if (netns && row.inside && row.runtime?.kind === "podman") return { ...row.inside, netns };
     return row.inside ?? found?.get(row.hostInterface);
   };
@@ -120,7 +141,8 @@ export function* report(rows: Rows, { ports, container, netns, changes }: Report
   );
   yield* effect("propose", withSiblings(rows, observed));
   try {
-    // The port of a running container must not open without the routes inside.
+    // Fail if a running container's interface was not found. The container's routes cannot be set then, and its port
+    // must not open without them.
     if (netns !== undefined && observed.some(({ inside }) => inside === undefined))
       throw apiError("CONTAINER_UNKNOWN", "the router does not find the container's interface. Restart the container");
     if (container !== undefined && observed.length > 0) yield* applyLabels(rows, present(), container, changes);
@@ -140,22 +162,27 @@ function* applyLabels(rows: Rows, before: readonly EndpointRow[], container: Rep
   if (running.length > 0 && settingsIn(described.description).routes?.length && !isOnDefaultNetwork)
     throw routesNeedDefaultNetwork(container.name);
   for (const row of wanted) {
-    // A runtime's names cannot be refused any more. The host's record warns if they exceed a limit.
+    // Check that the row can be published in the host's record. Leave out the DNS names from the runtime, because it
+    // is too late to refuse those. The host's record warns if they exceed a limit.
     entriesOf({ ...row, names: withNames(row, "runtime", []) }).forEach(assertPublishable);
     yield* effect("checkLease", row);
     yield* effect("admit", row);
   }
   yield* change(rows, wanted, enforceLabels(wanted));
-  // The rows are committed as open. If the kernel refuses now, the reconciler tries again.
+  // The rows are already committed as open, so if the kernel refuses this change, the reconciler retries it.
   if (isOpening) yield* effect("updateClosedPorts");
 }
 
-/** A running container gets its routes even if its labels are then refused. Its packets for those networks then end at the closed port, and do not leave by another interface. */
+/**
+ * Gives a running container the routes of its labels, even if the labels are then refused. Its packets to those
+ * networks are then dropped at the closed port, and do not leave by another interface.
+ */
 function* routeIntoClosedPort(rows: Rows, { hostInterface: port, routes, inside, runtime }: EndpointRow): Steps {
   if (routes === undefined || inside === undefined) return;
   yield* effect("propose", [{ ...(rows.get(port) as EndpointRow), routes }]);
   yield* effect("configure", port);
-  // The first packets wait at Docker's egress interface, and would leave by it as soon as it opens.
+  // Drop the container's first packets. They are queued at Docker's egress interface, and would leave by it as soon as
+  // it opens.
   if (runtime?.kind === "docker") yield* effect("dropWaitingPackets", inside.netns);
 }
 
@@ -170,14 +197,18 @@ function* enforceLabels(wanted: readonly EndpointRow[]): Steps<readonly Endpoint
   return inPhase("open", wanted);
 }
 
-/** The caller has shut the port, and lets packets pass when the row shows it as open. */
+/**
+ * Records the container's port on docker_gwbridge, and enforces its policies there. The caller has blocked that port,
+ * and unblocks it when the row shows it as open.
+ */
 export function* reportEgress(rows: Rows, { port, found }: ReportEgress): Steps {
   const [row] = presentRows(rows, [port]);
   if (row === undefined) return;
   if (found === undefined) return yield* effect("commit", [{ ...row, egressInterface: undefined }]);
-  // The row may have got the open port from another row of its container since the caller looked.
+  // Nothing to do if the egress port is open already. The row may have inherited it from another row of its container
+  // after the caller read the row.
   if (row.egressInterface?.port === found.port && row.egressInterface.phase === "open") return;
-  // Policies know a port by its addresses, and its container by its labels.
+  // Keep the egress port blocked until its addresses and the container's labels are known, because policies need both.
   if (found.addresses.length === 0 || row.phase !== "open")
     return yield* effect("commit", [{ ...row, egressInterface: { ...found, addresses: [], phase: "plugged" } }]);
   const withEgress = (phase: Phase) => ({ ...row, egressInterface: { ...found, phase } });
@@ -190,19 +221,19 @@ export function* reportEgress(rows: Rows, { port, found }: ReportEgress): Steps 
   yield* change(rows, [withEgress("plugged")], enforceEgress());
 }
 
-/** @throws CONTAINER_UNKNOWN, MAC_TAKEN */
+/** Records the MAC that the runtime has set on an interface. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
 export function* takeMac(rows: Rows, { owner, mac }: TakeMac): Steps {
   const { container, interface: name } = owner;
   const [before] = presentRows(rows, [portOf(owner)]);
   if (before === undefined) throw apiError("CONTAINER_UNKNOWN", `${container} has no interface ${name}`, { container });
   if (before.mac === mac) return;
-  const other = rows.all().find((row) => row.mac === mac && row.network === before.network)?.containerId;
-  if (other !== undefined) {
-    const text = `${container} and ${other} have the same MAC ${mac}: give one of them another`;
+  const holder = rows.all().find((row) => row.mac === mac && row.network === before.network)?.containerId;
+  if (holder !== undefined) {
+    const text = `${container} and ${holder} have the same MAC ${mac}: give one of them another`;
     throw apiError("MAC_TAKEN", text, { container, mac });
   }
   const row = { ...before, mac };
-  // Policies know the container by the link-local address that follows from its MAC.
+  // Enforce the policies again, because they match the container's link-local address, which is derived from its MAC.
   function* enforceMac(): Steps<readonly EndpointRow[]> {
     yield* effect("enforce", row);
     return yield* published([row]);
@@ -236,7 +267,8 @@ export function* sweep(rows: Rows, { owners, releasesAddresses }: Sweep): Steps 
     const location = row?.phase === "leaving" ? "gone" : yield* effect("locatePort", portOf(owner));
     const docker = row && dockerPartOf(row);
     if (location === "gone" || (location === "in the host" && releasesAddresses)) gone.push(owner);
-    // Docker has stopped the container, and may still ask for the interface's removal.
+    // Docker has stopped the container and moved its interface back to the host. Keep the row, because Docker may still
+    // ask for the interface's removal.
     else if (location === "in the host" && row?.inside && docker)
       yield* effect("commit", [{ ...row, inside: undefined, runtime: { ...docker, sandbox: undefined } }]);
   }
@@ -248,7 +280,10 @@ export function* sweep(rows: Rows, { owners, releasesAddresses }: Sweep): Steps 
   }
 }
 
-/** The veth pairs go before the rows, and so before their rules. After a failure the rows stay as *leaving*, for the next sweep. */
+/**
+ * Removes the veth pairs first and then the rows, so that no port outlives its rules. After a failure the rows stay in
+ * the phase *leaving*, for the next sweep.
+ */
 function* unplug(rows: Rows, owners: readonly AddressOwner[]): Steps {
   const leaving = owners.flatMap((owner) => rows.get(portOf(owner)) ?? []);
   yield* effect("advance", inPhase("leaving", leaving));
@@ -258,8 +293,8 @@ function* unplug(rows: Rows, owners: readonly AddressOwner[]): Steps {
 }
 
 /**
- * Proposes `wanted`, runs `steps`, and commits the rows that they return. After a failure new interfaces are gone, and all other rows are
- * as before.
+ * Proposes `wanted`, runs `steps`, and commits the rows that they return. After a failure new interfaces are gone, and
+ * all other rows are as before.
  */
 function* change(rows: Rows, wanted: readonly EndpointRow[], steps: Steps<readonly EndpointRow[]>): Steps {
   const proposed = withSiblings(rows, wanted);
@@ -271,7 +306,7 @@ function* change(rows: Rows, wanted: readonly EndpointRow[], steps: Steps<readon
   yield* effect("propose", proposed);
   try {
     const done = yield* steps;
-    // A port may use a source address only when the policies know it.
+    // Let a port use new source addresses only now, when the policies cover them.
     for (const { from, to } of newSources) yield* effect("changePortIdentity", from, to);
     yield* effect("commit", withSiblings(rows, done));
   } catch (error) {
@@ -284,7 +319,10 @@ function* change(rows: Rows, wanted: readonly EndpointRow[], steps: Steps<readon
   }
 }
 
-/** The caller learns of the first failure. Sweeps and the reconciler finish what these steps leave. */
+/**
+ * Runs clean-up steps and ignores their errors, so that the caller sees the original failure. Sweeps and the reconciler
+ * finish what is left.
+ */
 function* cleanUp(steps: Steps): Steps {
   try {
     yield* steps;
@@ -298,13 +336,13 @@ function presentRows(rows: Rows, ports: readonly string[]): readonly EndpointRow
   return ports.flatMap((port) => rows.get(port) ?? []).filter(({ phase }) => phase !== "leaving");
 }
 
-function inPhase(phase: Phase, some: readonly EndpointRow[]): readonly EndpointRow[] {
-  return some.map((row) => ({ ...row, phase }));
+function inPhase(phase: Phase, rows: readonly EndpointRow[]): readonly EndpointRow[] {
+  return rows.map((row) => ({ ...row, phase }));
 }
 
-/** `changed`: rows of one container. Adds its other rows, with the same `ContainerFacts`. */
+/** Returns the changed rows of one container, plus its other rows updated to the same `ContainerFacts`. */
 function withSiblings(rows: Rows, changed: readonly EndpointRow[]): readonly EndpointRow[] {
-  // Docker's rows have the container's facts only once their labels are known.
+  // Prefer a row with a description, because a Docker row gets its `ContainerFacts` only with the container's labels.
   const source = changed.find(({ description }) => description !== undefined) ?? changed[0];
   if (source === undefined) return [];
   const ports = new Set(changed.map(({ hostInterface }) => hostInterface));
@@ -331,21 +369,23 @@ function withDescription(
   const { allowed = row.allowed, routes = [] } = settingsIn(description);
   const docker = dockerPartOf(row);
   const destinations = row.network === defaultNetwork ? routes.flatMap(destinationsOf) : [];
-  // Until the container runs, Docker gets its routes in the answer to `Join`.
+  // Until the container runs, Docker adds the routes itself, from our response to `Join`. Record them in the sandbox.
   const sandbox = docker?.sandbox && {
     ...docker.sandbox,
     routes: [...new Set([...docker.sandbox.routes, ...(row.inside ? [] : destinations)])],
   };
   const siblings = rows.ofContainer({ containerId: container.id });
-  // All rows of a sandbox have its egress interface, so that it stays guarded whichever network the container leaves.
+  // Copy the egress interface into every row of the container's namespace (sandbox), so that policies still apply to
+  // that interface whichever network the container leaves.
   const withEgress = siblings.find(
-    (other) => other.egressInterface?.phase === "open" && sandboxOf(other) === sandboxOf(row),
+    (sibling) => sibling.egressInterface?.phase === "open" && sandboxOf(sibling) === sandboxOf(row),
   );
   return {
     ...row,
     ...(docker && { runtime: { ...docker, container: container.id, sandbox } }),
     ...(docker?.sandbox && withEgress && { egressInterface: withEgress.egressInterface }),
-    // A further network must not make an unhealthy container healthy until its runtime reports again.
+    // A new interface inherits the container's health, so that connecting another network does not make an unhealthy
+    // container look healthy.
     ...(!row.inside && { isUnhealthy: siblings.find(({ inside }) => inside)?.isUnhealthy }),
     name: displayName(container.name),
     description,

@@ -1,7 +1,7 @@
 /** Trials for the guard of a host with an address on the mesh (ingress-rules.ts). */
 import { linkLocalOfMac } from "../../../base/ipv6.ts";
-import { linkLocalAddress, sleeveMark } from "../../../host/bridge.ts";
-import { socketPort, uncountedPort } from "../../../host/dns-ports.ts";
+import { linkLocalAddress, sleeveMark } from "../../../host/devices/bridge.ts";
+import { socketPort, uncountedPort } from "../../../host/filter/dns-ports.ts";
 import {
   hostMac,
   type Layout,
@@ -55,6 +55,11 @@ const ports = {
   toRemoteMasqueraded: 8085,
   toGateway: 8086,
   toOrigin: 8087,
+  // In the range of NodePorts.
+  nodePortToHost: 30_000,
+  nodePortToDatabase: 32_767,
+  afterNodePorts: 32_768,
+  beforeNodePorts: 29_999,
 };
 /** Packets from these ports pass only with the mark for the sleeve, pass only with the host's MAC, or get that mark from another program. */
 const sourcePorts = {
@@ -80,6 +85,7 @@ function masquerading(both: readonly string[]): string {
 const translations = [v4, v6].flatMap((own) => {
   const family = own === v4 ? "ip" : "ip6";
   const targets = [own.database, own.pod, own.hostInLan, own.pod7, own.remote, own.remote, own.gateway, own.origin];
+  targets.push(own.hostInLan, own.database, own.database, own.database);
   return Object.values(ports).map((port, at) => `th dport ${port} dnat ${family} to ${targets[at]}`);
 });
 
@@ -146,6 +152,7 @@ const closed: IngressGuard = {
   sites: [],
   approved: [],
   isNode: false,
+  hasNodeRole: false,
   mac: hostMac,
 };
 const on = (bridge: string, both: readonly string[]) => both.map((address) => ({ bridge, address }));
@@ -886,7 +893,7 @@ function uTurnTrials(own: Addresses): readonly Trial[] {
       { ...call, from: pod, source: own.pod, port: ports.toRemote },
       `${tap} to ${own.remote}`,
     ),
-    // host/spoof-rules.ts drops it, because it is not marked as a U-turn.
+    // host/spoofing/spoof-rules.ts drops it, because it is not marked as a U-turn.
     ...trials(
       "a frame for another host's MAC is left alone",
       { from: tap, nextHop: tap, source: own.remote7, target: own.remote },
@@ -896,6 +903,54 @@ function uTurnTrials(own: Addresses): readonly Trial[] {
 }
 
 const node = [v4, v6].flatMap((own) => [...gatewayTrials(own, true), ...delegatedTrials(own), ...uTurnTrials(own)]);
+
+/** The mesh reaches the kubelet and the NodePorts at the gateway, and nothing else. */
+function nodeRoleTrials(own: Addresses): readonly Trial[] {
+  const call: Packet = { from: tap, source: own.remote, target: own.gateway };
+  const toKubelet: Packet = { ...call, protocol: "tcp", port: 10_250 };
+  const otherTargets = dropped("target", own.host, own.hostInLan);
+  const delivered = own === v4 ? `host to ${own.hostInLan}` : "host";
+  return [
+    ...trials(
+      "another node calls the kubelet",
+      toKubelet,
+      "host",
+      ...dropped("port", 10_249, 22, 31_000),
+      ...dropped("protocol", "udp"),
+      ...dropped("from", tap7),
+      ...otherTargets,
+    ),
+    ...trials(
+      "it calls a NodePort whose endpoint is in the host's network",
+      { ...call, port: ports.nodePortToHost },
+      delivered,
+      [{ protocol: "tcp" }, delivered],
+      ...dropped("port", ports.toHost, 31_000),
+      // The host is exposed on the other separate network.
+      ...dropped("from", tap8),
+      ...otherTargets,
+    ),
+    ...trials(
+      "it calls a NodePort whose endpoint is outside the mesh",
+      { ...call, port: ports.nodePortToDatabase },
+      `docker0 to ${own.database}`,
+      ...dropped("port", ports.toDatabase, ports.beforeNodePorts, ports.afterNodePorts),
+      ...dropped("from", tap7),
+      ...otherTargets,
+    ),
+    ...uTurnTrials(own),
+  ];
+}
+
+const exposedWithNodeRole = [v4, v6].flatMap((own) =>
+  trials(
+    "another node calls a pod in the network of an exposed host",
+    { from: tap, source: own.remote, target: own.gateway, port: 9_100 },
+    "host",
+    ...dropped("target", own.hostInLan),
+    ...dropped("from", tap7),
+  ),
+);
 
 /** The host's address in the LAN stands for its public one. */
 const toExit: Packet = { from: tap, source: v4.remote, target: v4.hostInLan, port: ports.toDatabase };
@@ -1005,6 +1060,18 @@ const guards: Readonly<Record<string, readonly [Partial<IngressGuard>, readonly 
   "an exposed gateway": [
     { gateways: on("weave", addresses.gateway), exposed: [...on("weave", addresses.host), ...separate] },
     exposedGateway,
+  ],
+  "a host with the node role": [
+    { gateways: on("weave", addresses.gateway), exposed: separate, hasNodeRole: true },
+    [...privateGateway, ...[v4, v6].flatMap(nodeRoleTrials)],
+  ],
+  "an exposed host with the node role": [
+    {
+      gateways: on("weave", addresses.gateway),
+      exposed: [...on("weave", addresses.host), ...separate],
+      hasNodeRole: true,
+    },
+    exposedWithNodeRole,
   ],
   "a Kubernetes node": [
     {

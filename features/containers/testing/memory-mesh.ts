@@ -2,8 +2,8 @@
 import { type Cidr, parseAddressWithPrefix } from "../../../base/address.ts";
 import type { PeerKey } from "../../../base/host-id.ts";
 import type { DurableWrite } from "../../../base/machine.ts";
-import { hostInterfaceName } from "../../../host/attachment.ts";
-import { systemClock } from "../../../host/clock.ts";
+import { hostInterfaceName } from "../../../host/containers/attachment.ts";
+import { systemClock } from "../../../host/system/clock.ts";
 import type { Feature, FeatureContext } from "../../feature.ts";
 import { ContainerNames } from "../container-names.ts";
 import { Directory } from "../directory.ts";
@@ -173,6 +173,7 @@ export class MemoryMesh {
       }),
       mayUseNetwork: (host: PeerKey) => this.members.has(host),
       clusterOf: (host: PeerKey) => this.clusters.get(host),
+      hasNodeRole: () => false,
       isAdmin: (host: PeerKey) => this.admins.has(host),
       confinement: () => undefined,
       host: (key: PeerKey) => ({ isAway: false, name: this.members.get(key) }),

@@ -1,6 +1,6 @@
 /** Trials for the rules that lead queries to the DNS server's ports (dns-address.ts). */
-import { linkLocalAddress } from "../../../host/bridge.ts";
-import { excessPort, excessZone, socketPort } from "../../../host/dns-ports.ts";
+import { linkLocalAddress } from "../../../host/devices/bridge.ts";
+import { excessPort, excessZone, socketPort } from "../../../host/filter/dns-ports.ts";
 import { type Layout, type Packet, type SetUp, setUpOf, trials } from "../../../host/testing/packet-bench.ts";
 import { dnsPortTable } from "../dns-address.ts";
 

@@ -1,6 +1,6 @@
 /** Trials for the rules that divert a container's queries to the DNS server in its namespace (sandbox.ts). The bench's host is the container. */
 
-import { dockersResolver } from "../../../host/dns-ports.ts";
+import { dockersResolver } from "../../../host/filter/dns-ports.ts";
 import { discard, match, remove } from "../../../host/nftables/rules.ts";
 import {
   droppedWith,

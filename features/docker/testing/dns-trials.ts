@@ -1,6 +1,6 @@
 /** Trials for the rules that redirect the DNS queries of Docker's containers (docker-dns.ts). */
-import { linkLocalAddress } from "../../../host/bridge.ts";
-import { uncountedPort } from "../../../host/dns-ports.ts";
+import { linkLocalAddress } from "../../../host/devices/bridge.ts";
+import { uncountedPort } from "../../../host/filter/dns-ports.ts";
 import { type Layout, type Packet, type SetUp, setUpOf, trials } from "../../../host/testing/packet-bench.ts";
 import { dockerDnsRules } from "../docker-dns.ts";
 

@@ -1,7 +1,7 @@
 /** Trials for the frames that cross a LAN port (lan-rules.ts). They leave out the hellos, which open and close the port. */
 import { derivedMac } from "../../../base/derived-mac.ts";
 import { linkLocalOfMac } from "../../../base/ipv6.ts";
-import { linkLocalAddress, priorityFor, sleeveMark } from "../../../host/bridge.ts";
+import { linkLocalAddress, priorityFor, sleeveMark } from "../../../host/devices/bridge.ts";
 import type { Element } from "../../../host/nftables/rules.ts";
 import {
   droppedWith,

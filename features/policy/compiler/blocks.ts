@@ -2,7 +2,9 @@
  * Turns overlapping IP blocks with exceptions into disjoint intervals, so that one look-up finds the rules that match
  * an address. Policies may have tens of thousands of blocks, so this is a single sweep over the address space.
  */
+
 import type { IpFamily, IpRange } from "../../../base/ip.ts";
+import { compare } from "../../../base/lists.ts";
 import { contains, type NumberedIp } from "../objects/ip.ts";
 import type { BlockPeer, Rule } from "../objects/policy.ts";
 
@@ -18,16 +20,20 @@ interface Edge {
   readonly by: 1 | -1;
 }
 
-/** Returns sorted intervals. `naming`: the rules that name each peer. */
+/**
+ * Splits the IP blocks of one family into sorted, disjoint intervals, each with the rules that match it.
+ * @param naming for each `ipBlock` peer, the rules that contain it
+ */
 export function intervalsOf(naming: ReadonlyMap<BlockPeer, readonly Rule[]>, family: IpFamily): readonly Interval[] {
   const edges = [...naming]
     .filter(([{ block }]) => block.family === family)
     .flatMap(([peer, rules]) => partsOf(peer).flatMap((part) => rules.flatMap((rule) => edgesOf(part, rule))))
-    .sort((a, b) => (a.at < b.at ? -1 : Number(a.at > b.at)));
+    .sort((a, b) => compare(a.at, b.at));
   const intervals: Interval[] = [];
-  /** How many peers of each rule the way is in. */
+  /** For each rule, the number of its CIDR blocks that cover the sweep's position. */
   const within = new Map<Rule, number>();
-  let [first, rules] = [0n, [] as readonly Rule[]];
+  let first = 0n;
+  let rules: readonly Rule[] = [];
   for (let next = 0; next < edges.length; ) {
     const { at } = edges[next] as Edge;
     const before = new Map<Rule, boolean>();
@@ -39,7 +45,8 @@ export function intervalsOf(naming: ReadonlyMap<BlockPeer, readonly Rule[]>, fam
     }
     if ([...before].every(([rule, wasWithin]) => within.has(rule) === wasWithin)) continue;
     if (rules.length > 0) intervals.push({ family, first, last: at - 1n, rules });
-    [first, rules] = [at, [...within.keys()]];
+    first = at;
+    rules = [...within.keys()];
   }
   return intervals;
 }
@@ -51,7 +58,7 @@ function edgesOf({ first, last }: IpRange, rule: Rule): readonly Edge[] {
   ];
 }
 
-/** The block minus its exceptions. */
+/** Returns the address ranges that remain of an `ipBlock` after its `except` ranges are removed. */
 function partsOf({ block, except }: BlockPeer): readonly IpRange[] {
   const parts: IpRange[] = [];
   let { first } = block;
@@ -65,7 +72,7 @@ function partsOf({ block, except }: BlockPeer): readonly IpRange[] {
 }
 
 function byFirst(a: IpRange, b: IpRange): number {
-  return a.first < b.first ? -1 : Number(a.first > b.first);
+  return compare(a.first, b.first);
 }
 
 export function intervalAt(intervals: readonly Interval[], ip: NumberedIp): Interval | undefined {
@@ -73,15 +80,16 @@ export function intervalAt(intervals: readonly Interval[], ip: NumberedIp): Inte
   return found !== undefined && found.first <= ip.value ? found : undefined;
 }
 
-/** Whether all addresses from one to another are in the same interval, or in none. */
+/** Whether all addresses from `least` to `most` lie in the same interval, or all lie outside every interval. */
 export function areTogether(intervals: readonly Interval[], least: NumberedIp, most: NumberedIp): boolean {
   const place = placeOf(intervals, least);
   return place === placeOf(intervals, most) && intervalAt(intervals, least) === intervalAt(intervals, most);
 }
 
-/** The first that does not end before an address. By bisection. */
+/** Returns the index of the first interval that does not end before the address, by binary search. */
 function placeOf(intervals: readonly Interval[], { value }: NumberedIp): number {
-  let [low, high] = [0, intervals.length];
+  let low = 0;
+  let high = intervals.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((intervals[middle] as Interval).last < value) low = middle + 1;
@@ -91,5 +99,5 @@ function placeOf(intervals: readonly Interval[], { value }: NumberedIp): number 
 }
 
 export function isOf({ block, except }: BlockPeer, ip: NumberedIp): boolean {
-  return contains(block, ip) && !except.some((one) => contains(one, ip));
+  return contains(block, ip) && !except.some((excluded) => contains(excluded, ip));
 }

@@ -1,6 +1,7 @@
 /**
- * Classes of peers for one direction. Peers that the same rules match, and that have the same named ports, form a class: every subject
- * of this host treats them alike. In nftables a class leads to its subjects, and each subject to the ports.
+ * Groups the peers of one direction into classes. Peers that the same rules match, and that have the same named ports,
+ * form a class, because every subject (a pod of this host that a policy selects) treats them alike. In nftables, a
+ * class's chain looks up the subject's address, and jumps to a chain that decides by port.
  */
 
 import type { NamedPort } from "../../../api/policy-types.ts";
@@ -20,55 +21,64 @@ import { decidingWithoutPort } from "./tiers.ts";
 
 export interface PeerIdentity {
   /**
-   * The same for peers that the same rules match, with the same ports. It does not contain the rules, so a new subject or policy
-   * changes the content of a class and not its name.
+   * A key that is equal for peers that the same rules match and that have the same named ports. The key does not
+   * contain the rules. So a new policy or a newly selected pod changes the content of a class's chain, but not its
+   * name.
    */
   readonly key: string;
   readonly isNamedBy: (rule: Rule) => boolean;
-  /** An identity that matches fewer of these rules and no others; absent: the one that matches none. */
+  /**
+   * The identity to fall back on, which is matched by a subset of the rules that match this identity. If absent, the
+   * fallback is the identity `anyone`.
+   */
   readonly broader?: PeerIdentity | undefined;
   /** The peer's named ports. */
   readonly ports: readonly NamedPort[];
-  /** Address families of the peer; absent: both. */
+  /** The IP families of the peer's addresses. If absent, the peer may have both. */
   readonly families?: readonly IpFamily[];
 }
 
-/** Matches only rules that allow all peers. */
+/** The identity of a peer that no selector or IP block matches. Only rules that apply to all peers match it. */
 export const anyone: PeerIdentity = { key: "anyone", isNamedBy: () => false, ports: [] };
 
 export interface PeerClass {
-  /** The chain that decides on a new connection with such a peer. */
+  /** The name of the nftables chain that decides on a new connection with a peer of this class. */
   readonly verdict: string;
-  /** The chains that the verdict leads to, down to the ports. */
+  /** The class's own chain and verdict maps, which lead to the chains that decide by port. */
   readonly ruleGroups: RuleGroups;
-  /** Decides if the subject is not a member. Verdicts that most peers share are stored once, in the broadest class. */
+  /**
+   * The class that decides for those selected pods of this host that are not in `members`. Through this fallback,
+   * verdicts that most peers share are stored only once, in the broadest class.
+   */
   readonly broader: PeerClass | undefined;
-  /** Subjects that treat this class differently from the broader one. */
+  /** The groups of this host's selected pods that treat this class of peers differently from the `broader` class. */
   readonly members: ReadonlyMap<SubjectGroup, Member>;
   /** The port verdicts of all members. */
   readonly ports: ReadonlySet<PortVerdict>;
 }
 
-/** By name. */
+/** A list of groups of nftables rules, each with its name. */
 export type RuleGroups = readonly (readonly [name: string, RuleGroup])[];
 
-/** How the subjects of a group treat a class. */
+/** The verdicts that one group of subjects (selected pods of this host) has for one class of peers. */
 interface Member {
   readonly ports: PortVerdict;
-  /** The subjects' addresses, which lead there. */
+  /** The elements for the class's verdict map: from each subject's address to the chain that decides by port. */
   readonly elements: Readonly<Record<IpFamily, ReadonlyMap<string, string>>>;
 }
 
-/** A subject's rules for one peer, in the order in which they decide. */
+/** The rules of one selected pod that can apply to one peer, in the order in which they decide. */
 interface Candidates {
   readonly matching: readonly Rule[];
-  /** These, and the rules that match if the subject has got the peer's address for one of their domain names. */
+  /**
+   * The `matching` rules, plus those that match only if one of their `domainNames` has resolved to the peer's address.
+   */
   readonly possible: readonly Rule[];
 }
 
-/** The decision by port, for known subject and peer. Many classes share one. */
+/** The nftables rules that decide by port, once the subject and the peer are known. Many classes share one object. */
 export interface PortVerdict {
-  /** A chain. */
+  /** The name of the nftables chain that decides. */
   readonly verdict: string;
   readonly ruleGroups: RuleGroups;
 }
@@ -79,8 +89,9 @@ export function counterOf({ id }: Rule): string {
 }
 
 /**
- * All classes of one direction. When the rules of this host's subjects change, a new object reuses the valid classes of
- * the one `before`: how a subject treats a class depends only on the class's key and on the subject's rules.
+ * All classes of peers for one direction. When the rules of this host's selected pods change, a new object reuses the
+ * still valid classes of its predecessor `before`. That is safe because a pod's verdict for a class depends only on the
+ * class's key and on the pod's rules.
  */
 export class Classes {
   readonly #direction: Direction;
@@ -117,7 +128,7 @@ export class Classes {
       return ports.verdict === portsOf(broader, group)?.verdict ? [] : [[group, this.#memberOf(group, ports)] as const];
     });
     const gone = this.#gone.filter((group) => before?.members.has(group));
-    // The common case.
+    // Usually neither the members nor the fallback have changed, so the previous class is reused.
     if (before !== undefined && come.length + gone.length === 0 && before.broader?.verdict === broader?.verdict)
       return before.broader === broader ? before : { ...before, broader };
     const members = new Map(before?.members);
@@ -149,7 +160,10 @@ export class Classes {
     return { verdict: name, ruleGroups: [[name, { tables, chains }]] };
   }
 
-  /** Most classes are the same to a subject. */
+  /**
+   * Returns the verdict map's elements that send a group of selected pods to the chain of `ports`. They are cached,
+   * because a group has the same verdict for most classes.
+   */
   #memberOf(group: SubjectGroup, ports: PortVerdict): Member {
     const known = getOrCreate(this.#members, ports, () => new Map<SubjectGroup, Member>());
     return getOrCreate(known, group, () => ({ ports, elements: elementsOf(group, ports.verdict) }));
@@ -165,7 +179,8 @@ export class Classes {
     const chainOf = (rule: Rule | undefined) => {
       if (rule === undefined) return unmatched[this.#direction];
       const counter = counterOf(rule);
-      // Count only new connections: after a change of policies, a packet of each older connection passes here too.
+      // Count only new connections: after a change of policies, one packet of each established connection passes here
+      // too.
       const count = [match("ct state", "==", "new"), counterNamed(counter)];
       const chain = rule.action === "Deny" ? [count, [goto(`denied_${this.#direction}`)]] : [count];
       counting.set(counter, { counters: [counter], chains: [[counter, chain]] });
@@ -177,7 +192,7 @@ export class Classes {
       .flatMap((rule) =>
         domainNameRules(
           rule,
-          possible.filter((other) => other === rule || certain.has(other)),
+          possible.filter((candidate) => candidate === rule || certain.has(candidate)),
           chainOf(rule),
         ),
       );
@@ -190,7 +205,9 @@ export class Classes {
   }
 }
 
-/** Returns `matching` itself if the group has no rule with domain names. */
+/**
+ * Adds the group's rules with `domainNames` to `matching`, in rule order. Returns `matching` itself if there are none.
+ */
 function withDomainNames(matching: readonly Rule[], { rules }: SubjectGroup): readonly Rule[] {
   if (rules.every(({ domainNames }) => domainNames === undefined)) return matching;
   const certain = new Set(matching);

@@ -2,9 +2,10 @@
  * Compiles a cluster's policies to the nftables rules of this host. The same cluster gives the same rules with the same
  * names, regardless of earlier compilations.
  *
- * A new connection costs the same number of look-ups with one policy as with a thousand: is one end a subject; which
- * class is the peer in (a hash for pods, a tree for IP blocks); what does the subject allow this class, or a broader
- * one; on which ports. Later packets of a connection cost none, except the first after a change of policies.
+ * A new connection costs the same number of look-ups with one policy as with a thousand. The rules check whether one
+ * end is a subject (a pod of this host that a policy selects), and find the peer's class in a hash for pods or a tree
+ * for IP blocks. Then they find the subject's verdict for that class or a broader class, and finally check the port.
+ * Later packets of a connection need no look-ups, except for the first packet after a change of policies.
  */
 import { familyOf, type IpFamily, ipFamilies, isIp } from "../../../base/ip.ts";
 import { addressType } from "../../../host/nftables/types.ts";
@@ -25,7 +26,7 @@ export interface Compiled {
   readonly closed: ReadonlySet<string>;
   /** Addresses of pods that may not make some connections. */
   readonly restricted: ReadonlySet<string>;
-  /** Pods with too many rules, as `namespace/name`; the rules beyond the limit allow nothing. */
+  /** The pods that have too many rules, as `namespace/name`. Their rules beyond the limit allow nothing. */
   readonly cut: readonly string[];
 }
 
@@ -33,7 +34,7 @@ export interface Compiled {
 interface Isolated extends Omit<Compiled, "rules"> {
   readonly subjects: Subjects;
   readonly ruleGroup: RuleGroup;
-  /** Undefined when all pods may connect to the host. */
+  /** The rules for connections from pods to the host itself. Undefined if all pods may connect to the host. */
   readonly hostRules: RuleGroup | undefined;
 }
 
@@ -72,8 +73,12 @@ export class Compiler {
     return this.#isolated;
   }
 
-  /** The previous rules, if only pods of other hosts changed, or policies that select no pod of this host. */
-  #rulesOf(direction: Direction, { [direction]: subjects }: Subjects, { namespaces }: Cluster): DirectionRules {
+  /**
+   * Returns the compiler state for one direction. The previous state is reused if the only changes concern pods of
+   * other hosts, or policies that select no pod of this host.
+   */
+  #rulesOf(direction: Direction, allSubjects: Subjects, { namespaces }: Cluster): DirectionRules {
+    const subjects = allSubjects[direction];
     const before = this.#directions.get(direction);
     if (before?.isFor(subjects, namespaces) === true) return before;
     const rules = new DirectionRules(direction, subjects, namespaces, before);
@@ -93,10 +98,12 @@ function isolatedOf(
   const senders = subjects.egress.filter(judgesHost ? refuses : denies);
   const sendersOf = (family: IpFamily) => setOf(addressType[family], addressesOf(senders, family));
   const cut = directions.flatMap((direction) => subjects[direction].filter(({ isCut }) => isCut));
+  let hostRules: RuleGroup | undefined;
+  if (senders.length > 0) hostRules = judgesHost ? toHostRules : toNodeOf(sendersOf);
   return {
     subjects,
     ruleGroup: { tables: [...subjectTables(subjects), ...(judgesHost ? dockerTables(subjects, egressAddresses) : [])] },
-    hostRules: senders.length === 0 ? undefined : judgesHost ? toHostRules : toNodeOf(sendersOf),
+    hostRules,
     closed: refusing("ingress"),
     restricted: refusing("egress"),
     cut: [...new Set(cut.map(({ pod }) => pod.id))],
@@ -140,5 +147,5 @@ function addressesOf(subjects: readonly Subject[], family: IpFamily): readonly s
 }
 
 function setOf(key: Table["key"], keys: readonly string[]): Table {
-  return { key, elements: [new Map(keys.map((one) => [one, ""]))] };
+  return { key, elements: [new Map(keys.map((text) => [text, ""]))] };
 }

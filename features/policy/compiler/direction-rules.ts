@@ -1,6 +1,7 @@
 /**
- * The rules of one direction, egress or ingress: they lead from the address of a subject's peer to the peer's class. Policies,
- * namespaces and this host's pods are compiled once; after that, each pod of another host that comes or goes is looked up once.
+ * The nftables rules of one direction, egress or ingress, that map a peer's address to the peer's class. Policies,
+ * namespaces and this host's pods are compiled once. After that, adding or removing a pod on another host costs only
+ * one look-up.
  */
 
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
@@ -23,24 +24,30 @@ import type { Chain, RuleGroup, Table } from "./rule-set.ts";
 import { type SubjectGroups, subjectGroupsOf } from "./subject-groups.ts";
 import { areSame, type Subject } from "./subjects.ts";
 
-/** The interval of IP blocks that an address is in; undefined: none. */
+/** The interval of IP blocks that contains an address, or undefined if no IP block contains the address. */
 type Place = Interval | undefined;
 
-/** The decision for a group of pods. */
+/** The result of classifying one group of pods as peers: the chains to which their addresses lead. */
 interface Judged {
   readonly group: PodGroup;
   readonly shared: PodGroups["shared"];
-  /** Undefined when no rule matches the pods. */
+  /** The identity of the pods as peers. Undefined if no rule matches them. */
   readonly peer: PeerIdentity | undefined;
   readonly by: Readonly<Record<IpFamily, JudgedAddresses>>;
 }
 
 interface JudgedAddresses {
-  /** Nearly always one. */
+  /** The intervals of IP blocks in which the group's addresses lie. Nearly always the list has one item. */
   readonly places: readonly Place[];
-  /** The verdict in `part` for all addresses; undefined when they differ, or without `part`. */
+  /**
+   * The chain to which `part` maps all addresses. Undefined if the addresses have different chains, or `part` is
+   * undefined.
+   */
   readonly verdict: string | undefined;
-  /** Undefined when the rules for blocks, or the last rule, already decide the same. */
+  /**
+   * The group's elements in the verdict map of pods. Undefined if none are needed, because the map of IP blocks or the
+   * default leads these addresses to the right chain already.
+   */
   readonly part: Part | undefined;
 }
 
@@ -56,23 +63,33 @@ export class DirectionRules {
   readonly #intervals: Readonly<Record<IpFamily, readonly Interval[]>>;
   readonly #areIntervalsAsBefore: boolean;
   readonly #anyone: PeerClass;
-  /** The identity and class of an address in an interval that is not a pod's. */
+  /** For each interval of IP blocks, the identity and the class of its addresses that do not belong to a pod. */
   readonly #placed = new Map<Place, { readonly peer: PeerIdentity; readonly of: PeerClass }>();
   readonly #blocks: readonly (readonly [string, Table])[];
-  /** Pods by their addresses, then blocks. */
+  /**
+   * The chain that finds a peer's class. It looks up the address among the pods first, and then among the IP blocks.
+   */
   readonly #lookUps: Chain;
-  /** Classes by identity and place. */
+  /**
+   * Caches the class for each combination of a pod's identity and the interval of IP blocks that contains its address.
+   */
   readonly #of = new Map<PeerIdentity, Map<Place, PeerClass>>();
-  /** In the order of the pod groups, from the last `compile`; at first, from the previous rules. */
+  /**
+   * The classification of each pod group from the last `compile`, in the groups' order. At first it is the list of the
+   * object that this one replaces.
+   */
   readonly #judged: Judged[];
   #isNew = true;
-  /** Classes with members, and their rules. Adding or removing a pod of an existing class does not change this. */
+  /**
+   * The classes that are in use, and their nftables rules. Adding or removing a pod of an existing class changes
+   * neither.
+   */
   #used: { readonly classes: ReadonlySet<PeerClass>; readonly ruleGroups: RuleGroups } = {
     classes: new Set(),
     ruleGroups: [],
   };
 
-  /** `before`: the rules that these replace; do not use that object afterwards. */
+  /** @param before the object that this one replaces. Its state is taken over, so do not use it afterwards */
   constructor(
     direction: Direction,
     subjects: readonly Subject[],
@@ -83,8 +100,9 @@ export class DirectionRules {
     this.#subjects = subjects;
     this.#namespaces = namespaces;
     this.#judged = before === undefined || before.#isNew ? [] : before.#judged;
-    const [groupsBefore, identitiesBefore, classesBefore] =
-      before === undefined ? [] : [before.#subjectGroups, before.#identities, before.#classes];
+    const groupsBefore = before === undefined ? undefined : before.#subjectGroups;
+    const identitiesBefore = before === undefined ? undefined : before.#identities;
+    const classesBefore = before === undefined ? undefined : before.#classes;
     this.#subjectGroups = subjectGroupsOf(direction, subjects, groupsBefore);
     const rules = [...this.#subjectGroups.values()].flatMap((group) => group.rules);
     this.#identities = new PeerIdentities(direction, rules, namespaces, identitiesBefore);
@@ -97,7 +115,9 @@ export class DirectionRules {
         ? before.#intervals
         : { IPv4: intervalsOf(blocks, "IPv4"), IPv6: intervalsOf(blocks, "IPv6") };
     for (const family of ipFamilies)
-      for (const [interval, { first }] of representativesOf(this.#intervals[family].map((one) => [one, one.rules]))) {
+      for (const [interval, { first }] of representativesOf(
+        this.#intervals[family].map((span) => [span, span.rules]),
+      )) {
         const those = new Set(interval.rules);
         const isNamedBy = (rule: Rule) => those.has(rule);
         const peer = { key: `${family} ${first}`, isNamedBy, ports: [], families: [family] };
@@ -119,13 +139,13 @@ export class DirectionRules {
     return namespaces === this.#namespaces && areSame(subjects, this.#subjects);
   }
 
-  /** Adds the rules, with the pods as they are now. */
+  /** Adds this direction's nftables rules for the cluster's current pods to the map `to`. */
   compile({ podGroups, pods }: Cluster, to: Map<string, RuleGroup>): void {
     const used = new Set<PeerClass>();
-    const use = (one: PeerClass | undefined) => {
-      if (one === undefined || used.has(one)) return;
-      used.add(one);
-      use(one.broader);
+    const use = (peerClass: PeerClass | undefined) => {
+      if (peerClass === undefined || used.has(peerClass)) return;
+      used.add(peerClass);
+      use(peerClass.broader);
     };
     use(this.#anyone);
     for (const { of } of this.#placed.values()) use(of);
@@ -164,12 +184,16 @@ export class DirectionRules {
         .filter(([, verdict]) => verdict !== this.#anyone.verdict),
     );
     if (elements.size === 0) return [];
-    // Under a new name whenever it changes: intervals cannot be replaced one by one where the old and the new overlap.
+    // The map gets a new name whenever its content changes, because nftables cannot replace single intervals where the
+    // old and the new ones overlap.
     const name = nameOf(`${this.#direction}_blocks${version[family]}`, JSON.stringify([...elements]));
     return [[name, { key: addressType[family], data: "verdict", flags: ["interval"], elements: [elements] }]];
   }
 
-  /** Nearly all decisions stay valid, because usually only one of thousands of pods changed. */
+  /**
+   * Updates the classification of each pod group. Nearly all results are reused, because usually only one of thousands
+   * of pods has changed.
+   */
   #judgeAll({ all, shared }: PodGroups): void {
     const judged = this.#judged;
     judged.length = Math.min(judged.length, all.length);
@@ -181,7 +205,7 @@ export class DirectionRules {
     this.#isNew = false;
   }
 
-  /** Whether the new rules decide the same for these pods. */
+  /** Whether a pod group's classification under the previous rules is still correct under the new rules. */
   #isStillSo({ group, peer, by }: Judged): boolean {
     if (!this.#identities.isAsBefore(group.any)) return false;
     const isStill = (family: IpFamily) => {
@@ -209,17 +233,20 @@ export class DirectionRules {
       const part = verdict === undefined ? undefined : group.part(this.#direction, family, verdict, shared);
       return { places: [place], verdict, part };
     }
-    const each = group
+    const located = group
       .addresses(family, shared)
       .map((ip) => ({ text: ip.text, at: intervalAt(this.#intervals[family], ip) }));
-    const part = each.flatMap(({ text, at }) => {
+    const part = located.flatMap(({ text, at }) => {
       const verdict = this.#verdictOf(peer, at);
       return verdict === undefined ? [] : [[text, verdict] as const];
     });
-    return { places: [...new Set(each.map(({ at }) => at))], verdict: undefined, part: new Map(part) };
+    return { places: [...new Set(located.map(({ at }) => at))], verdict: undefined, part: new Map(part) };
   }
 
-  /** The place of the group's addresses of a family, if they have one in common. */
+  /**
+   * Returns the interval of IP blocks that contains all of the group's addresses in one family. The result is "none" if
+   * the group has no address in that family, and "several" if an interval's boundary lies between its addresses.
+   */
   #placeOf(family: IpFamily, group: PodGroup): Place | "none" | "several" {
     const span = group.span(family);
     if (span === null) return "none";
@@ -227,17 +254,21 @@ export class DirectionRules {
     return areTogether(intervals, ...span) ? intervalAt(intervals, span[0]) : "several";
   }
 
-  /** For addresses that several pods have, the last pod decides. Those of other policy domains come last, because the ring proves their addresses. */
+  /**
+   * Computes the verdicts for addresses that several pods claim. The last pod wins. Pods of other policy domains come
+   * last, because the address ring proves that their hosts own these addresses.
+   */
   #judgeShared(
     pods: Iterable<Pod>,
     shared: PodGroups["shared"],
-    use: (one: PeerClass) => void,
+    use: (peerClass: PeerClass) => void,
   ): Readonly<Record<IpFamily, Part>> {
     const parts = { IPv4: new Map<string, string>(), IPv6: new Map<string, string>() };
-    const { own = [], other = [] } = Object.groupBy(pods, ({ otherDomain }) => (otherDomain ? "other" : "own"));
-    for (const pod of [...own, ...other])
+    const { own = [], foreign = [] } = Object.groupBy(pods, ({ otherDomain }) => (otherDomain ? "foreign" : "own"));
+    for (const pod of [...own, ...foreign])
       for (const ip of pod.peerAddresses.filter(({ text }) => shared.has(text))) {
-        const [peer, place] = [this.#identities.of(pod), intervalAt(this.#intervals[ip.family], ip)];
+        const peer = this.#identities.of(pod);
+        const place = intervalAt(this.#intervals[ip.family], ip);
         const verdict = this.#verdictOf(peer, place);
         if (peer !== undefined) use(this.#classOf(peer, place));
         if (verdict === undefined) parts[ip.family].delete(ip.text);
@@ -246,7 +277,10 @@ export class DirectionRules {
     return parts;
   }
 
-  /** Undefined when the rules for blocks, or the last rule, already decide the same. */
+  /**
+   * Returns the chain for a pod's address. Returns undefined if the IP blocks or the default already lead to that
+   * chain.
+   */
   #verdictOf(peer: PeerIdentity | undefined, place: Place): string | undefined {
     if (peer === undefined) return undefined;
     const { verdict } = this.#classOf(peer, place);
@@ -274,9 +308,9 @@ function areSameBlocks(a: PeerIndex["blocks"], b: PeerIndex["blocks"]): boolean 
   return a.size === b.size && [...a].every(([peer, rules]) => areSameItems(rules, b.get(peer) ?? []));
 }
 
-/** All rules that the classes lead to. */
+/** Collects the nftables rules of these classes and of all port verdicts that they use. */
 function ruleGroupsOf(classes: ReadonlySet<PeerClass>): RuleGroups {
   const ports = new Set<PortVerdict>();
-  for (const one of classes) for (const each of one.ports) ports.add(each);
+  for (const peerClass of classes) for (const portVerdict of peerClass.ports) ports.add(portVerdict);
   return [...classes, ...ports].flatMap(({ ruleGroups }) => ruleGroups);
 }

@@ -1,6 +1,7 @@
 /**
- * Rules with `domainNames`. Such a rule matches a connection if its client has got the server's address for one of these names. That
- * depends on both ends, so no class of peers can hold it. Each rule has a set of such pairs, which is looked up with the ports.
+ * Compiles policy rules with `domainNames`. A rule of this kind matches a connection if one of its names has resolved
+ * to the server's address for that client. The match depends on both ends, so a class of peers cannot express it.
+ * Instead each rule has a set of (client, server) pairs, which is checked together with the ports.
  */
 import { matchesDomain } from "../../../base/domain-pattern.ts";
 import { familyOf, type IpFamily, ipFamilies } from "../../../base/ip.ts";
@@ -23,8 +24,10 @@ export function hasName({ domainNames = [] }: Rule, { name }: NamedAddress): boo
 }
 
 /**
- * Rules for a chain, which lead to `accepted` where `rule` decides if its names match. `matching`: this rule, and those that match
- * the peer anyway. Other rules with names do not matter, because they all accept.
+ * Builds the nftables rules for one policy rule with `domainNames`. They go to the chain `accepted` if one of the names
+ * has resolved to the server's address, and `rule` is the deciding rule for the port. Other rules with `domainNames`
+ * can be ignored: they all accept, so their order does not change the verdict.
+ * @param matching `rule` itself, and the rules that match the peer regardless of DNS
  */
 export function domainNameRules(rule: Rule, matching: readonly Rule[], accepted: string): Chain {
   const withPorts = protocols.flatMap((protocol) => {
@@ -46,7 +49,10 @@ export function domainNameRules(rule: Rule, matching: readonly Rule[], accepted:
   });
 }
 
-/** By the addresses that a client has got, and then by rule and client. Only the client that has just got a response has a new list. */
+/**
+ * Caches the sets' elements by a client's list of resolved addresses, then by rule and client. A list is replaced only
+ * when its client receives a DNS response, so the elements of all other clients are reused.
+ */
 const parts = new WeakMap<readonly NamedAddress[], WeakMap<Rule, Map<string, ReadonlyMap<string, string>>>>();
 
 function pairsOf(rule: Rule, client: string, resolved: readonly NamedAddress[]): ReadonlyMap<string, string> {
@@ -61,7 +67,10 @@ function pairsOf(rule: Rule, client: string, resolved: readonly NamedAddress[]):
   });
 }
 
-/** The sets of all rules with names. Undefined: no subject has such a rule. */
+/**
+ * Builds the sets of (client, server) pairs for all rules with `domainNames`. Returns undefined if there is no such
+ * rule.
+ */
 export function resolvedSets(subjects: readonly Subject[], resolved: Cluster["resolved"]): RuleGroup | undefined {
   const clients = new Map<Rule, Set<string>>();
   for (const { pod, rules } of subjects)

@@ -1,14 +1,16 @@
 /**
- * The rules that do not depend on policies. Every packet between a pod and another end passes the host's forward hook once,
- * bridged frames by br_netfilter. Packets between the host itself and its pods pass the input and output hooks instead. Kubernetes
- * allows them, unless a ClusterNetworkPolicy denies a pod its own node. Outside Kubernetes they are judged like all others.
+ * The fixed nftables rules that do not depend on policies. Every packet between a pod and another end passes the host's
+ * forward hook once; bridged frames get there through br_netfilter. Packets between the host itself and its pods pass
+ * the input and output hooks instead. Kubernetes allows these packets, unless a ClusterNetworkPolicy denies a pod its
+ * own node. Outside Kubernetes, policies apply to them as to all other packets.
  *
- * Verdicts are about connections: their initiator, responder and port, as connection tracking knows them after NAT (`ct original
- * saddr`, `ct reply saddr`). So replies need no rule of their own, and a Service's address is judged by the pod behind it.
+ * Verdicts are about connections: their initiator, responder and port, as connection tracking knows them after NAT (`ct
+ * original saddr`, `ct reply saddr`). So replies need no rule of their own, and a Service's address is judged by the
+ * pod behind it.
  */
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
-import { linkLocalAddress } from "../../../host/bridge.ts";
-import { anyBridge, clientDevice, egressBridge } from "../../../host/network-devices.ts";
+import { linkLocalAddress } from "../../../host/devices/bridge.ts";
+import { anyBridge, clientDevice, egressBridge } from "../../../host/devices/network-devices.ts";
 import {
   accept,
   drop,
@@ -26,21 +28,24 @@ import type { Direction } from "../objects/policy.ts";
 import type { Chain, RuleGroup, Table } from "./rule-set.ts";
 
 /**
- * Where the kernel sends packets to the rules, behind the translation of addresses and before others' filters. There is one for both
- * copies, and its one rule leads to `start` in one of them.
+ * The base chain at which packets enter the policy rules, after destination NAT and before other programs' filters. The
+ * table has two copies of the rules (`rule-set.ts`), and this chain's only rule goes to `start` in the active copy.
  */
 export const entry = "forward";
 export const start = "start";
-/** Packets to and from the host itself. Each is the name of a chain and of its rule group. */
+/** The names of the chains, and of their rule groups, for packets to and from the host itself. */
 export const toHost = "to_host";
 export const fromHost = "from_host";
-/** Their base chains, which have the names of their hooks and exist only with their group. */
+/**
+ * The base chains for packets to and from the host. Each is named after its hook, and exists only while the rule set
+ * contains the rule group `group`.
+ */
 export const hostEntries = [
   { hook: "input", group: toHost },
   { hook: "output", group: fromHost },
 ] as const;
 
-/** The chain for connections on which no rule decides. */
+/** For each direction, the name of the chain that gets the connections on which no policy rule decides. */
 export const unmatched = { egress: "unmatched_egress", ingress: "denied_ingress" } as const;
 
 /** Neighbour discovery and MLD, which IPv6 needs and connection tracking does not track. */
@@ -57,17 +62,19 @@ const neighbourDiscovery = [
 ];
 
 /**
- * Two of the kernel's 128 labels for connections. When the mesh's policies have changed, the router sets `older` on the connections
- * of all subjects and clears `allowed` (`established.ts`). The rules set `allowed` once they have judged such a connection again.
+ * The bit numbers of two of the kernel's 128 conntrack labels. After a change of the mesh's policies, the router sets
+ * `older` and clears `allowed` on the connections of all selected containers (`established.ts`). The rules set
+ * `allowed` again once they have checked the connection against the new policies.
  */
 export const connectionLabels = { older: 104, allowed: 105 } as const;
 
-/** Linux gives clients the ports from this one on. */
+/** The start of Linux's default range of ephemeral ports, from which clients get their source ports. */
 export const firstClientPort = 32_768;
 
 /**
- * A forbidden connection keeps its entry in connection tracking, so each of its packets comes here, whichever end sends it. An ICMP
- * error (`related`) must not come here: its protocol is not the connection's, so it could get the connection allowed.
+ * Checks an established connection again after a change of policies. A forbidden connection keeps its conntrack entry,
+ * so each of its packets matches this rule, whichever end sends it. An ICMP error (`related`) must not match: its
+ * protocol differs from the connection's, so it could get the connection allowed.
  */
 const whenOlder: Rule = [
   hasLabel(connectionLabels.older),
@@ -77,8 +84,9 @@ const whenOlder: Rule = [
 ];
 
 /**
- * If a TCP connection has lost its entry, the kernel takes the sender of the next segment for the client. A forbidden connection would
- * then continue as one in the other direction. So a segment that looks like a server's waits until the client has sent one.
+ * If a TCP connection has lost its conntrack entry, the kernel takes the sender of the next segment for the client. A
+ * forbidden connection would then continue as a connection in the other direction. So a segment whose ports suggest
+ * that a server sent it is dropped until the client has sent a segment.
  */
 const whenReversed: Rule = [
   match("tcp flags", "!=", "syn"),
@@ -108,16 +116,22 @@ const meshChains: readonly (readonly [string, Chain])[] = [
 const alwaysAccepted: Chain = [
   [match("ct state", "==", ["established", "related"]), accept],
   [match("icmpv6 type", "==", neighbourDiscovery), accept],
-  // Without its reports a pod gets no multicast that a policy allows.
+  // Accept IGMP. Without its membership reports a pod would not receive even the multicast that a policy allows.
   [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
 ];
 
-/** A cluster has only `alwaysAccepted`: there established connections continue, even if a new policy forbids them. */
+/**
+ * The first rules for containers outside Kubernetes, which also check established connections after a change. A cluster
+ * uses only `alwaysAccepted`, because there established connections continue even if a new policy forbids them.
+ */
 const meshOpening: Chain = [whenOlder, ...alwaysAccepted, whenReversed];
 
 export const resolverPort = 53;
 
-/** Docker's resolver asks some servers from inside the container. No egress rule applies to that, but the server's ingress rules do. */
+/**
+ * Exempts the queries that Docker's resolver sends to its upstream servers from inside the container. Egress rules do
+ * not apply to these queries, but the DNS server's ingress rules do.
+ */
 const resolverQueries: Chain = ipFamilies.map((family) => [
   match("meta l4proto", "==", ["tcp", "udp"]),
   match("ct original proto-dst", "==", resolverPort),
@@ -130,9 +144,9 @@ const resolverQueries: Chain = ipFamilies.map((family) => [
 ]);
 
 /**
- * `judgesHost`: as in `Cluster`.
- *
- * They lead to the chains `egress_peers` and `ingress_peers`, which judge new connections of subjects (`direction-rules.ts`).
+ * Builds the fixed chains. They lead to the chains `egress_peers` and `ingress_peers`, which decide on the new
+ * connections of selected pods (`direction-rules.ts`).
+ * @param judgesHost whether policies also apply to traffic with the host itself, as they do outside Kubernetes
  */
 export function frameOf(judgesHost: boolean): RuleGroup {
   const subjects = (direction: Direction, subject: "client" | "server"): readonly [string, Chain] => [
@@ -152,7 +166,7 @@ export function frameOf(judgesHost: boolean): RuleGroup {
       start,
       [
         ...(judgesHost ? meshOpening : alwaysAccepted),
-        // The packet returns as one of the anonymous client, and is judged then.
+        // A packet to `clientDevice` passes here again with a new source (anonymous-client.ts), and is checked then.
         ...(judgesHost ? [] : [[match("oifname", "==", clientDevice), accept]]),
         [match("iifname", "!=", anyBridge), jump("outside")],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
@@ -161,8 +175,8 @@ export function frameOf(judgesHost: boolean): RuleGroup {
         [jump("ingress")],
       ],
     ],
-    // A pod's packets pass its bridge. A forged one elsewhere would begin a connection whose "replies" no rule checks.
-    // Docker's egress interface has a guard of its own against that.
+    // Drops packets with a pod's address that do not come from its bridge. Such a forgery would create a connection
+    // whose "replies" no rule checks. Addresses on Docker's egress interface are exempt: it has its own guard.
     [
       "outside",
       [
@@ -186,7 +200,7 @@ export function frameOf(judgesHost: boolean): RuleGroup {
         ],
       ],
     ],
-    // Untracked packets: their initiator is unknown.
+    // Invalid and untracked packets have no known initiator, so they are denied if either end is subject to a policy.
     [
       "unknown",
       [
@@ -198,7 +212,8 @@ export function frameOf(judgesHost: boolean): RuleGroup {
     ],
     subjects("egress", "client"),
     subjects("ingress", "server"),
-    // A packet to the host itself has no outgoing interface.
+    // In Kubernetes, an unmatched packet to the node itself is not denied. It is recognized by having no outgoing
+    // interface.
     [unmatched.egress, [[...(judgesHost ? [] : [match("meta oif", "!=", 0)]), goto("denied_egress")]]],
     ["denied_egress", [[drop("policy_egress")]]],
     ["denied_ingress", [[drop("policy_ingress")]]],
@@ -207,7 +222,10 @@ export function frameOf(judgesHost: boolean): RuleGroup {
   return { chains };
 }
 
-/** Judges connections to a Kubernetes node itself. `senders`: the addresses of pods that have a Deny rule for egress. */
+/**
+ * Builds the rules for connections from pods to their own Kubernetes node.
+ * @param senders returns the set of the addresses of pods that have a Deny rule for egress
+ */
 export function toNodeOf(senders: (family: IpFamily) => Table): RuleGroup {
   const judged = ipFamilies.map((family) => [
     match(addressOf("client", family), "==", set(`${toHost}${version[family]}`)),
@@ -221,7 +239,7 @@ export function toNodeOf(senders: (family: IpFamily) => Table): RuleGroup {
 
 const isNotBy = (field: "iifname" | "oifname") => [anyBridge, egressBridge].map((name) => match(field, "!=", name));
 
-/** Judges connections to any other host itself, and so to its `docker-proxy`. */
+/** The rules for connections from containers to a host outside Kubernetes, which includes the host's `docker-proxy`. */
 export const toHostRules: RuleGroup = {
   chains: [
     [
@@ -229,7 +247,7 @@ export const toHostRules: RuleGroup = {
       [
         [...isNotBy("iifname"), accept],
         ...meshOpening,
-        // The DNS server. spoof-rules.ts has dropped all other packets for this address.
+        // Accept queries to weave's DNS server. spoof-rules.ts has dropped all other packets to this address.
         [match("ip daddr", "==", linkLocalAddress), accept],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
         [goto("egress")],
@@ -238,7 +256,10 @@ export const toHostRules: RuleGroup = {
   ],
 };
 
-/** Judges the host's connections to its own pods. For a published port this hook still sees `lo`, the interface of the first route. */
+/**
+ * The rules for connections from the host to its own containers. `lo` is checked too, because for a published port the
+ * output hook still sees the interface of the route before destination NAT.
+ */
 export const fromHostRules: RuleGroup = {
   chains: [
     [fromHost, [[...isNotBy("oifname"), match("oifname", "!=", "lo"), accept], ...meshOpening, [goto("ingress")]]],

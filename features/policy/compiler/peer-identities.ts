@@ -1,6 +1,7 @@
 /**
- * A pod's identity for the rules of one direction: the peers in rules that match it, and its named ports that rules
- * mention. Pods with the same identity need the same nftables rules.
+ * Computes a pod's identity as a peer, for the rules of one direction. The identity consists of the rules' selectors
+ * that match the pod, and of the pod's named ports that rules mention. Pods with the same identity need the same
+ * nftables rules.
  */
 
 import { areSameItems } from "../../../base/lists.ts";
@@ -11,7 +12,9 @@ import type { Direction, Rule } from "../objects/policy.ts";
 import type { PeerIdentity } from "./classes.ts";
 import { PeerIndex, type PodPeers } from "./peers.ts";
 
-/** A pod that no rule matches, where that differs from being unknown. */
+/**
+ * The identity of a known pod that no selector matches. It is needed when some rule applies only to unknown addresses.
+ */
 const otherPod: PeerIdentity = { key: "other pod", isNamedBy: () => false, ports: [] };
 
 export class PeerIdentities {
@@ -20,9 +23,9 @@ export class PeerIdentities {
   readonly #namespaces: Cluster["namespaces"];
   readonly #index: PeerIndex;
   readonly #unmatched: PeerIdentity | undefined;
-  /** By the numbers of the matching peers, and the pod's named ports. */
+  /** Caches identities, keyed by the indices of the selectors that match a pod and by the pod's named ports. */
   readonly #named = new Map<string, PeerIdentity>();
-  /** Peers whose rules changed since the previous rules; undefined: possibly all. */
+  /** The pod selectors whose rules have changed since the previous compilation. Undefined if all may have changed. */
   readonly #changed: PodPeers | undefined;
 
   constructor(
@@ -49,7 +52,7 @@ export class PeerIdentities {
     return this.#changed?.matching(pod, this.#namespaces).length === 0;
   }
 
-  /** Undefined when the rules treat the pod as any other address. */
+  /** Returns a pod's identity as a peer, or undefined if the rules treat the pod like any unknown address. */
   of(pod: Pod): PeerIdentity | undefined {
     const peers = this.#index.matching(pod, this.#namespaces);
     const ports = this.#direction === "egress" ? pod.ports.filter(({ name }) => this.#index.portNames.has(name)) : [];
@@ -66,7 +69,10 @@ export class PeerIdentities {
   }
 }
 
-/** Outside of the class, because the closure outlives the rules and must not keep them in memory. */
+/**
+ * Returns a test for whether a rule matches any of these peers. The test outlives the `PeerIdentities` object that made
+ * it. It is created outside the class so that its closure does not keep that object's rules in memory.
+ */
 function namingAnyOf(peers: ReadonlySet<string>): PeerIdentity["isNamedBy"] {
   return (rule) => rule.peers?.some(({ text }) => peers.has(text)) ?? true;
 }

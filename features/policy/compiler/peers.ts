@@ -1,4 +1,7 @@
-/** The peers that the rules of this host's subjects name, found by pod without trying each of them. */
+/**
+ * An index of the peers (selectors and IP blocks) in the policy rules that apply on this host. It finds the peers that
+ * match a pod without testing every peer.
+ */
 
 import type { Labels } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";
@@ -11,18 +14,21 @@ import { nameOf } from "./names.ts";
 type Namespaces = ReadonlyMap<string, Labels>;
 
 export class PeerIndex {
-  /** With the rules that name them. */
+  /** The `ipBlock` peers, each with the rules that contain it. */
   readonly blocks: ReadonlyMap<BlockPeer, readonly Rule[]>;
   /** The port names that rules use. */
   readonly portNames: ReadonlySet<string>;
   readonly #pods: PodPeers;
-  /** The rules that name a peer, by its text. */
+  /** The rules that contain each peer, keyed by the peer's canonical text. */
   readonly #naming: ReadonlyMap<string, readonly Rule[]>;
-  /** Each peer's index, by its text. */
+  /** A unique number for each peer, keyed by the peer's canonical text. */
   readonly #numbers: ReadonlyMap<string, number>;
-  /** Peers that appear in the same rules share one representative. */
+  /**
+   * Maps each peer's text to that of its representative: one peer that stands for all that appear in exactly the same
+   * rules.
+   */
   readonly #representatives: ReadonlyMap<string, string>;
-  /** Short names for the representatives, because selectors may be of any length. */
+  /** A short hash for each representative peer, for use in keys, because a selector's text may be of any length. */
   readonly #names: ReadonlyMap<string, string>;
 
   constructor(allRules: readonly Rule[]) {
@@ -53,13 +59,17 @@ export class PeerIndex {
     return this.#numbers.get(text);
   }
 
-  /** The representatives that identify a pod which `peers` match. The one in the most rules comes first. */
+  /**
+   * Given the selectors that match a pod, returns those of their representatives (`#representatives`) that identify the
+   * pod. The representative that appears in the most rules comes first.
+   */
   knownBy(peers: readonly PodPeer[]): readonly string[] {
     const found = new Set(peers.flatMap(({ text }) => this.#representatives.get(text) ?? []));
     const rulesOf = (text: string) => this.#naming.get(text) ?? [];
     const byRules = [...found].sort((a, b) => rulesOf(b).length - rulesOf(a).length || (a < b ? -1 : 1));
     const named = new Set<Rule>();
-    // Keep only those that add a rule, so that labels which change no verdict do not split a class.
+    // Skip a representative whose rules are all covered by earlier ones. Otherwise pods with equal verdicts would get
+    // different classes, only because of a label that changes nothing.
     return byRules.filter((text) => {
       const more = rulesOf(text).filter((rule) => !named.has(rule));
       for (const rule of more) named.add(rule);
@@ -73,7 +83,10 @@ export class PeerIndex {
     return [first, ...others.sort()].join();
   }
 
-  /** The pod peers whose rules changed. A pod that matches none of them keeps its key. */
+  /**
+   * Returns the pod selectors whose rules differ from those in `before`. A pod that matches none of them keeps its
+   * identity.
+   */
   changedSince(before: PeerIndex): PodPeers {
     const isAsBefore = ({ text }: PodPeer) =>
       before.#representatives.get(text) === this.#representatives.get(text) &&
@@ -83,12 +96,12 @@ export class PeerIndex {
   }
 }
 
-/** Few peers are about a pod's namespace. */
+/** The pod selectors of policy rules, indexed by namespace, because only a few of them concern any one namespace. */
 export class PodPeers {
   readonly all: readonly PodPeer[];
-  /** Keyed by the namespace that they select; undefined for those that select namespaces by labels. */
+  /** The selectors by the namespace that they select. The key undefined has those that select namespaces by labels. */
   readonly #of: ReadonlyMap<string | undefined, readonly PodPeer[]>;
-  /** By namespace. */
+  /** Caches, for each namespace, all selectors that can match its pods. */
   readonly #about = new Map<string, readonly PodPeer[]>();
   readonly #aboutOtherDomains: readonly PodPeer[];
 
@@ -98,7 +111,7 @@ export class PodPeers {
     this.#of = Map.groupBy(all, ({ namespaces }) => (typeof namespaces === "string" ? namespaces : undefined));
   }
 
-  /** `namespaces`: the same in all calls. */
+  /** Returns the selectors that match a pod. `namespaces` must be the same in all calls, because results are cached. */
   matching(pod: Pod, namespaces: Namespaces): readonly PodPeer[] {
     if (pod.otherDomain !== undefined)
       return this.#aboutOtherDomains.filter((peer) => selectsPod(peer, pod, namespaces));
@@ -116,7 +129,7 @@ export class PodPeers {
   }
 }
 
-/** Maps each item to the first one with the same rules. */
+/** Maps each item to its representative, which is the first item in the list that has the same rules. */
 export function representativesOf<T>(
   items: readonly (readonly [item: T, rules: readonly Rule[]])[],
 ): ReadonlyMap<T, T> {

@@ -1,6 +1,6 @@
 /**
- * Compiles the ports of the rules that match a subject and a peer to disjoint intervals. Each leads to the chain of the
- * rule that decides it, so tiers and priorities cost a packet nothing.
+ * Compiles the ports of the rules that match a pod and its peer to disjoint intervals. Each interval leads to the chain
+ * of the rule that decides on it, so tiers and priorities add no work per packet.
  */
 import type { NamedPort, Protocol } from "../../../api/policy-types.ts";
 import { decide, goto, match } from "../../../host/nftables/rules.ts";
@@ -17,8 +17,10 @@ interface Span<Of = Rule> {
 const everyPort = { first: 0, last: portMax };
 
 /**
- * Rules for a chain, for the ports on which another rule decides than `decidingWithoutPort`. `named`: ports of the server;
- * `chainOf`: the chain of a rule, or of connections on which no rule decides.
+ * Builds the nftables rules that decide by port. They cover only the exceptions: the ports on which another rule
+ * decides than the one that `decidingWithoutPort` returns.
+ * @param named the server's named ports
+ * @param chainOf returns the chain of a policy rule. Given undefined, it returns the chain for undecided connections
  */
 export function portRules(
   matching: readonly Rule[],
@@ -35,7 +37,7 @@ export function portRules(
       key: first === last ? first : { from: first, to: last },
       data: goto(chainOf(rule)),
     }));
-    // The server's port as connection tracking has it: the same in both directions, behind every translation.
+    // Use the server's port from connection tracking, which is the port after NAT and is the same in both directions.
     return [[match("meta l4proto", "==", protocol.toLowerCase()), decide("ct reply proto-src", elements)]];
   });
 }
@@ -53,12 +55,14 @@ export function decidedPorts(
   return withoutOverlaps(byTier(matching).flatMap(decidedIn));
 }
 
-/** The numbers that `port` means for a pod with these named ports; none if it does not have the name. */
+/**
+ * Resolves a rule's port to port ranges. A port name is looked up in `named`, and gives no range if the pod lacks it.
+ */
 function numbersOf({ protocol, port }: Port, named: readonly NamedPort[]): readonly Omit<Span, "rule">[] {
   if (typeof port !== "string") return [port];
   return named
-    .filter((one) => one.name === port && one.protocol === protocol)
-    .map((one) => ({ first: one.port, last: one.port }));
+    .filter((namedPort) => namedPort.name === port && namedPort.protocol === protocol)
+    .map((namedPort) => ({ first: namedPort.port, last: namedPort.port }));
 }
 
 /** The ports of a protocol that a rule matches. */
@@ -68,16 +72,23 @@ export function spansOf(rule: Rule, protocol: Protocol, named: readonly NamedPor
   return ports.flatMap((port) => numbersOf(port, named)).map((numbers) => ({ ...numbers, rule }));
 }
 
-/** Where spans overlap the first counts. */
+/** Cuts port ranges into sorted, disjoint ranges. Where ranges overlap, the one that comes first in the list wins. */
 function withoutOverlaps<Of>(spans: readonly Span<Of>[]): readonly Span<Of>[] {
   const edges = [...new Set(spans.flatMap(({ first, last }) => [first, last + 1]))].sort((a, b) => a - b);
   const places = new Map(edges.map((edge, at) => [edge, at]));
   const owners = new Map<number, Span<Of>>();
-  /** For each edge, a pointer towards the next interval that no rule has taken, so that taken ones are skipped quickly. */
+  /**
+   * For each edge, a pointer towards the next interval that no rule has taken (union-find), to skip taken intervals
+   * quickly.
+   */
   const next = edges.map((_, at) => at);
   const freeFrom = (start: number) => {
     let at = start;
-    while (next[at] !== at) at = next[at] = next[next[at] as number] as number;
+    while (next[at] !== at) {
+      const skipped = next[next[at] as number] as number;
+      next[at] = skipped;
+      at = skipped;
+    }
     return at;
   };
   for (const span of spans)

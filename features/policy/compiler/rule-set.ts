@@ -1,16 +1,18 @@
 /**
  * Rules of one nftables table as data, and the changes that lead from one rule set to the next.
  *
- * The table has room for two copies. A packet enters one of them by its first rule and meets nothing of the other; changes are
- * made in the copy that no packet is in, which then takes its place. For nftables changes the rules under packets on their way: one
- * that has found its class in the old rules would miss it in the new ones.
+ * The table holds two copies of the rules. A packet enters the active copy through the table's first rule, and never
+ * sees the other copy. Changes are made in the inactive copy, which then becomes the active one. This is needed because
+ * nftables changes rules while packets traverse them: a packet that has found its class in the old rules could miss
+ * that class in the new rules.
  */
+import { isSameJson } from "../../../base/json/values.ts";
 import { type Element, goto, type NamedSet, type Rule } from "../../../host/nftables/rules.ts";
 import type { Transaction } from "../../../host/nftables/transaction.ts";
 
 /**
- * Rule groups by name. No two groups define the same counter, table or chain. If a group is the same object as before, nothing in it
- * changed.
+ * Rule groups by name. No two groups define the same counter, table or chain. If a group is the same object as before,
+ * nothing in it changed.
  */
 export type RuleSet = ReadonlyMap<string, RuleGroup>;
 
@@ -21,7 +23,7 @@ export interface RuleGroup {
   readonly chains?: Iterable<readonly [name: string, Chain]>;
 }
 
-/** A set, or a map to verdicts. */
+/** An nftables set, or a verdict map if `data` is set. */
 export interface Table extends Pick<NamedSet, "key"> {
   readonly data?: "verdict";
   readonly flags?: readonly ["interval"];
@@ -29,8 +31,9 @@ export interface Table extends Pick<NamedSet, "key"> {
 }
 
 /**
- * By key the chain where packets go on; empty in a set. A concatenation's parts and an interval's ends have a blank between them. In parts
- * that share no key: the same part means that nothing in it changed.
+ * The elements of a set or verdict map. Each key maps to the name of the chain to go to, or to "" in a set. A space
+ * separates the fields of a concatenation, and the two ends of an interval. The elements are split into parts with
+ * disjoint keys. If a part is the same object as before, nothing in it has changed.
  */
 export type Elements = readonly ReadonlyMap<string, string>[];
 
@@ -38,7 +41,7 @@ export type Chain = readonly Rule[];
 
 export type Copy = "a" | "b";
 
-/** Several rule groups as one. */
+/** The counters, sets and chains of several rule groups, merged and indexed by name. */
 export interface Whole extends RuleGroup {
   readonly counters: ReadonlySet<string>;
   readonly tables: ReadonlyMap<string, Table>;
@@ -56,11 +59,12 @@ export function wholeOf(ruleGroups: Iterable<RuleGroup>): Whole {
 }
 
 /**
- * Adds the changes that turn a copy from one rule set into another, if any. An object is added before the objects that
- * refer to it, and deleted after them.
+ * Adds to the transaction `to` the changes that turn one copy of the rules from the rule set `from` into `next`. An
+ * object is added before the objects that refer to it, and deleted after them.
  */
 export function addChanges(to: Transaction, copy: Copy, from: RuleSet, next: RuleSet): void {
-  const [before, after] = [wholeOf(othersThan(next, from)), wholeOf(othersThan(from, next))];
+  const before = wholeOf(othersThan(next, from));
+  const after = wholeOf(othersThan(from, next));
   const prefix = `${copy}_`;
   const setOf = (name: string, { key, data, flags }: Table): NamedSet => ({
     name: prefix + name,
@@ -85,7 +89,7 @@ export function addChanges(to: Transaction, copy: Copy, from: RuleSet, next: Rul
   for (const [name] of missingIn(after.counters, before.counters.entries())) to.deleteCounter(prefix + name);
 }
 
-/** The groups in `all` that are not in `known`. Nearly all are in both. */
+/** Returns the rule groups of `all` that `known` lacks or has in another version. Usually these are very few. */
 function othersThan(known: RuleSet, all: RuleSet): readonly RuleGroup[] {
   const others: RuleGroup[] = [];
   all.forEach((ruleGroup, name) => {
@@ -95,7 +99,7 @@ function othersThan(known: RuleSet, all: RuleSet): readonly RuleGroup[] {
 }
 
 function areSame(before: Chain | undefined, after: Chain): boolean {
-  return before === after || JSON.stringify(before) === JSON.stringify(after);
+  return isSameJson(before, after);
 }
 
 type Entry = readonly [key: string, chain: string];
@@ -124,18 +128,23 @@ function changedElements(before: Elements, after: Elements): readonly [readonly 
   return [Array.from(gone.keys(), (key) => [key, ""] as const), come];
 }
 
-/** The parts that the other list lacks. Nearly all are in both, and most of them at the same place. */
+/**
+ * Returns the parts that only `before` has, and the parts that only `after` has. Nearly all parts are in both lists and
+ * at the same position, so the common prefix and suffix are skipped first.
+ */
 function changedParts(before: Elements, after: Elements): readonly [Elements, Elements] {
   const shorter = Math.min(before.length, after.length);
   let head = 0;
   while (head < shorter && before[head] === after[head]) head++;
   let tail = 0;
   while (tail < shorter - head && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
-  // The common case.
+  // Usually the two lists are identical.
   if (head === before.length && head === after.length) return [nothing, nothing];
   const middleOf = (all: Elements) => all.slice(head, all.length - tail);
-  const [old, next] = [middleOf(before), middleOf(after)];
-  const [was, is] = [new Set(old), new Set(next)];
+  const old = middleOf(before);
+  const next = middleOf(after);
+  const was = new Set(old);
+  const is = new Set(next);
   return [old.filter((part) => !is.has(part)), next.filter((part) => !was.has(part))];
 }
 

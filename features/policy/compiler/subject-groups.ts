@@ -1,6 +1,6 @@
 /**
- * Groups of subjects to which the same rules apply, with the same named ports. A group without changes stays the same
- * object, so the compiler can reuse its result.
+ * Groups the subjects (selected pods of this host) that have the same rules and the same named ports. An unchanged
+ * group keeps its object identity, so that the compiler can reuse its result.
  */
 
 import type { NamedPort } from "../../../api/policy-types.ts";
@@ -12,12 +12,12 @@ import type { Subject } from "./subjects.ts";
 
 export interface SubjectGroup {
   readonly rules: readonly Rule[];
-  /** The subject's named ports, for ingress. */
+  /** The pods' named ports that the rules refer to. The list is empty for egress, where the peer's ports count. */
   readonly named: readonly NamedPort[];
   readonly addresses: readonly NumberedIp[];
 }
 
-/** By the ids of their rules and their named ports. */
+/** The groups of selected pods, keyed by the ids of their rules and by their named ports. */
 export type SubjectGroups = ReadonlyMap<string, SubjectGroup>;
 
 export function subjectGroupsOf(
@@ -43,7 +43,10 @@ export function subjectGroupsOf(
   );
 }
 
-/** Compares groups with the same key. A new policy may have the name of an old one. */
+/**
+ * Whether two groups with the same key have the same content. Equal keys do not prove that: they contain only the
+ * rules' ids, and a new policy may reuse an old one's name and so its ids.
+ */
 function areSame(a: SubjectGroup, b: SubjectGroup): boolean {
   return areSameItems(a.rules, b.rules) && areSameItems(a.addresses, b.addresses, (x, y) => x.text === y.text);
 }

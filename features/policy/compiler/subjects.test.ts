@@ -1,7 +1,7 @@
 /** The rules for one pod have a limit. */
 import { expect, test } from "vitest";
 import type { PeerObject } from "../../../api/policy-types.ts";
-import { recordTag } from "../../../host/attachment.ts";
+import { recordTag } from "../../../host/containers/attachment.ts";
 import { Objects } from "../objects/objects.ts";
 import { subjectsOf } from "./subjects.ts";
 

@@ -1,4 +1,7 @@
-/** Pods of this host that policies select in a direction, with the rules that apply to them, in the order in which they decide. */
+/**
+ * Finds the subjects: the pods of this host that policies select in a direction. Each subject has the rules that apply
+ * to it, in order of precedence.
+ */
 
 import { areSameItems } from "../../../base/lists.ts";
 import { getOrCreate } from "../../../base/maps.ts";
@@ -11,21 +14,24 @@ import { byDefault } from "./tiers.ts";
 export interface Subject {
   readonly pod: Pod;
   readonly rules: readonly Rule[];
-  /** There are more rules than the limit. The excess ones allow nothing. */
+  /** Whether the pod has more rules than the limit. The rules beyond the limit are dropped, and so allow nothing. */
   readonly isCut: boolean;
 }
 
 /**
- * Limits how many rules and selectors are compiled for one pod, direction and tier: a thousand times the usual number, which
- * takes a second. An author of policies must not be able to block the router.
+ * Limits how many rules and selectors are compiled for one pod, direction and tier, so that the author of a policy
+ * cannot block the router. The limit is a thousand times the usual number, and takes a second to compile.
  */
 const rulesCostMax = 2_000;
 const ruleCost = 4;
 
-/** In the order of their names. */
+/** For each direction, the pods of this host that policies select, sorted by the pods' ids. */
 export type Subjects = Readonly<Record<Direction, readonly Subject[]>>;
 
-/** `known`: the subjects of single pods under these policies and namespaces. It gets those of the new pods. */
+/**
+ * Finds the pods of this host that policies select, with their rules.
+ * @param known a cache of each pod's result under the same policies and namespaces. New pods are added to it
+ */
 export function subjectsOf(
   { here, policies, namespaces }: Pick<Cluster, "here" | "policies" | "namespaces">,
   known = new WeakMap<Pod, Subjects>(),
@@ -38,13 +44,14 @@ export function subjectsOf(
   };
   const pods = [...here].filter(({ addresses }) => addresses.length > 0).sort(byId);
   const both = (pod: Pod) => ({ egress: on("egress", pod), ingress: on("ingress", pod) });
-  const each = pods.map((pod) => getOrCreate(known, pod, () => both(pod)));
-  return { egress: each.flatMap(({ egress }) => egress), ingress: each.flatMap(({ ingress }) => ingress) };
+  const perPod = pods.map((pod) => getOrCreate(known, pod, () => both(pod)));
+  return { egress: perPod.flatMap(({ egress }) => egress), ingress: perPod.flatMap(({ ingress }) => ingress) };
 }
 
 /**
- * Rules know a subject by its address, and two containers may share a floating one. If their rules differ, either could escape its own
- * with it. So a subject without rules comes first and takes such addresses: they allow nothing.
+ * Blocks the addresses that containers with different rules share. The nftables rules identify a container by its
+ * address, so either container could use a shared floating address to escape its own rules. A pseudo-pod without rules
+ * is therefore put first and takes these addresses, which then allow nothing.
  */
 export function withContested({ egress, ingress }: Subjects): Subjects {
   const guarded = (subjects: readonly Subject[]): readonly Subject[] => {
@@ -66,14 +73,17 @@ export function contestedBy(subjects: readonly Subject[]): readonly NumberedIp[]
   );
 }
 
-/** Undefined for a ClusterNetworkPolicy. */
+/** Returns a NetworkPolicy's namespace, or undefined for a ClusterNetworkPolicy. */
 export function namespaceOf({ subjects: { namespaces } }: Policy): string | undefined {
   return typeof namespaces === "string" ? namespaces : undefined;
 }
 
-/** `selecting`: as `policiesOn` returns them. */
+/**
+ * Returns a pod's rules for one direction in order of precedence, cut to the limit for each tier.
+ * @param selecting the policies that select the pod, in order of precedence (see `policiesOn`)
+ */
 export function rulesOf(direction: Direction, selecting: readonly Policy[]): Pick<Subject, "rules" | "isCut"> {
-  const each = [...Map.groupBy(selecting, ({ tier }) => tier)].map(([tier, policies]) => {
+  const perTier = [...Map.groupBy(selecting, ({ tier }) => tier)].map(([tier, policies]) => {
     const all = policies.flatMap((policy) => policy[direction] ?? []);
     let left = rulesCostMax;
     const end = all.findIndex(({ peers = [], isForStrangers }) => {
@@ -81,13 +91,13 @@ export function rulesOf(direction: Direction, selecting: readonly Policy[]): Pic
       return left < 0;
     });
     if (end === -1) return { rules: all, isCut: false };
-    // A Deny rule may be among those that are left out.
+    // A Deny rule may be among the dropped rules, so fail closed with a final rule that denies everything.
     const rest: Rule = { ...byDefault, id: `too many ${tier} rules for ${direction}`, tier, action: "Deny" };
     return { rules: [...all.slice(0, end), ...(tier === "NetworkPolicy" ? [] : [rest])], isCut: true };
   });
   return {
-    rules: [...each.flatMap(({ rules }) => rules), ...(selecting.some(isolates) ? [] : [byDefault])],
-    isCut: each.some(({ isCut }) => isCut),
+    rules: [...perTier.flatMap(({ rules }) => rules), ...(selecting.some(isolates) ? [] : [byDefault])],
+    isCut: perTier.some(({ isCut }) => isCut),
   };
 }
 
@@ -96,7 +106,7 @@ export function isolates({ tier }: Policy): boolean {
   return tier === "NetworkPolicy";
 }
 
-/** Whether pods and rules are the very same objects, and those that were cut the same. */
+/** Whether two lists of subjects have the identical pod and rule objects, and the same values of `isCut`. */
 export function areSame(a: readonly Subject[], b: readonly Subject[]): boolean {
   return areSameItems(a, b, (x, y) => x.pod === y.pod && x.isCut === y.isCut && areSameItems(x.rules, y.rules));
 }
@@ -116,11 +126,14 @@ function selectingOn(
   const all = policies
     .filter((policy) => policy[direction] !== undefined && selectsPod(policy.subjects, pod, namespaces))
     .sort(byPrecedence);
-  // NetworkPolicies decide on every connection of the pods that they isolate.
+  // If a NetworkPolicy isolates the pod, that tier decides on every connection, so the Baseline tier is never reached.
   return all.some(isolates) ? all.filter(({ tier }) => tier !== "Baseline") : all;
 }
 
-/** The API leaves the order of equal priorities open. By name it is the same on all hosts. */
+/**
+ * Orders policies by tier, then by priority, then by name. The Kubernetes API leaves the order of equal priorities
+ * undefined, and the name makes it the same on all hosts.
+ */
 export function byPrecedence(a: Policy, b: Policy): number {
   return tiers.indexOf(a.tier) - tiers.indexOf(b.tier) || a.priority - b.priority || byId(a, b);
 }

@@ -1,23 +1,27 @@
 /**
- * Which rule decides on a connection. In each tier the first matching rule counts. If there is none, or it is a Pass rule, the next
- * tier follows. A connection on which no rule decides is denied; only a pod that a NetworkPolicy isolates has such connections.
+ * Which rule decides on a connection. In each tier the first matching rule counts. If there is none, or it is a Pass
+ * rule, the next tier follows. A connection on which no rule decides is denied; only a pod that a NetworkPolicy
+ * isolates has such connections.
  */
 import { type Rule, tiers } from "../objects/policy.ts";
 
-/** The last rule of a pod that no NetworkPolicy isolates. */
+/** The implicit last rule, which accepts everything, of a pod that no NetworkPolicy isolates. */
 export const byDefault: Rule = { id: "default", tier: "Default", action: "Accept", peers: undefined, ports: undefined };
 
-/** A pod's rules that match a peer, as a list for each tier. */
+/** Splits the rules that match a pod and its peer into one list for each tier, in order of precedence. */
 export function byTier(rules: readonly Rule[]): readonly (readonly Rule[])[] {
   return tiers.map((tier) => {
     const those = rules.filter((rule) => rule.tier === tier);
-    // Rules of NetworkPolicies have no order, so a rule without ports can replace all. That saves the look-up of the port.
+    // The rules of NetworkPolicies all accept and have no order, so a rule without ports can replace all others in the
+    // tier. That saves the look-up of the port.
     const widest = tier === "NetworkPolicy" ? those.find(({ ports }) => ports === undefined) : undefined;
     return widest === undefined ? those : [widest];
   });
 }
 
-/** For the rules that match a connection: those that pass it on, then the one that decides, if any. */
+/**
+ * Given the rules that match a connection, returns the Pass rules that apply, followed by the deciding rule, if any.
+ */
 export function appliedOf(matching: readonly Rule[]): readonly Rule[] {
   const firsts = byTier(matching).flatMap((rules) => rules.slice(0, 1));
   const deciding = firsts.findIndex(({ action }) => action !== "Pass");

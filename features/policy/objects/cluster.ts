@@ -1,32 +1,40 @@
-/** Everything that verdicts depend on. */
+/** The state of one policy domain (a Kubernetes cluster, or the mesh's containers) on which all its verdicts depend. */
 import type { Labels } from "../../../api/policy-types.ts";
 import type { Ip } from "../../../base/ip.ts";
 import type { Pod } from "./pod.ts";
 import type { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
 
-/** A public address that a container has got for a DNS name. */
+/** A public address that a container has received in the DNS response for a name. */
 export interface NamedAddress {
   readonly name: string;
   readonly address: Ip;
 }
 
 export interface Cluster {
-  /** Policies apply between this host and its own pods. Kubernetes exempts these connections, for the kubelet's probes. */
+  /**
+   * Whether policies apply between this host and its own pods. Kubernetes exempts that traffic, for the kubelet's
+   * probes.
+   */
   readonly judgesHost: boolean;
   /** The CIDRs from which pods get their addresses. */
   readonly podRanges: readonly string[];
-  /** The addresses of this host's pods on Docker's egress interface; another list after every change. */
+  /** The addresses of this host's pods on Docker's egress interface. Every change creates a new array. */
   readonly egressAddresses: readonly string[];
-  /** Labels by name; another map after every change. */
+  /** The labels of each namespace, by the namespace's name. Every change creates a new map. */
   readonly namespaces: ReadonlyMap<string, Labels>;
-  /** By a unique id: two pods can have the same name while the first is terminating. */
+  /**
+   * All pods, keyed by a unique id and not by name, because two pods can have the same name while one is terminating.
+   */
   readonly pods: ReadonlyMap<string, Pod>;
   readonly podGroups: PodGroups;
-  /** Pods of this host; another set after every change. */
+  /** The pods on this host. Every change creates a new set. */
   readonly here: ReadonlySet<Pod>;
   /** The policies of all tiers, by id. Every change makes a new map. */
   readonly policies: ReadonlyMap<string, Policy>;
-  /** For `Rule.domainNames`: by each address of this host's containers, what that container has got. Another map after every change. */
+  /**
+   * The addresses that each of this host's containers has received in DNS responses, for rules with `domainNames`. The
+   * key is any address of the container. Every change creates a new map.
+   */
   readonly resolved?: ReadonlyMap<string, readonly NamedAddress[]> | undefined;
 }

@@ -1,4 +1,7 @@
-/** Addresses with their numbers, so that the compiler can sort them and cut blocks up without parsing again. */
+/**
+ * IP addresses together with their numeric values, so that the compiler can sort them and split CIDR blocks without
+ * parsing.
+ */
 import {
   familyOf,
   type Ip,
@@ -19,11 +22,13 @@ export interface NumberedIp {
 }
 
 export const linkLocalBlock = rangeOf(linkLocalIpv6);
-/** Ends the names of sets. */
+/** The suffix that the names of nftables sets have for each IP family. */
 export const version = { IPv4: 4, IPv6: 6 } as const;
 const headerName = { IPv4: "ip", IPv6: "ip6" } as const;
 
-/** An end of a connection, as connection tracking knows it behind translations. */
+/**
+ * Returns the nftables conntrack expression for the real address of a connection's client or server, regardless of NAT.
+ */
 export function addressOf(end: "client" | "server", family: IpFamily) {
   return `ct ${end === "client" ? "original" : "reply"} ${headerName[family]} saddr` as const;
 }
@@ -34,13 +39,16 @@ export function readIp(text: string): NumberedIp | undefined {
   return ip && { text: ip, family: familyOf(ip), value: ipValue(ip) };
 }
 
-/** `10.0.0.0/8`; bits behind the prefix do not matter, as in Kubernetes. */
+/**
+ * Parses a CIDR block such as `10.0.0.0/8`, or returns undefined. Host bits after the prefix are ignored, as in
+ * Kubernetes.
+ */
 export function parseBlock(text: string): IpRange | undefined {
   const prefix = parsePrefix(text);
   return prefix && rangeOf(prefix);
 }
 
-/** As a key in a table of intervals. */
+/** Formats an address range as "FIRST LAST", which is its key in an nftables interval map. */
 export function blockKey({ family, first, last }: IpRange): string {
   return `${ipFromValue(family, first)} ${ipFromValue(family, last)}`;
 }

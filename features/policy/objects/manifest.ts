@@ -1,7 +1,11 @@
-/** Reads a manifest that a user applies: a whole policy or Namespace of Kubernetes, in which every unknown field is an error. */
+/**
+ * Reads a manifest that a user applies: a whole policy or Namespace of Kubernetes, in which every unknown field is an
+ * error.
+ */
 import * as v from "valibot";
 import type { ClusterPolicyObject, NamespaceObject, PolicyObject } from "../../../api/policy-types.ts";
-import { anyObject, fieldError, onlyFieldsOf, read } from "../../../base/json-schema.ts";
+import { fieldError, read } from "../../../base/json/read.ts";
+import { anyObject, onlyFieldsOf } from "../../../base/json/schema.ts";
 import { printable } from "../../../base/printable.ts";
 import { LabelMap, NamespaceName } from "./fields.ts";
 import { refuseIneffectiveParts, refuseMissingValues } from "./mistakes.ts";
@@ -30,7 +34,9 @@ const otherMetadata = [
   ["generation", "resourceVersion", "selfLink", "uid"],
 ].flat();
 
-/** The reader of each kind checks the values. */
+/**
+ * The outer fields of a manifest. This schema only refuses unknown fields; the parser for each kind checks the values.
+ */
 const Envelope = onlyFieldsOf({
   apiVersion: v.any(),
   kind: v.any(),
@@ -53,7 +59,7 @@ export function readManifest(value: unknown): Manifest {
   if (!types.includes(type)) throw fieldError("kind", `cannot apply ${type}, only ${types.join(", ")}`);
   const { metadata, spec } = read(Envelope, value);
   const { name, namespace, labels } = metadata;
-  // The envelope has replaced null with defaults.
+  // Also keep the metadata as it was written, because `Envelope` has replaced null values with defaults.
   const writtenMetadata = read(anyObject, written["metadata"]);
   const refuseMistakes = (policy: Policy) => {
     refuseMissingValues(written["spec"], "spec");
@@ -81,7 +87,10 @@ export function readManifest(value: unknown): Manifest {
   return { kind: "NetworkPolicy", policy };
 }
 
-/** These policies protect only containers, so such a rule would never match. A rule of egress may lead to a pod. */
+/**
+ * Refuses named ports in ingress rules, where they would never match: the mesh's policies protect only containers,
+ * which have no named ports. Egress rules may use them, because their destination can be a pod.
+ */
 function refuseNamedPorts({ ingress = [] }: Policy): void {
   const ports = ingress.flatMap((rule) => rule.ports ?? []).map(({ port }) => port);
   const name = ports.find((port) => typeof port === "string");

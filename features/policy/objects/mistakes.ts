@@ -1,20 +1,21 @@
 /**
- * Refuses the mistakes in a manifest that Kubernetes would accept: a key without a value, and a part of a policy that can have no
- * effect. Each makes a policy allow more, or deny less, than its author believes. Objects from an API server do not pass here.
+ * Refuses the mistakes in a manifest that Kubernetes would accept: a key without a value, and a part of a policy that
+ * can have no effect. Each of these makes a policy allow more, or deny less, than its author believes. Objects that
+ * come from a Kubernetes API server are not checked by this module.
  */
 import type { LabelSelector, PolicySpec } from "../../../api/policy-types.ts";
-import { type Fields, isFields, shown } from "../../../base/fields.ts";
 import { type Prefix, rangeOf } from "../../../base/ip.ts";
 import { differenceOf } from "../../../base/ip-ranges.ts";
-import { fieldError } from "../../../base/json-schema.ts";
-import { weavePrefix } from "../../../host/container-labels.ts";
+import { fieldError } from "../../../base/json/read.ts";
+import { type Fields, isFields, shown } from "../../../base/json/values.ts";
+import { weavePrefix } from "../../../host/runtimes/container-labels.ts";
 import { clusterLabel, hostLabel, namesOnlyHosts } from "./owner-labels.ts";
 import { blockPeerOf, deniedPeerOf, directions, type Policy, type Port, type Rule } from "./policy.ts";
 import { type Selector, selectorOf } from "./selector.ts";
 
 const everyAddress = (["0.0.0.0/0", "::/0"] as Prefix[]).map((prefix) => blockPeerOf(rangeOf(prefix)).text);
 
-/** By key, how to write what Kubernetes reads into a missing value. */
+/** For each key, the advice on how to state explicitly what Kubernetes would assume if the key had no value. */
 const remedies = new Map([
   ...["ingress", "egress"].map((key) => [key, "write [] for no rules"] as const),
   ...["from", "to"].map((key) => [key, "remove the key to mean every address"] as const),
@@ -24,7 +25,10 @@ const remedies = new Map([
   ),
 ]);
 
-/** Yields each value with its path, outer ones first. The paths are those of json-schema.ts. */
+/**
+ * Yields all nested values with their paths, parents before children. The paths have the format that json-schema.ts
+ * uses.
+ */
 function* valuesIn(
   value: unknown,
   path: string,
@@ -32,14 +36,16 @@ function* valuesIn(
 ): Generator<{ path: string; key: string; value: unknown }> {
   yield { path, key, value };
   if (Array.isArray(value)) for (const [at, item] of value.entries()) yield* valuesIn(item, `${path}[${at}]`, "");
-  // The keys of labels are the author's, and the reader has checked their values.
+  // Do not descend into label maps. Their keys are free text, and the parser has already checked their values.
   else if (isFields(value) && key !== "matchLabels" && key !== "labels")
     for (const [name, field] of Object.entries(value)) yield* valuesIn(field, `${path}.${name}`, name);
 }
 
 /**
- * YAML reads `port:` as null, which an unset variable of a template leaves, and Kubernetes reads null as "all".
- * Call it after the reader has accepted the value, which bounds its depth. @throws FIELD_INVALID
+ * Refuses keys without a value. An unset template variable leaves `port:`, which YAML reads as null and Kubernetes as
+ * "all ports". Call this function only after the parser has accepted the value, which bounds the depth of the
+ * recursion.
+ * @throws FIELD_INVALID
  */
 export function refuseMissingValues(given: unknown, where: string): void {
   for (const { path, key, value } of valuesIn(given, where)) {
@@ -48,7 +54,11 @@ export function refuseMissingValues(given: unknown, where: string): void {
   }
 }
 
-/** `policy`: as the reader made it of `spec`. @throws FIELD_INVALID */
+/**
+ * Refuses the parts of a policy that can have no effect.
+ * @param policy the result of parsing `spec`
+ * @throws FIELD_INVALID
+ */
 export function refuseIneffectiveParts(policy: Policy, spec: Fields): void {
   if (policy.tier === "NetworkPolicy") refuseIgnoredDirections(policy, spec as PolicySpec);
   else refuseUnreachableRules(policy);
@@ -77,7 +87,10 @@ function refuseIgnoredDirections(policy: Policy, spec: PolicySpec): void {
   }
 }
 
-/** In a ClusterNetworkPolicy the first rule that matches decides. This finds a rule that repeats the peers of one earlier rule. */
+/**
+ * Refuses a ClusterNetworkPolicy that has no rules, or that has a rule which a single earlier rule covers completely.
+ * That rule could never apply, because the first matching rule decides.
+ */
 function refuseUnreachableRules(policy: Policy): void {
   if (directions.every((direction) => policy[direction] === undefined))
     throw fieldError(
@@ -87,7 +100,7 @@ function refuseUnreachableRules(policy: Policy): void {
   for (const direction of directions) {
     const rules = policy[direction] ?? [];
     for (const [at, rule] of rules.entries()) {
-      const earlier = rules.slice(0, at).findIndex((other) => covers(other, rule));
+      const earlier = rules.slice(0, at).findIndex((earlierRule) => covers(earlierRule, rule));
       if (earlier === -1) continue;
       const reason = `has no effect, because ${direction}[${earlier}] comes first and matches the same connections`;
       throw fieldError(`spec.${direction}[${at}]`, `${reason}. Put the narrower rule first, or remove one`);
@@ -100,17 +113,17 @@ function covers(earlier: Rule, later: Rule): boolean {
   const hasAllAddresses = everyAddress.every((text) => texts.includes(text));
   if (!hasAllAddresses && later.domainNames?.some((pattern) => !earlier.domainNames?.includes(pattern))) return false;
   const hasPeers = later.peers?.every((peer) =>
-    earlier.peers?.some((other) => {
-      if (peer.kind !== "block" || other.kind !== "block")
-        return [peer.text, deniedPeerOf(peer).text].includes(other.text);
-      return differenceOf([peer.block], [other.block]).length === 0;
+    earlier.peers?.some((earlierPeer) => {
+      if (peer.kind !== "block" || earlierPeer.kind !== "block")
+        return [peer.text, deniedPeerOf(peer).text].includes(earlierPeer.text);
+      return differenceOf([peer.block], [earlierPeer.block]).length === 0;
     }),
   );
   const hasPort = ({ protocol, port }: Port) =>
-    earlier.ports?.some(({ protocol: otherProtocol, port: other }) => {
+    earlier.ports?.some(({ protocol: otherProtocol, port: otherPort }) => {
       if (otherProtocol !== protocol) return false;
-      if (typeof port === "string" || typeof other === "string") return port === other;
-      return other.first <= port.first && port.last <= other.last;
+      if (typeof port === "string" || typeof otherPort === "string") return port === otherPort;
+      return otherPort.first <= port.first && port.last <= otherPort.last;
     });
   return hasPeers === true && (earlier.ports === undefined || later.ports?.every(hasPort) === true);
 }
@@ -146,7 +159,8 @@ function mistakeAboutPods({ requirements }: Selector, path: string): string | un
   );
   if (isForPods && /^spec\.(podSelector|subject)/.test(path))
     return `selects nothing, because only pods have the label ${clusterLabel}, and these policies protect no pods. Apply the policy in that cluster with kubectl`;
-  // A pod can have any label, and a key with a slash belongs to another project.
+  // Finds weave's own settings among the keys, but not in a selector for Kubernetes pods, which can have any label. A
+  // key with a slash belongs to another project.
   const isSetting = (key: string) => key.startsWith(weavePrefix) && !key.includes("/") && !isOwnerLabel(key);
   const setting = isForPods ? undefined : requirements.find(({ key }) => isSetting(key))?.key;
   if (setting === undefined) return undefined;
@@ -163,7 +177,11 @@ function mistakeAboutNamespaces(selector: Selector, path: string, spec: Fields):
   return `no namespace has the label ${key}. Move it into a podSelector`;
 }
 
-/** A Deny of nothing but `weave.host` matches the hosts' addresses, in whichever selector the label stands (decision 0161). */
+/**
+ * Whether the selector at `path` is part of a Deny rule's peer that selects by `weave.host` alone. That peer matches
+ * the hosts' addresses, whether the label is in its namespace selector or its pod selector
+ * (features/policy/README.md#denying-a-host).
+ */
 function deniesWholeHosts(namespaces: Selector, path: string, spec: Fields): boolean {
   const at = (wanted: string | undefined) => [...valuesIn(spec, "spec")].find((found) => found.path === wanted)?.value;
   const rule = /^spec\.(in|e)gress\[\d+\]/.exec(path)?.[0];

@@ -1,7 +1,7 @@
 /** Combines the objects of the API with the interfaces on the bridge. */
 import { expect, test } from "vitest";
 import type { PodObject, PolicyObjects } from "../../../api/policy-types.ts";
-import { recordTag } from "../../../host/attachment.ts";
+import { recordTag } from "../../../host/containers/attachment.ts";
 import { Objects } from "./objects.ts";
 
 const pod = (uid: string, more: Partial<PodObject> = {}): PodObject => ({

@@ -1,7 +1,9 @@
 /**
- * The cluster's objects as the agent sent them, with the pods of this host as the router knows them. A pod's addresses
- * are in force before other hosts know them, and as long as its interface exists, even if its object is gone.
+ * The objects of one policy domain: namespaces, pods and policies as they were received, combined with the router's own
+ * knowledge of this host's pods. Policies apply to a local pod's addresses before other hosts know them, and for as
+ * long as the pod's interface exists, even if its object has been deleted.
  */
+
 import type {
   ClusterPolicyObject,
   Labels,
@@ -13,9 +15,10 @@ import type {
   PolicyObjects,
   RefusedObject,
 } from "../../../api/policy-types.ts";
-import type { Report } from "../../../base/json-schema.ts";
+import type { Report } from "../../../base/json/read.ts";
+import { isSameJson } from "../../../base/json/values.ts";
 import { areSameItems } from "../../../base/lists.ts";
-import { recordTag } from "../../../host/attachment.ts";
+import { recordTag } from "../../../host/containers/attachment.ts";
 import type { Cluster } from "./cluster.ts";
 import { contains, linkLocalBlock, type NumberedIp, parseBlock, readIp } from "./ip.ts";
 import { withOwner } from "./owner-labels.ts";
@@ -26,14 +29,16 @@ import { readPolicy } from "./read.ts";
 import { type HostAddresses, readClusterPolicy } from "./read-cluster-policy.ts";
 
 /**
- * Finds the pod of an interface. In Kubernetes it is the `recordTag` of the pod's uid, which the interface's row has; two pods of a
- * large cluster may share one. Without Kubernetes it is the whole uid.
+ * The key that links an interface to its pod. In Kubernetes it is the `recordTag` of the pod's uid, which is stored in
+ * the interface's endpoint row. Two pods of a large cluster may have the same tag. Without Kubernetes it is the whole
+ * uid.
  */
 export type PodTag = string;
 
 /**
- * Where pods come from. The API server of Kubernetes keeps their names unique and chooses their uids. In a mesh each host chooses
- * the names and ids of its own, so only the uid, which begins with the host's key, identifies a pod.
+ * Where pods come from. The API server of Kubernetes keeps pods' names unique and chooses their uids. In a mesh each
+ * host chooses the names and ids of its containers, so only the uid, which begins with the host's key, identifies a
+ * pod.
  */
 export type PodSource = "kubernetes" | "mesh";
 
@@ -41,7 +46,7 @@ const noHosts: readonly HostAddresses[] = [];
 
 export class Objects implements Cluster {
   namespaces: ReadonlyMap<string, Labels> = new Map();
-  /** By uid. */
+  /** All pods, keyed by uid. */
   readonly pods = new Map<string, Pod>();
   readonly podGroups = new PodGroups();
   here: ReadonlySet<Pod> = new Set();
@@ -49,18 +54,21 @@ export class Objects implements Cluster {
   podRanges: readonly string[] = [];
   egressAddresses: readonly string[] = [];
   resolved: Cluster["resolved"];
-  /** The signed name of the cluster whose objects these are. */
+  /** The name of the cluster that these objects belong to, as an admin has signed it. */
   cluster: string | undefined;
-  /** Returns the members with their addresses: the same list until they change. Call `followHosts` when they may have. */
+  /**
+   * Returns the mesh's members with their addresses, and must return the same array until they change. Call
+   * `followHosts` whenever they may have changed.
+   */
   hosts = (): readonly HostAddresses[] => noHosts;
-  /** The list at the last `followHosts`. */
+  /** The result of `hosts` at the last call of `followHosts`. */
   #followedHosts: readonly HostAddresses[] | undefined;
   readonly #source: PodSource;
   readonly #podObjects = new Map<string, PodObject>();
   readonly #policyObjects = new Map<string, PolicyObject>();
   readonly #clusterPolicyObjects = new Map<string, ClusterPolicyObject>();
   readonly #nodes = new Map<string, NodeObject>();
-  /** Uids of the pods that have an object, by `#keyOf`. */
+  /** The uids of the pods whose objects exist, keyed by `namespace/name` in Kubernetes and by uid in a mesh. */
   readonly #uids = new Map<string, string>();
   readonly #sharing = new Map<PodTag, readonly string[]>();
   #here: ReadonlyMap<PodTag, readonly string[]> = new Map();
@@ -73,7 +81,7 @@ export class Objects implements Cluster {
     return this.#source === "mesh";
   }
 
-  /** Everything that was handed in. */
+  /** Returns all objects in the form in which they were received. */
   given(): PolicyObjects {
     return {
       namespaces: [...this.namespaces].map(([name, labels]) => ({ name, labels })),
@@ -87,7 +95,7 @@ export class Objects implements Cluster {
   /** Replaces all objects. Returns the policies that cannot be enforced as they were written. */
   replace(objects: PolicyObjects): readonly RefusedObject[] {
     const { namespaces, pods, policies, clusterPolicies = [], nodes = [] } = objects;
-    const others = <T>(known: ReadonlyMap<string, unknown>, wanted: readonly T[], keyOf: (one: T) => string) => [
+    const others = <T>(known: ReadonlyMap<string, unknown>, wanted: readonly T[], keyOf: (object: T) => string) => [
       ...new Set(known.keys()).difference(new Set(wanted.map(keyOf))),
     ];
     const removed = {
@@ -102,13 +110,13 @@ export class Objects implements Cluster {
 
   /**
    * Applies changes, and returns the refused objects. If a policy cannot be read at all, its previous version stays in
-   * force. `removed.pods`: `namespace/name` in Kubernetes, uids in a mesh.
+   * force. The items of `removed.pods` are `namespace/name` in Kubernetes, and uids in a mesh.
    */
   change({ set, removed }: PolicyChanges): readonly RefusedObject[] {
     const gone = new Set(removed.namespaces);
-    // A new map makes the compiler look at all pods again.
-    const isNew = ({ name, labels }: NamespaceObject) =>
-      JSON.stringify(this.namespaces.get(name)) !== JSON.stringify(labels);
+    // Replace the map of namespaces only if something has changed, because a new map makes the compiler check all pods
+    // again.
+    const isNew = ({ name, labels }: NamespaceObject) => !isSameJson(this.namespaces.get(name), labels);
     if (gone.size > 0 || set.namespaces.some(isNew))
       this.namespaces = new Map([
         ...[...this.namespaces].filter(([name]) => !gone.has(name)),
@@ -122,7 +130,7 @@ export class Objects implements Cluster {
     return this.#changePolicies({ set, removed });
   }
 
-  /** False if it has this name already. */
+  /** Sets the cluster's name, which pods get as the label `weave.cluster`. Returns false if the name is unchanged. */
   setCluster(name: string | undefined): boolean {
     if (name === this.cluster) return false;
     this.cluster = name;
@@ -130,7 +138,10 @@ export class Objects implements Cluster {
     return true;
   }
 
-  /** Sets or removes an endpoint of another policy domain. It has no tag, so it cannot take an interface of this host. */
+  /**
+   * Sets an endpoint of another policy domain, or removes it if `object` is undefined. The endpoint gets no `PodTag`,
+   * so it can never be matched to an interface of this host.
+   */
   setOther(uid: string, object: (PodObject & { readonly namespaceLabels: Labels }) | undefined): void {
     const key = `other ${uid}`;
     const before = this.pods.get(key);
@@ -155,24 +166,27 @@ export class Objects implements Cluster {
 
   /** Sets the CIDRs from which pods get their addresses. */
   setPodRanges(ranges: readonly string[]): void {
-    if (ranges.join() === this.podRanges.join()) return;
+    if (areSameItems(ranges, this.podRanges)) return;
     this.podRanges = ranges;
     this.#rereadClusterPolicies();
   }
 
-  /** Whether a rule depends on `hosts`. */
+  /** Whether any rule denies whole hosts, and so depends on the members' addresses. */
   get deniesHosts(): boolean {
     return [...this.#clusterPolicyObjects.keys()].some((name) => this.policies.get(name)?.deniesHosts);
   }
 
-  /** Updates the rules that deny whole hosts. A policy whose addresses are unchanged keeps its object, so it is not compiled again. */
+  /**
+   * Updates the rules that deny whole hosts. A policy whose addresses are unchanged keeps its object, so it is not
+   * compiled again.
+   */
   followHosts(): void {
     if (!this.deniesHosts || this.hosts() === this.#followedHosts) return;
     this.#followedHosts = this.hosts();
     for (const [name, object] of this.#clusterPolicyObjects) {
       const before = this.policies.get(name);
       if (!before?.deniesHosts) continue;
-      // Its errors were reported when it arrived.
+      // Ignore the policy's errors, which were already reported when the policy arrived.
       const after = readClusterPolicy(object, this.#podNetwork(), () => {});
       if (!areSameItems(peersIn(before), peersIn(after))) this.policies = new Map(this.policies).set(name, after);
     }
@@ -180,8 +194,9 @@ export class Objects implements Cluster {
 
   #rereadClusterPolicies(): void {
     if (this.#clusterPolicyObjects.size === 0) return;
-    const [policies, network] = [new Map(this.policies), this.#podNetwork()];
-    // Their errors were reported when they arrived.
+    const policies = new Map(this.policies);
+    const network = this.#podNetwork();
+    // Ignore the policies' errors, which were already reported when the policies arrived.
     const tolerate = () => {};
     for (const [name, object] of this.#clusterPolicyObjects)
       policies.set(name, readClusterPolicy(object, network, tolerate));
@@ -233,7 +248,10 @@ export class Objects implements Cluster {
     };
   }
 
-  /** Whether it is known which policies select the pod. ClusterNetworkPolicies select by the labels of its namespace, too. */
+  /**
+   * Whether it is known which policies select the pod. That needs the pod's object. If any ClusterNetworkPolicy exists,
+   * it also needs the pod's namespace, because these policies select by a namespace's labels.
+   */
   has(pod: PodTag): boolean {
     const hasNamespace = (uid: string) => this.namespaces.has(this.#podObjects.get(uid)?.namespace ?? "");
     const uids = this.#sharing.get(pod);
@@ -253,21 +271,26 @@ export class Objects implements Cluster {
       .find((pod) => pod?.isHere);
   }
 
-  /** The pod whose object has one of these addresses. */
+  /** Returns the tag of the pod whose object lists one of these addresses, or undefined if there is none. */
   podWith(addresses: readonly string[]): PodTag | undefined {
     for (const object of this.#podObjects.values())
       if (object.addresses.some((text) => addresses.includes(text))) return this.#tagOf(object.uid);
     return undefined;
   }
 
-  /** Sets the pods that are on this host, with their addresses. `egressAddresses`: as in `Cluster`. */
+  /**
+   * Sets the pods that are on this host, with the addresses of their interfaces.
+   * @param egressAddresses the addresses of these pods on Docker's egress interface
+   */
   place(here: ReadonlyMap<PodTag, readonly string[]>, egressAddresses: readonly string[] = []): void {
-    if (egressAddresses.join() !== this.egressAddresses.join()) this.egressAddresses = egressAddresses;
+    if (!areSameItems(egressAddresses, this.egressAddresses)) this.egressAddresses = egressAddresses;
     const before = this.#here;
     this.#here = here;
     for (const tag of before.keys()) if (!here.has(tag)) this.#refresh(tag);
-    for (const [tag, addresses] of here)
-      if (addresses !== before.get(tag) && addresses.join() !== before.get(tag)?.join()) this.#refresh(tag);
+    for (const [tag, addresses] of here) {
+      const previous = before.get(tag);
+      if (addresses !== previous && (previous === undefined || !areSameItems(addresses, previous))) this.#refresh(tag);
+    }
   }
 
   #keyOf(pod: PodObject): string {
@@ -279,10 +302,11 @@ export class Objects implements Cluster {
   }
 
   #setPod(object: PodObject): void {
-    const [id, { uid }] = [this.#keyOf(object), object];
-    // An earlier pod with the same name is another pod.
+    const id = this.#keyOf(object);
+    const { uid } = object;
+    // A previous pod with the same name but another uid is a different pod, so remove it first.
     if (this.#uids.get(id) !== uid) this.#removePod(id);
-    else if (JSON.stringify(this.#podObjects.get(uid)) === JSON.stringify(object)) return;
+    else if (isSameJson(this.#podObjects.get(uid), object)) return;
     this.#uids.set(id, uid);
     this.#podObjects.set(uid, object);
     const tag = this.#tagOf(uid);
@@ -317,13 +341,17 @@ export class Objects implements Cluster {
     else this.#sharing.delete(tag);
   }
 
-  /** `here`: the addresses of its interfaces, if it is on this host. */
+  /**
+   * Builds a pod from its object. `here` has the addresses of its interfaces if the pod is on this host, else
+   * undefined.
+   */
   #podOf(object: PodObject, here: readonly string[] | undefined): Pod {
     const { namespace, ports, unprovenAddresses = [], ownNetworks, resolvers } = object;
     const labels = this.#source === "mesh" ? object.labels : withOwner(object.labels, { cluster: this.cluster });
     const texts = new Set(here ?? [...object.addresses, ...unprovenAddresses]);
     const addresses = [...texts].flatMap((text) => readIp(text) ?? []);
-    // In a mesh the object has only the addresses that its host owns (mesh-objects.ts).
+    // In a mesh, `object.addresses` has only the addresses that the pod's host owns (mesh-objects.ts), so only these
+    // identify the pod as a peer.
     const isProven = (ip: NumberedIp) =>
       !contains(linkLocalBlock, ip) && (this.#source !== "mesh" || object.addresses.includes(ip.text));
     const peerAddresses = addresses.every(isProven) ? addresses : addresses.filter(isProven);
@@ -339,7 +367,10 @@ export class Objects implements Cluster {
   }
 }
 
-/** The pod that owns an interface. If there are several, prefers the one with its address, then one without an address. */
+/**
+ * Chooses the pod that an interface belongs to, among the pods with the interface's tag. It prefers a pod that has the
+ * interface's address, and then a pod that has no address yet.
+ */
 function ownerOf(addresses: readonly string[], objects: readonly PodObject[]): PodObject | undefined {
   return (
     objects.find((object) => object.addresses.some((text) => addresses.includes(text))) ??
@@ -348,7 +379,7 @@ function ownerOf(addresses: readonly string[], objects: readonly PodObject[]): P
   );
 }
 
-/** The texts of all peers, each with its rule. */
+/** Lists each peer of a policy as a string with its rule's id, so that two versions of the policy can be compared. */
 function peersIn({ ingress = [], egress = [] }: Policy): readonly string[] {
   return [...ingress, ...egress].flatMap(({ id, peers = [] }) => peers.map(({ text }) => `${id} ${text}`));
 }

@@ -1,10 +1,13 @@
-/** Pods that all policies treat alike. The object stays the same until one of its pods changes; it also caches compiled parts. */
+/**
+ * A group of pods that all policies treat alike. The object is replaced only when one of its pods changes, so it also
+ * caches the group's compiled map elements.
+ */
 import type { IpFamily } from "../../../base/ip.ts";
 import type { NumberedIp } from "./ip.ts";
 import type { Pod } from "./pod.ts";
 import type { Direction } from "./policy.ts";
 
-/** Verdict by address: the chain that decides. */
+/** A part of an nftables verdict map: for each address, the name of the chain that decides on its connections. */
 export type Part = ReadonlyMap<string, string>;
 
 interface Made {
@@ -14,7 +17,7 @@ interface Made {
 }
 
 export class PodGroup {
-  /** At least one. */
+  /** The pods of the group. The list is never empty. */
   readonly pods: readonly Pod[];
   readonly #spans: Partial<Record<IpFamily, readonly [NumberedIp, NumberedIp] | null>> = {};
   readonly #made: Readonly<Record<Direction, Partial<Record<IpFamily, Made>>>> = { egress: {}, ingress: {} };
@@ -23,12 +26,12 @@ export class PodGroup {
     this.pods = pods;
   }
 
-  /** A representative. */
+  /** One pod that represents the whole group when selectors are matched. */
   get any(): Pod {
     return this.pods[0] as Pod;
   }
 
-  /** The addresses that identify the pods as peers. */
+  /** Returns the addresses of one family that identify the pods as peers, except for those in `without`. */
   addresses(family: IpFamily, without: ReadonlySet<string>): Pod["addresses"] {
     return this.pods.flatMap(({ peerAddresses }) =>
       peerAddresses.filter((ip) => ip.family === family && !without.has(ip.text)),
@@ -40,13 +43,16 @@ export class PodGroup {
     let span = this.#spans[family];
     if (span !== undefined) return span;
     const sorted = this.addresses(family, none).toSorted((a, b) => (a.value < b.value ? -1 : 1));
-    const [least, greatest] = [sorted[0], sorted.at(-1)];
+    const least = sorted[0];
+    const greatest = sorted.at(-1);
     span = least && greatest ? [least, greatest] : null;
     this.#spans[family] = span;
     return span;
   }
 
-  /** All addresses of a family, except those in `without`, with this verdict. */
+  /**
+   * Maps the group's addresses of one family, except those in `without`, to the chain `verdict`. The result is cached.
+   */
   part(direction: Direction, family: IpFamily, verdict: string, without: ReadonlySet<string>): Part {
     const made = this.#made[direction][family];
     if (made?.verdict === verdict && made.without === without) return made.part;

@@ -1,16 +1,16 @@
 /**
- * Groups of pods with the same namespace, labels and ports, which all policies treat alike. Thousands of pods form hundreds of
- * groups, and a change concerns one or two of them, so the compiler keeps its results by group. Changes are applied when the
- * groups are read, because a whole cluster may arrive at once.
+ * Groups of pods with the same namespace, labels and ports, which all policies treat alike. Thousands of pods form
+ * hundreds of groups, and a change concerns one or two of them, so the compiler keeps its results by group. Changes are
+ * applied when the groups are read, because a whole cluster may arrive at once.
  */
 import type { Pod } from "./pod.ts";
 import { PodGroup } from "./pod-group.ts";
 
 export class PodGroups {
-  /** By namespace, labels and ports as text. */
+  /** The pods of each group. The key is the JSON text of their namespace, labels and ports. */
   readonly #pods = new Map<string, Set<Pod>>();
   readonly #all: PodGroup[] = [];
-  /** The index of each group in `#all`, by the same key; and the keys in that order. */
+  /** The index of each group in `#all`, by the group's key. `#names` has the keys in the order of `#all`. */
   readonly #indexes = new Map<string, number>();
   readonly #names: string[] = [];
   readonly #changed = new Set<string>();
@@ -18,13 +18,13 @@ export class PodGroups {
   readonly #several = new Set<string>();
   #shared: ReadonlySet<string> | undefined;
 
-  /** Addresses that several pods have, for example while one of them is ending. A new set after every change. */
+  /** The addresses that several pods have, for example while one of them terminates. Every change creates a new set. */
   get shared(): ReadonlySet<string> {
     this.#shared ??= new Set(this.#several);
     return this.#shared;
   }
 
-  /** The current groups. A group keeps its index, or takes that of a group that is gone. */
+  /** The current groups. A group keeps its index in the list, unless it is moved into the place of a removed group. */
   get all(): readonly PodGroup[] {
     for (const name of this.#changed) {
       const pods = this.#pods.get(name);
@@ -45,7 +45,8 @@ export class PodGroups {
     const index = this.#indexes.get(name);
     if (index === undefined) return;
     this.#indexes.delete(name);
-    const [last, group] = [this.#names.pop(), this.#all.pop()];
+    const last = this.#names.pop();
+    const group = this.#all.pop();
     if (last !== undefined && group !== undefined && last !== name) this.#put(last, index, group);
   }
 
@@ -61,7 +62,8 @@ export class PodGroups {
     const pods = this.#pods.get(name);
     pods?.delete(pod);
     if (pods?.size === 0) this.#pods.delete(name);
-    // A host without subjects never reads the groups.
+    // Drop the pending change of a group that was never read. A host on which no policy selects a pod never reads the
+    // groups, so its pending changes would otherwise accumulate.
     if (this.#pods.has(name) || this.#indexes.has(name)) this.#changed.add(name);
     else this.#changed.delete(name);
     this.#count(pod, -1);
@@ -72,8 +74,9 @@ export class PodGroups {
       const owners = (this.#owners.get(text) ?? 0) + by;
       if (owners === 0) this.#owners.delete(text);
       else this.#owners.set(text, owners);
-      if (owners > 1 === this.#several.has(text)) continue;
-      if (owners > 1) this.#several.add(text);
+      const isShared = owners > 1;
+      if (isShared === this.#several.has(text)) continue;
+      if (isShared) this.#several.add(text);
       else this.#several.delete(text);
       this.#shared = undefined;
     }

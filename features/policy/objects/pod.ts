@@ -2,28 +2,34 @@
 import type { Labels, NamedPort, OwnNetwork } from "../../../api/policy-types.ts";
 import type { NumberedIp } from "./ip.ts";
 
-/** The namespace of an address of a host, or of a container whose labels are not known yet. No selector matches it, but it is not a stranger's. */
+/**
+ * The namespace of the pseudo-pods that stand for a host's address, or for a container whose labels are not known yet.
+ * No selector matches it, but the rules for unknown addresses (`Rule.isForStrangers`) do not apply to it either.
+ */
 export const noNamespace = "";
 
-/** Another object after every change. */
+/** A pod or container as policies see it. The object is immutable, and is replaced whenever the pod changes. */
 export interface Pod {
   /** `namespace/name`, for display. It is not unique. */
   readonly id: string;
   readonly namespace: string;
   readonly labels: Labels;
   readonly ports: readonly NamedPort[];
-  /** The policies that select the pod apply at all of these. */
+  /** All addresses of the pod. The policies that select the pod apply to each of them. */
   readonly addresses: readonly NumberedIp[];
   /**
-   * Those that identify it as the peer of a connection. LAN devices and other hosts can use the others too: link-local addresses, and
-   * without Kubernetes all addresses that its host does not own.
+   * The addresses that identify the pod as the peer of a connection. They exclude addresses that LAN devices and other
+   * hosts can use too: link-local addresses, and without Kubernetes all addresses that the pod's host does not own.
    */
   readonly peerAddresses: readonly NumberedIp[];
-  /** The pod is on this host, which enforces policy on its traffic. */
+  /** Whether the pod is on this host, which then enforces the policies for its traffic. */
   readonly isHere: boolean;
-  /** Present if it belongs to another policy domain than the policies (other-domains.ts). Its namespace is not one of theirs, whatever its name. */
+  /**
+   * Present if the pod belongs to another policy domain (other-domains.ts). Its namespace is then distinct from all
+   * namespaces of this domain, even from one with the same name.
+   */
   readonly otherDomain?: { readonly namespaceLabels: Labels } | undefined;
-  /** As in `PodObject`. */
+  /** The container's networks that belong to its runtime and not to weave. Policies do not apply on these networks. */
   readonly ownNetworks?: readonly OwnNetwork[] | undefined;
   readonly resolvers?: readonly string[] | undefined;
 }

@@ -13,7 +13,10 @@ export const directions: readonly Direction[] = ["egress", "ingress"];
 export const protocols: readonly Protocol[] = ["TCP", "UDP", "SCTP"];
 export const portMax = 65_535;
 
-/** In the order in which they decide. A ClusterNetworkPolicy is in Admin or Baseline; Default accepts all undecided traffic. */
+/**
+ * The tiers of policies in order of precedence. A ClusterNetworkPolicy is in Admin or Baseline, and Default accepts all
+ * traffic on which no other tier has decided.
+ */
 export const tiers = ["Admin", "NetworkPolicy", "Baseline", "Default"] as const;
 export type Tier = (typeof tiers)[number];
 
@@ -21,31 +24,37 @@ export interface Policy {
   /** `namespace/name`; the name alone for a ClusterNetworkPolicy. */
   readonly id: string;
   readonly tier: Exclude<Tier, "Default">;
-  /** Within a tier the lowest decides first. */
+  /** Within a tier, the policy with the lowest priority number decides first. */
   readonly priority: number;
   readonly subjects: PodPeer;
-  /** Undefined: it does not concern that direction; empty: nothing may pass. */
+  /** The ingress rules. Undefined if the policy does not affect this direction. An empty list allows nothing. */
   readonly ingress: readonly Rule[] | undefined;
   readonly egress: readonly Rule[] | undefined;
-  /** A rule denies whole hosts, so its blocks follow the ring. */
+  /** Whether a rule denies whole hosts. Its IP blocks must then be updated whenever the address ring changes. */
   readonly deniesHosts?: boolean;
 }
 
 export interface Rule {
-  /** `namespace/name ingress 1`, counted from 1. */
+  /** The policy's id, the direction and the rule's position counted from 1, such as `shop/db ingress 1`. */
   readonly id: string;
-  /** Its author's name for it. */
+  /** The optional name that the policy's author has given the rule. */
   readonly name?: string;
   readonly tier: Tier;
   /** Pass leaves the decision to the next tier. */
   readonly action: "Accept" | "Deny" | "Pass";
-  /** Undefined: all peers. */
+  /** The peers that the rule matches. Undefined means all peers. */
   readonly peers: readonly Peer[] | undefined;
-  /** Further peers of an Accept rule for egress: the public addresses that the subject itself has got for these names. */
+  /**
+   * In an Accept rule for egress, DNS names that match in addition to `peers`. A name matches the public addresses that
+   * the selected container itself has received for it in DNS responses.
+   */
   readonly domainNames?: readonly DomainPattern[];
-  /** The second half of a Deny rule, with the same id. Its blocks match only addresses that no pod of the cluster has. */
+  /**
+   * Marks the generated companion of a Deny rule, which has the same id. Its IP blocks match only strangers: addresses
+   * that no known pod has.
+   */
   readonly isForStrangers?: true;
-  /** Undefined: whatever is sent, ports or not. */
+  /** The ports that the rule matches. Undefined means all traffic, including protocols without ports. */
   readonly ports: readonly Port[] | undefined;
 }
 
@@ -53,12 +62,12 @@ export type Peer = PodPeer | BlockPeer;
 
 export interface PodPeer {
   readonly kind: "pods";
-  /** The same for peers that mean the same. */
+  /** A canonical text of the peer, for use as a key. Peers with the same meaning have the same text. */
   readonly text: string;
-  /** A namespace's name, or those that a selector selects. */
+  /** Either the name of one namespace, or a selector of namespaces by their labels. */
   readonly namespaces: string | Selector;
   readonly pods: Selector;
-  /** Which endpoints of other policy domains it matches. */
+  /** Which endpoints of other policy domains the peer matches: none, those that its selectors match, or all. */
   readonly otherDomains: "none" | "selected" | "all";
 }
 
@@ -75,7 +84,7 @@ export interface Port {
   readonly port: string | { readonly first: number; readonly last: number };
 }
 
-/** A selector of namespaces matches no pod whose namespace is unknown. */
+/** Whether a peer's selectors match a pod. A namespace selector never matches a pod whose namespace is unknown. */
 export function selectsPod(peer: PodPeer, pod: Pod, namespaces: ReadonlyMap<string, Labels>): boolean {
   if (pod.otherDomain !== undefined && peer.otherDomains !== "selected") return peer.otherDomains === "all";
   if (typeof peer.namespaces === "string") return peer.namespaces === pod.namespace && selects(peer.pods, pod.labels);
@@ -94,7 +103,10 @@ export function podPeerOf(namespaces: PodPeer["namespaces"], pods: Selector): Po
   };
 }
 
-/** The peer in a Deny rule. Another policy domain chooses its own namespaces and labels, so it must not escape the rule by them. */
+/**
+ * Widens a peer of a Deny rule to all endpoints of other policy domains, unless it selects by an owner label. Another
+ * domain chooses its own namespaces and labels, and must not be able to escape the rule through them.
+ */
 export function deniedPeerOf(peer: Peer): Peer {
   if (peer.kind === "block" || peer.otherDomains === "selected") return peer;
   return { ...peer, text: `${peer.text} and other policy domains`, otherDomains: "all" };

@@ -31,7 +31,7 @@ test.each(["v1alpha2", "v1beta1"])("a manifest of %s is read", (version) => {
 
 test.each([
   ["tier: NetworkPolicy", "spec.tier: must be one of Admin, Baseline"],
-  ["priority: 1001", "spec.priority: must be a number from 0 to 1000"],
+  ["priority: 1001", "spec.priority: must be a whole number from 0 to 1000"],
   ["priority: null", "spec.priority: must be"],
   ["subject: {}", "spec.subject: must have exactly one of namespaces, pods"],
   ["subject: { namespaces: {}, pods: { podSelector: {} } }", "must have exactly one"],
@@ -52,7 +52,7 @@ test.each([
   [to("{ networks: [10.0.0.0/8] }", "protocols: [{ destinationNamedPort: web }]"), "have no named ports"],
   [on(""), "protocols: needs at least one item"],
   [on("{ tcp: {} }"), "tcp: must have exactly one of destinationPort"],
-  [on("{ udp: { destinationPort: { number: 0 } } }"), "number: must be a number from 1 to 65535"],
+  [on("{ udp: { destinationPort: { number: 0 } } }"), "number: must be a whole number from 1 to 65535"],
   [on("{ sctp: { destinationPort: { range: { start: 9, end: 9 } } } }"), "range: end must be greater than start"],
 ])("%s is refused", (yaml, reason) => {
   expect(() => readManifest(manifest(yaml))).toThrow(reason);

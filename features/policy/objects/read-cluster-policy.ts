@@ -1,15 +1,16 @@
 /**
- * Reads a ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2), with the checks and limits of its CRD.
- * Without `tolerate` any error refuses the whole policy. With it a rule that cannot be read fails closed, as the API requires: an
- * Accept rule matches nothing, and any other rule denies everything.
+ * Reads a ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2), with the checks and limits of its CRD. By default
+ * any error refuses the whole policy. If the caller passes `tolerate`, a rule that cannot be read fails closed, as the
+ * API requires: an Accept rule matches nothing, and any other rule denies everything.
  */
 import * as v from "valibot";
 import type { ClusterPolicyObject, NodeObject, Protocol } from "../../../api/policy-types.ts";
 import { parseDomainPattern } from "../../../base/domain-pattern.ts";
-import { isFields } from "../../../base/fields.ts";
 import type { IpRange } from "../../../base/ip.ts";
 import { unionOf } from "../../../base/ip-ranges.ts";
-import * as json from "../../../base/json-schema.ts";
+import { fieldError, type Report, raise, read, readOr } from "../../../base/json/read.ts";
+import { fieldsOf, oneOf, onlyFieldsOf, optionalListOf, textThat, wholeNumber } from "../../../base/json/schema.ts";
+import { isFields } from "../../../base/json/values.ts";
 import { printable } from "../../../base/printable.ts";
 import { Block, LabelSelector, ObjectName, PortName, PortNumber } from "./fields.ts";
 import { contains, linkLocalBlock, readIp } from "./ip.ts";
@@ -23,20 +24,20 @@ const ruleNameLengthMax = 100;
 
 type Schema<Output> = v.GenericSchema<unknown, Output>;
 
-/** An object with exactly one of these fields. The result is that field's. */
+/** A schema for an object that has exactly one of these fields. The schema's output is the value of that field. */
 function oneFieldOf<Entries extends v.ObjectEntries>(entries: Entries) {
   const optional = Object.entries(entries).map(([name, schema]) => [name, v.optional(schema)] as const);
   return v.pipe(
-    json.onlyFieldsOf(Object.fromEntries(optional)),
-    v.transform((fields) => Object.values(fields).filter((one) => one !== undefined)),
-    v.length(1, `must have exactly one of ${Object.keys(entries).join(", ")}`),
+    onlyFieldsOf(Object.fromEntries(optional)),
+    v.transform((fields) => Object.values(fields).filter((value) => value !== undefined)),
+    v.check((values) => values.length === 1, `must have exactly one of ${Object.keys(entries).join(", ")}`),
     v.transform(([only]) => only),
   ) as Schema<v.InferOutput<Entries[keyof Entries]>>;
 }
 
 const someOf = <Item>(item: Schema<Item>) =>
   v.pipe(
-    json.listOf(item, itemsMax),
+    optionalListOf(item, itemsMax),
     v.check((items) => items.length > 0, "needs at least one item"),
   );
 const mapped = <From, To>(schema: Schema<From>, map: (value: From) => To): Schema<To> =>
@@ -45,13 +46,13 @@ const mapped = <From, To>(schema: Schema<From>, map: (value: From) => To): Schem
 const pods = {
   namespaces: mapped(LabelSelector, (selector) => podPeerOf(selector, selectorOf({}))),
   pods: mapped(
-    json.onlyFieldsOf({ namespaceSelector: v.optional(LabelSelector, {}), podSelector: LabelSelector }),
+    onlyFieldsOf({ namespaceSelector: v.optional(LabelSelector, {}), podSelector: LabelSelector }),
     ({ namespaceSelector, podSelector }) => podPeerOf(namespaceSelector, podSelector),
   ),
 };
 const isDomainName = (text: string) => parseDomainPattern(text)?.replace("*.", "").includes(".") === true;
 const DomainName = mapped(
-  json.textThat(isDomainName, "a name such as api.example.com or *.example.org"),
+  textThat(isDomainName, "a name such as api.example.com or *.example.org"),
   (text) => parseDomainPattern(text) as string,
 );
 const Destination = oneFieldOf({
@@ -64,7 +65,7 @@ const Destination = oneFieldOf({
 const Numbers = oneFieldOf({
   number: mapped(PortNumber, (port) => ({ first: port, last: port })),
   range: v.pipe(
-    json.onlyFieldsOf({ start: PortNumber, end: PortNumber }),
+    onlyFieldsOf({ start: PortNumber, end: PortNumber }),
     v.check(({ start, end }) => start < end, "end must be greater than start"),
     v.transform(({ start, end }) => ({ first: start, last: end })),
   ),
@@ -75,20 +76,20 @@ const Ports: Schema<NonNullable<Rule["ports"]>> = oneFieldOf({
   tcp: portsOf("TCP"),
   udp: portsOf("UDP"),
   sctp: portsOf("SCTP"),
-  // The protocol is that of the pod's port.
+  // A named port can have any protocol: the pod's own port definition decides.
   destinationNamedPort: mapped(PortName, (port) => protocols.map((protocol) => ({ protocol, port }))),
 });
 
 const isRuleName = (name: string) => Array.from(name).length <= ruleNameLengthMax;
 const ruleFields = {
-  name: v.optional(json.textThat(isRuleName, `a string of up to ${ruleNameLengthMax} characters`)),
-  action: json.oneOf("Accept", "Deny", "Pass"),
+  name: v.optional(textThat(isRuleName, `a string of up to ${ruleNameLengthMax} characters`)),
+  action: oneOf("Accept", "Deny", "Pass"),
   protocols: v.optional(mapped(someOf(Ports), (ports) => ports.flat())),
 };
 const Rules = {
-  ingress: json.onlyFieldsOf({ ...ruleFields, from: someOf(oneFieldOf(pods)) }),
+  ingress: onlyFieldsOf({ ...ruleFields, from: someOf(oneFieldOf(pods)) }),
   egress: v.pipe(
-    json.onlyFieldsOf({ ...ruleFields, to: someOf(Destination) }),
+    onlyFieldsOf({ ...ruleFields, to: someOf(Destination) }),
     v.check(
       (rule) =>
         rule.to.every(({ kind }) => kind === "pods") || !rule.protocols?.some(({ port }) => typeof port === "string"),
@@ -101,8 +102,8 @@ const Rules = {
   ),
 };
 const specFields = {
-  tier: json.oneOf("Admin", "Baseline"),
-  priority: json.numberFrom(0, 1_000),
+  tier: oneOf("Admin", "Baseline"),
+  priority: wholeNumber(0, 1_000),
   subject: oneFieldOf(pods),
   ingress: v.unknown(),
   egress: v.unknown(),
@@ -116,42 +117,49 @@ export interface HostAddresses extends SignedHost {
 /** The network that the pods are in. */
 interface PodNetwork {
   readonly nodes: readonly NodeObject[];
-  /** Where pods get their addresses from. */
+  /** The address ranges from which pods get their addresses. */
   readonly ranges: readonly IpRange[];
-  /** Weave answers the DNS queries of containers. Pods ask their cluster's server. */
+  /**
+   * Whether weave's DNS server sees the clients' queries. That is so for containers, but pods query their cluster's
+   * server.
+   */
   readonly seesDns?: boolean;
-  /** Called only for a rule that denies whole hosts. */
+  /** Returns the mesh's members with their addresses. It is called only for a rule that denies whole hosts. */
   readonly hosts?: () => readonly HostAddresses[];
 }
 
 /**
- * Every pod and node also has a link-local address, which does not identify it. So a rule that denies pods or nodes denies all
- * such addresses; otherwise any pod could get around it.
+ * The peer for all link-local addresses. Every pod and node also has a link-local address, which does not identify it.
+ * So a rule that denies pods or nodes denies all link-local addresses too. Otherwise any pod could bypass the rule.
  */
 const linkLocal = blockPeerOf(linkLocalBlock);
 
-/** Some peers become addresses of the network, so read the policy again when it changes. @throws FIELD_INVALID */
+/**
+ * Parses a ClusterNetworkPolicy. Peers such as nodes and hosts are resolved to their addresses in `network`, so the
+ * policy must be parsed again whenever the network changes.
+ * @throws FIELD_INVALID
+ */
 export function readClusterPolicy(
   { metadata, spec: given }: ClusterPolicyObject,
   network: PodNetwork | undefined,
-  tolerate: json.Report = json.raise,
+  tolerate: Report = raise,
 ): Policy {
-  const id = json.read(ObjectName, metadata.name, "metadata.name");
-  const { tier, priority, subject, ...spec } = json.read(json.fieldsOf(specFields), given, "spec");
-  const isUnderstood = json.readOr(tolerate, json.onlyFieldsOf(specFields), given, "spec") !== undefined;
+  const id = read(ObjectName, metadata.name, "metadata.name");
+  const { tier, priority, subject, ...spec } = read(fieldsOf(specFields), given, "spec");
+  const isUnderstood = readOr(tolerate, onlyFieldsOf(specFields), given, "spec") !== undefined;
   let deniesHosts = false;
   const hosts = () => {
     deniesHosts = true;
     return network?.hosts?.() ?? [];
   };
   const rulesOf = (direction: keyof typeof Rules) => {
-    const values = json.readOr(tolerate, json.listOf(v.unknown(), itemsMax), spec[direction], `spec.${direction}`);
+    const values = readOr(tolerate, optionalListOf(v.unknown(), itemsMax), spec[direction], `spec.${direction}`);
     // A list that cannot be read counts as one rule that denies everything.
     const rules = (values ?? [undefined]).flatMap((value, at): Rule | Rule[] => {
       const place = { id: `${id} ${direction} ${at + 1}`, tier };
-      const rule = isUnderstood && values && json.readOr(tolerate, Rules[direction], value, `spec.${direction}[${at}]`);
+      const rule = isUnderstood && values && readOr(tolerate, Rules[direction], value, `spec.${direction}[${at}]`);
       if (rule && network === undefined && "to" in rule && rule.to.some(({ kind }) => kind === "nodes"))
-        tolerate(json.fieldError("spec.egress", "there are no nodes without Kubernetes. Use networks"));
+        tolerate(fieldError("spec.egress", "there are no nodes without Kubernetes. Use networks"));
       else if (
         rule &&
         network !== undefined &&
@@ -160,7 +168,7 @@ export function readClusterPolicy(
         rule.to.some(({ kind }) => kind === "names")
       )
         tolerate(
-          json.fieldError(
+          fieldError(
             "spec.egress",
             "domain names are not supported in a cluster, because pods do not ask weave's DNS server. Use networks",
           ),
@@ -172,7 +180,8 @@ export function readClusterPolicy(
     });
     return rules.length === 0 ? undefined : rules;
   };
-  const [ingress, egress] = [rulesOf("ingress"), rulesOf("egress")];
+  const ingress = rulesOf("ingress");
+  const egress = rulesOf("egress");
   return { id, tier, priority, subjects: subject, ingress, egress, deniesHosts };
 }
 
@@ -198,12 +207,13 @@ function ruleOf(
 }
 
 /**
- * The addresses of the hosts that a denied peer names. They come from the ring, because a host writes its own record, and could list
- * any of its addresses as something other than a container.
+ * Returns the IP blocks of the hosts that a Deny rule's peer names by `weave.host`. The blocks come from the address
+ * ring, and not from the host's own list of containers. A host writes that list itself, and could escape the rule by
+ * listing an address as something other than a container.
  */
 function wholeHostsOf(peer: Peer, hosts: () => readonly HostAddresses[]): readonly Peer[] {
   if (peer.kind !== "pods") return [];
-  // Only a NetworkPolicy's peer has a namespace by name.
+  // The cast is safe, because only the peers of a NetworkPolicy, which has no Deny rules, refer to a namespace by name.
   const selectors = [peer.namespaces as Selector, peer.pods];
   if (!namesOnlyHosts(selectors)) return [];
   const named = hosts().filter((host) => selectsHost(selectors, host));
@@ -211,8 +221,9 @@ function wholeHostsOf(peer: Peer, hosts: () => readonly HostAddresses[]): readon
 }
 
 /**
- * A pod can send and receive before this host hears of it: its host may be cut off, and in Kubernetes a `postStart` hook delays the report
- * without limit. So a rule that denies some pods also denies strangers: addresses of the range that are neither known pods nor nodes.
+ * Extends a rule that denies some pods so that it also denies strangers: addresses in the pod range that belong to no
+ * known pod or node. A pod can send and receive before this host learns of it. The pod's host may be cut off, and in
+ * Kubernetes a `postStart` hook can delay the report of the pod's address without limit.
  */
 function withStrangers(rule: Rule, network: PodNetwork | undefined): Rule[] {
   const deniesPods = rule.action === "Deny" && rule.peers?.some(({ kind }) => kind === "pods");
@@ -234,7 +245,7 @@ function peersOf(peer: v.InferOutput<typeof Destination>, nodes: PodNetwork["nod
     const ip = readIp(text);
     return ip !== undefined && peer.blocks.some((block) => contains(block, ip));
   };
-  // As for an ipBlock: a node is the same peer at its address on the mesh.
+  // If a network contains a node's address, it also matches that node's addresses in the mesh, as an `ipBlock` does.
   const onMesh = nodes.flatMap((node) => (node.addresses.some(isInside) ? node.meshAddresses : []));
   return [...peer.blocks.map((block) => blockPeerOf(block)), ...peersAt(onMesh.filter((text) => !isInside(text)))];
 }

@@ -1,11 +1,13 @@
 /**
- * Reads the objects that policies depend on, from the Kubernetes agent or from other hosts. An object that cannot be
- * read costs that object alone. The specs of policies stay as they were written: `read.ts` and `read-cluster-policy.ts` read them.
+ * Validates the objects that policies depend on, which come from the Kubernetes agent or from other hosts. An invalid
+ * object is skipped, and the others are still accepted. The specs of policies are left as they were written, and are
+ * parsed later by `read.ts` and `read-cluster-policy.ts`.
  */
 import * as v from "valibot";
 import type { Labels, NamespaceObject, PolicyObjects, RefusedObject } from "../../../api/policy-types.ts";
 import { parseIp } from "../../../base/ip.ts";
-import { listOf, oneOf, onlyFieldsOf, parsed, readOr, textThat } from "../../../base/json-schema.ts";
+import { readOr } from "../../../base/json/read.ts";
+import { oneOf, onlyFieldsOf, optionalListOf, parsed, textThat } from "../../../base/json/schema.ts";
 import { isPrintable } from "../../../base/printable.ts";
 import { LabelMap, NamespaceName, PortNumber } from "./fields.ts";
 import { withOwner } from "./owner-labels.ts";
@@ -17,8 +19,8 @@ export interface ObjectsRead {
 }
 
 const Text = textThat((text) => text !== "" && isPrintable(text, 253), "a string of 1 to 253 printable characters");
-/** The limit is for one pod, which may have several interfaces. */
-const Addresses = listOf(parsed(parseIp, "an IP address"), 100);
+/** A list of IP addresses. The limit of 100 is for all interfaces of one pod together. */
+const Addresses = optionalListOf(parsed(parseIp, "an IP address"), 100);
 const Spec = v.optional(v.any(), {});
 
 const Namespace = v.pipe(
@@ -31,8 +33,9 @@ const Pod = onlyFieldsOf({
   labels: LabelMap,
   uid: Text,
   addresses: Addresses,
-  ports: listOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), 1_000),
-  // Checked when the pod starts. If a bad value refused the object, its author could freeze the pod's labels.
+  ports: optionalListOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), 1_000),
+  // The annotation is validated only when the pod starts. If an invalid value made the router refuse the whole object,
+  // the pod's author could keep later changes of its labels from taking effect.
   route: v.fallback(v.optional(v.string()), undefined),
 });
 const Policy = onlyFieldsOf({ metadata: onlyFieldsOf({ namespace: Text, name: Text }), spec: Spec });
@@ -41,23 +44,27 @@ const Node = onlyFieldsOf({ name: Text, labels: LabelMap, addresses: Addresses, 
 
 export function readObjects(lists: Partial<Record<keyof PolicyObjects, readonly unknown[] | undefined>>): ObjectsRead {
   const refused: RefusedObject[] = [];
-  const each = <T>(kind: keyof PolicyObjects, schema: v.GenericSchema<unknown, T>) =>
-    (lists[kind] ?? []).flatMap(
-      (one) => readOr(({ message }) => refused.push({ kind, name: nameIn(one), reason: message }), schema, one) ?? [],
-    );
+  const readAll = <T>(kind: keyof PolicyObjects, schema: v.GenericSchema<unknown, T>) =>
+    (lists[kind] ?? []).flatMap((object) => {
+      const refuse = ({ message }: Error) => refused.push({ kind, name: nameIn(object), reason: message });
+      return readOr(refuse, schema, object) ?? [];
+    });
   const objects = {
-    namespaces: each("namespaces", Namespace),
-    pods: each("pods", Pod),
-    policies: each("policies", Policy),
-    clusterPolicies: each("clusterPolicies", ClusterPolicy),
-    nodes: each("nodes", Node),
+    namespaces: readAll("namespaces", Namespace),
+    pods: readAll("pods", Pod),
+    policies: readAll("policies", Policy),
+    clusterPolicies: readAll("clusterPolicies", ClusterPolicy),
+    nodes: readAll("nodes", Node),
   };
   return { objects, refused };
 }
 
-/** `shop/db`, or as much of the name as the object has. It is unique among the valid objects of a kind. */
-export function nameIn(one: unknown): string {
-  const { metadata = one } = Object(one) as Readonly<Record<string, unknown>>;
+/**
+ * Returns the name of an unvalidated object, such as `shop/db`, or as much of it as the object has. The name is unique
+ * among the valid objects of one kind.
+ */
+export function nameIn(object: unknown): string {
+  const { metadata = object } = Object(object) as Readonly<Record<string, unknown>>;
   const { namespace, name } = Object(metadata) as Readonly<Record<string, unknown>>;
   return [namespace, name]
     .filter((part) => typeof part === "string")
@@ -65,7 +72,10 @@ export function nameIn(one: unknown): string {
     .slice(0, 512);
 }
 
-/** Every namespace has its name as a label, as in Kubernetes. */
+/**
+ * Builds a namespace object. As in Kubernetes, every namespace gets its name as the label
+ * `kubernetes.io/metadata.name`.
+ */
 export function namespaceOf(name: string, labels: Labels = {}): NamespaceObject {
   return { name, labels: { ...withOwner(labels), "kubernetes.io/metadata.name": name } };
 }

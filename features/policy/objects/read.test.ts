@@ -68,10 +68,16 @@ test.each([
   ["ingress: [{ ports: [{ protocol: tcp }] }]", /ports\[0\]\.protocol: must be one of TCP, UDP, SCTP, not "tcp"$/],
   ["ingress: [{ ports: [{ endPort: 90 }] }]", "spec.ingress[0].ports[0]: endPort needs a number in port"],
   ["ingress: [{ ports: [{ port: http, endPort: 90 }] }]", /endPort needs a number/],
-  ["ingress: [{ ports: [{ port: 90, endPort: 89 }] }]", /endPort needs a number in port that is not greater$/],
-  ['ingress: [{ ports: [{ port: "22" }] }]', /port: must be a number from 1 to 65535, or a port's name, not "22"$/],
+  [
+    "ingress: [{ ports: [{ port: 90, endPort: 89 }] }]",
+    /endPort needs a number in port, and must not be less than that number$/,
+  ],
+  [
+    'ingress: [{ ports: [{ port: "22" }] }]',
+    /port: must be a whole number from 1 to 65535, or a port's name, not "22"$/,
+  ],
   ["ingress: [{}, { ports: [{ port: 80 }, { port: http }] }]", /Give the number of the port http$/],
-  ["ingress: [{ ports: [{ port: 0 }] }]", /port: must be a number from 1/],
+  ["ingress: [{ ports: [{ port: 0 }] }]", /port: must be a whole number from 1/],
 ])("%s is refused", (spec, reason) => {
   expect(() => readManifest(manifest(parse(spec)))).toThrow(reason);
 });

@@ -1,18 +1,19 @@
 /**
  * Reads a NetworkPolicy (networking.k8s.io/v1), with the checks of the API server (Kubernetes,
- * pkg/apis/networking/validation). An invalid field never allows anything: without `tolerate` the whole policy is refused; with it
- * the rule, peer or port allows nothing, and the others apply.
+ * pkg/apis/networking/validation). An invalid field never allows anything. By default the whole policy is refused. If
+ * the caller passes `tolerate`, the invalid rule, peer or port allows nothing, and the others apply.
  */
 import * as v from "valibot";
 import type { PolicyObject } from "../../../api/policy-types.ts";
 import type { IpRange } from "../../../base/ip.ts";
-import { fieldsOf, listOf, oneOf, onlyFieldsOf, type Report, raise, read, readOr } from "../../../base/json-schema.ts";
+import { type Report, raise, read, readOr } from "../../../base/json/read.ts";
+import { fieldsOf, oneOf, onlyFieldsOf, optionalListOf } from "../../../base/json/schema.ts";
 import { Block, LabelSelector, NamespaceName, ObjectName, PortName, PortNumber } from "./fields.ts";
 import { blockPeerOf, type Direction, type Policy, podPeerOf, portMax, protocols, type Rule } from "./policy.ts";
 import { selectorOf } from "./selector.ts";
 
 const IpBlock = v.pipe(
-  onlyFieldsOf({ cidr: Block, except: listOf(Block) }),
+  onlyFieldsOf({ cidr: Block, except: optionalListOf(Block) }),
   v.check(
     ({ cidr, except }) => except.every((part) => isPart(part, cidr)),
     "except must have smaller blocks inside cidr",
@@ -25,11 +26,18 @@ const Peer = v.pipe(
   onlyFieldsOf({ podSelector: AnySelector, namespaceSelector: AnySelector, ipBlock: v.optional(IpBlock) }),
   v.check(
     ({ podSelector, namespaceSelector, ipBlock }) => !ipBlock !== !(podSelector ?? namespaceSelector),
-    "must have either ipBlock, or podSelector and namespaceSelector or one of them",
+    "must have either ipBlock or selectors (podSelector, namespaceSelector, or both)",
   ),
 );
 
-const NumberOrName = v.union([PortNumber, PortName], `a number from 1 to ${portMax}, or a port's name`);
+/**
+ * A port's number or name. It is not a union of the two schemas, because for a quoted number such as "22" a union would
+ * report only that the name is invalid.
+ */
+const NumberOrName = v.custom<number | string>(
+  (port) => v.is(PortNumber, port) || v.is(PortName, port),
+  `a whole number from 1 to ${portMax}, or a port's name`,
+);
 const Port = v.pipe(
   onlyFieldsOf({
     protocol: v.optional(oneOf(...protocols), "TCP"),
@@ -38,7 +46,7 @@ const Port = v.pipe(
   }),
   v.check(
     ({ port, endPort }) => endPort === undefined || (typeof port === "number" && port <= endPort),
-    "endPort needs a number in port that is not greater",
+    "endPort needs a number in port, and must not be less than that number",
   ),
   v.transform(({ protocol, port, endPort }) => ({
     protocol,
@@ -46,20 +54,24 @@ const Port = v.pipe(
   })),
 );
 
-/** Each of them is read on its own. */
-const parts = listOf(v.unknown());
+/** A list whose items are validated separately later, so that one invalid item does not invalidate the others. */
+const parts = optionalListOf(v.unknown());
 const Rules = {
   ingress: onlyFieldsOf({ from: parts, ports: parts }),
   egress: onlyFieldsOf({ to: parts, ports: parts }),
 };
 const specFields = {
   podSelector: v.optional(LabelSelector, {}),
-  policyTypes: listOf(oneOf("Ingress", "Egress")),
+  policyTypes: optionalListOf(oneOf("Ingress", "Egress")),
   ingress: parts,
   egress: parts,
 };
 
-/** `tolerate` is called for each invalid part, which then allows nothing. @throws FIELD_INVALID */
+/**
+ * Parses a NetworkPolicy.
+ * @param tolerate called for each invalid rule, peer or port, which then allows nothing. The default throws instead
+ * @throws FIELD_INVALID
+ */
 export function readPolicy({ metadata, spec: given }: PolicyObject, tolerate: Report = raise): Policy {
   const { namespace, name } = read(fieldsOf({ namespace: NamespaceName, name: ObjectName }), metadata, "metadata");
   const id = `${namespace}/${name}`;
@@ -70,20 +82,22 @@ export function readPolicy({ metadata, spec: given }: PolicyObject, tolerate: Re
     const where = `spec.${direction}[${at}]`;
     const rule = readOr(tolerate, Rules[direction], value, where);
     if (rule === undefined) return [];
-    /** Undefined, which allows all, only where nothing was written. */
-    const each = <Part>(schema: v.GenericSchema<unknown, Part>, field: string, all: readonly unknown[]) =>
+    /**
+     * Parses a list of peers or ports, and drops invalid items. Only an empty input gives undefined, which allows all.
+     */
+    const readParts = <Part>(schema: v.GenericSchema<unknown, Part>, field: string, all: readonly unknown[]) =>
       all.length === 0
         ? undefined
-        : all.flatMap((one, n) => readOr(tolerate, schema, one, `${where}.${field}[${n}]`) ?? []);
-    const peers = ("from" in rule ? each(Peer, "from", rule.from) : each(Peer, "to", rule.to))?.map(
+        : all.flatMap((part, n) => readOr(tolerate, schema, part, `${where}.${field}[${n}]`) ?? []);
+    const peers = ("from" in rule ? readParts(Peer, "from", rule.from) : readParts(Peer, "to", rule.to))?.map(
       (peer) => peer.ipBlock ?? podPeerOf(peer.namespaceSelector ?? namespace, peer.podSelector ?? selectorOf({})),
     );
-    const ports = each(Port, "ports", rule.ports);
+    const ports = readParts(Port, "ports", rule.ports);
     return isUnderstood
       ? { id: `${id} ${direction} ${at + 1}`, tier: "NetworkPolicy", action: "Accept", peers, ports }
       : [];
   };
-  // Both, so that a mistake is found in the direction too that does not count.
+  // Parse both directions, so that mistakes are also found in a direction that `policyTypes` does not list.
   const ingress = spec.ingress.flatMap((rule, at) => ruleOf("ingress", rule, at));
   const egress = spec.egress.flatMap((rule, at) => ruleOf("egress", rule, at));
   const hasEgress = types.length === 0 ? spec.egress.length > 0 : types.includes("Egress");

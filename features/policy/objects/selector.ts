@@ -1,12 +1,12 @@
 /**
- * Label selectors: every requirement must hold, so none selects everything. `NotIn` and `DoesNotExist` hold where the label is
- * absent (apimachinery, labels.Requirement).
+ * Kubernetes label selectors. Every requirement must hold, so a selector without requirements selects everything.
+ * `NotIn` and `DoesNotExist` hold if the label is absent (apimachinery, labels.Requirement).
  */
 import type { LabelExpression, LabelSelector, Labels } from "../../../api/policy-types.ts";
 
 export interface Selector {
   readonly requirements: readonly Requirement[];
-  /** Equal for selectors with the same requirements, in any order. */
+  /** A canonical text, which is equal for selectors that have the same requirements in any order. */
   readonly text: string;
 }
 
@@ -29,7 +29,7 @@ export function selects({ requirements }: Selector, labels: Labels): boolean {
   return requirements.every((requirement) => holds(requirement, labels));
 }
 
-/** The labels that a selector needs, as `key=value`. `VALUE` means any value. */
+/** Lists the labels that a selector requires, as `key=value`. The placeholder `VALUE` stands for any value. */
 export function requiredLabels({ requirements }: Selector): readonly string[] {
   return requirements
     .filter(({ operator }) => operator === "In" || operator === "Exists")

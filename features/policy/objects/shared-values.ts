@@ -1,6 +1,6 @@
 /**
- * The shared values for policies and namespaces. Their content is read by the readers of Kubernetes' objects, and not by a schema, because
- * users must learn why an object was refused.
+ * The gossiped values in which the mesh stores policies and namespaces. Their content is validated by the parsers for
+ * Kubernetes objects and not by the values' own schema, because users must learn why an object was refused.
  */
 import * as v from "valibot";
 import { SharedValue } from "../../shared-value.ts";
@@ -10,15 +10,17 @@ import { type ObjectsRead, readObjects } from "./read-objects.ts";
 const check = (name: string, value: Uint8Array) => void new Objects("mesh").replace(objectsIn([[name, value]]).objects);
 const schema = v.unknown();
 
-/** The spec of a policy. The id is `NAMESPACE/NAME`. */
+/** The shared values that hold the spec of each NetworkPolicy. A value's id is `NAMESPACE/NAME`. */
 export const policySpecs = new SharedValue({ name: "policy/NAME", schema, check });
 export const clusterPolicySpecs = new SharedValue({ name: "cluster-policy/NAME", schema, check });
 export const namespaceLabels = new SharedValue({ name: "namespace/NAME", schema, check });
 export const policyValues = [policySpecs, clusterPolicySpecs, namespaceLabels];
 
-/** The objects in values of these kinds. Never throws. */
+/**
+ * Parses the policies and namespaces in a list of shared values. Invalid objects are returned as refused, not thrown.
+ */
 export function objectsIn(values: readonly (readonly [name: string, value: Uint8Array | undefined])[]): ObjectsRead {
-  // JSON that is null or invalid becomes false, because an absent value would get a default.
+  // Replace null or invalid JSON by `false`, which the parser refuses. It would replace undefined by a default.
   const of = (kind: (typeof policyValues)[number]) =>
     values.flatMap(([name, value]) => {
       const id = kind.keyOf(name)?.id;

@@ -1,10 +1,10 @@
 /** Trials for the rules that the compiler writes. test/policy/ checks the meaning of policies; this checks each kind of rule in the kernel. */
 import type { PodObject } from "../../../api/policy-types.ts";
-import { recordTag } from "../../../host/attachment.ts";
-import { linkLocalAddress } from "../../../host/bridge.ts";
+import { recordTag } from "../../../host/containers/attachment.ts";
+import { linkLocalAddress } from "../../../host/devices/bridge.ts";
+import { clientDevice, egressBridge } from "../../../host/devices/network-devices.ts";
 import { separateStages } from "../../../host/kernel/stages.ts";
 import type { TableSpec } from "../../../host/kernel/state.ts";
-import { clientDevice, egressBridge } from "../../../host/network-devices.ts";
 import { goto } from "../../../host/nftables/rules.ts";
 import {
   droppedWith,

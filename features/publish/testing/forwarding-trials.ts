@@ -1,5 +1,5 @@
 /** Trials for the rules of the publishing host (forwarding-rules.ts). */
-import { linkLocalAddress } from "../../../host/bridge.ts";
+import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import {
   type Layout,
   type Packet,

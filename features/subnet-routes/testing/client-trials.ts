@@ -1,5 +1,5 @@
 /** Trials for the rules of the anonymous client (anonymous-client.ts). Here both ends of its veth pair are links of the bench. */
-import { clientDevice } from "../../../host/network-devices.ts";
+import { clientDevice } from "../../../host/devices/network-devices.ts";
 import { type Layout, type Packet, replyTo, type SetUp, setUpOf, trials } from "../../../host/testing/packet-bench.ts";
 import { clientTables } from "../anonymous-client.ts";
 

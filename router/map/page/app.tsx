@@ -11,7 +11,7 @@ import { linkTo, search } from "./place.ts";
 export function App() {
   const self = mesh.value?.cards[0]?.name;
   useEffect(() => {
-    // Several hosts' maps may be open at once.
+    // Name the host in the title, because the maps of several hosts may be open at once.
     if (self !== undefined) document.title = `${self} – weave map`;
   }, [self]);
   return (
@@ -37,7 +37,7 @@ function Totals({ mesh: { view } }: { readonly mesh: Mesh }) {
   );
 }
 
-/** Explains the wires that the graph has now. */
+/** Explains the colours of the wires that the graph currently shows. */
 function Legend({ mesh: { links } }: { readonly mesh: Mesh }) {
   const texts = { ...toneTexts, idle: "other", refused: "refused" };
   return (
@@ -66,15 +66,17 @@ function Notice() {
       )}
       {value.kind === "closed" && (
         <p>
-          This page is closed to you: its link was used, is older than five minutes, or your session ended. Run{" "}
-          <code>weave map</code> on the host for a new one.
+          Access denied: the link was already used or is older than five minutes, or your session has ended. Run{" "}
+          <code>weave map</code> on the host for a new link.
         </p>
       )}
     </div>
   );
 }
 
-/** `/` leads here from anywhere; Escape ends the selection. */
+/**
+ * The search field. It also handles two keys for the whole page: `/` focuses the field, Escape clears the selection.
+ */
 function Search() {
   const field = useRef<HTMLInputElement>(null);
   useEffect(() => {

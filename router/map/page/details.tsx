@@ -1,4 +1,7 @@
-/** The side panel with a selection: a host, a service, or a link with the policies that decided. */
+/**
+ * The side panel that describes the selection: a host, a service, or a link with the policies that permitted or refused
+ * it.
+ */
 import type { MapFlowView } from "../../../api/mesh-map.ts";
 import { formatAge, formatBytes, formatPort, formatShare, formatTime, withShortIds } from "./format.ts";
 import { rowOf } from "./host-card.tsx";
@@ -34,7 +37,7 @@ export function Panel({ mesh }: { readonly mesh: Mesh }) {
 
 function AboutCard({ card: { id, host, services, paths }, mesh }: { readonly card: Card; readonly mesh: Mesh }) {
   if (host === undefined) return <Links links={mesh.links.filter((link) => touches(link, id))} />;
-  const member = mesh.members.members.find((one) => one.id === id);
+  const member = mesh.members.members.find((candidate) => candidate.id === id);
   return (
     <>
       <Facts
@@ -94,6 +97,10 @@ function AboutService({ service, mesh }: { readonly service: Service; readonly m
 }
 
 function Ports({ ports }: { readonly ports: readonly Port[] }) {
+  const remarkOf = (service: Service | undefined, card: Card) => {
+    if (service === undefined) return "no container";
+    return service.card === card ? "" : service.card.name;
+  };
   return (
     <List title="Published ports">
       {ports.map(({ card, address, hostPorts, name, ports: own, service }) => (
@@ -102,7 +109,7 @@ function Ports({ ports }: { readonly ports: readonly Port[] }) {
             <bdi>{`${address?.includes(":") ? `[${address}]` : (address ?? card.name)}:${hostPorts.replace("/tcp", "")} →`}</bdi>{" "}
             <bdi>{`${name}:${own.replace("/tcp", "")}`}</bdi>
           </span>{" "}
-          <small>{service === undefined ? "no container" : service.card === card ? "" : service.card.name}</small>
+          <small>{remarkOf(service, card)}</small>
         </a>
       ))}
     </List>
@@ -174,7 +181,7 @@ function aboutPath({ peer, reporter, tone, text, why, endpoint, interface: devic
 }
 
 interface FactsProps {
-  /** Those without a value are left out. */
+  /** The values to list, by their label. A label without a value is left out. */
   readonly facts: Readonly<Record<string, string | null | undefined>>;
 }
 

@@ -1,21 +1,26 @@
 /**
- * Chooses the rows of the cards that are not hosts. Such a card can have hundreds of names and addresses, so one row stands for them
- * until the user unfolds the card. Refused names stay in sight, because the user has to act on them. Pure.
+ * Chooses the rows of the map's cards (boxes) that stand for something other than a host, such as the internet. Such a
+ * card can have hundreds of names and addresses, so one summary row stands for them until the user unfolds the card.
+ * Refused names stay visible, because the user has to act on them.
  */
 import { count } from "./format.ts";
 import { type Card, joined, type Link, type Mesh, type Service } from "./mesh.ts";
 
-/** Rows of one kind in a folded and in an unfolded card. The side panel lists all. */
+/**
+ * The row limits. A folded card shows up to `refused` refused services, and its reached services only if it is not the
+ * internet and has at most `nearby` of them. An unfolded card shows up to `unfolded` of each kind.
+ */
 const rowsMax = { refused: 5, nearby: 3, unfolded: 16 };
 
 export interface Folded {
   readonly links: readonly Link[];
-  /** The services that a card without a host shows, in their order. */
+  /** For each card that is not a host, the services that it shows, in their order. */
   readonly rows: ReadonlyMap<Card, readonly Service[]>;
 }
 
 /**
- * @param selected the id of the selection. A card unfolds if it is selected, or a service or link that it would hide.
+ * Returns the rows to show and the links to draw. A link to a hidden service leads to the summary row instead.
+ * @param selected the id of the selection. A card unfolds if it is selected, or if it would hide the selection.
  * @param found the services that the search has found, which are not hidden
  */
 export function foldedOf(
@@ -25,7 +30,7 @@ export function foldedOf(
 ): Folded {
   const selectedLink = links.find(({ id }) => id === selected);
   const isSelected = (service: Service) =>
-    [service.id === selected, service === selectedLink?.from, service === selectedLink?.to].includes(true);
+    service.id === selected || service === selectedLink?.from || service === selectedLink?.to;
   const standIns = new Map<Service, Service>();
   const rows = new Map<Card, readonly Service[]>();
   for (const card of cards.filter(({ host }) => host === undefined)) {
@@ -46,13 +51,17 @@ export function foldedOf(
   return { rows, links: joined(links.map((link) => ({ ...link, from: drawn(link.from), to: drawn(link.to) }))) };
 }
 
-/** The card's services that were reached and those that were refused, the most important first, and how many of each get a row. */
+/**
+ * Splits the card's services into those that were reached and those that were refused. Each group has its services in
+ * `all`, the most important first, and in `most` the number of them that get a row.
+ */
 function groupsOf(card: Card, links: readonly Link[], isUnfolded: boolean) {
   const endsOf = (some: readonly Link[]) =>
     [...new Set(some.flatMap(({ from, to }) => [from, to]))].filter(
       (end) => end.card === card && end.role !== "visitors",
     );
-  // In the order of the names, because attempts come and go. Names are before addresses, which a scan brings.
+  // Refused services keep the card's alphabetical order, because their attempts come and go. Names come before
+  // addresses, of which a port scan brings many.
   const isRefused = new Set(endsOf(links.filter(({ tone }) => tone === "refused")));
   const refused = card.services.filter((service) => isRefused.has(service));
   const reached = endsOf(links).filter((service) => !isRefused.has(service));
@@ -65,15 +74,14 @@ function groupsOf(card: Card, links: readonly Link[], isUnfolded: boolean) {
 
 function standInFor(hidden: readonly Service[], card: Card, { isRefused = false, isRest = false }): Service {
   const hasNames = hidden.some(({ role }) => role === "name");
-  const noun = isRefused ? "refused" : hasNames ? "site" : "address";
-  // A router has summed up the flows for which it had no room.
+  let noun = hasNames ? "site" : "address";
+  if (isRefused) noun = "refused";
+  // A service with the role `others` is the sum of flows for which a router had no room, so the true count is higher.
   const isMore = hidden.some(({ role }) => role === "others");
-  const number = `${hidden.length - Number(isMore)}${isMore ? "+" : ""}`;
-  const name = isRest
-    ? `${number} more${isRefused ? " refused" : ""}`
-    : isMore
-      ? `many ${plural(noun)}`
-      : count(hidden.length, noun, plural(noun));
+  const number = isMore ? `${hidden.length - 1}+` : `${hidden.length}`;
+  let name = count(hidden.length, noun, plural(noun));
+  if (isRest) name = `${number} more${isRefused ? " refused" : ""}`;
+  else if (isMore) name = `many ${plural(noun)}`;
   return { id: `${card.id}/${isRefused ? "!" : "~"}`, name, card, role: "folded" };
 }
 

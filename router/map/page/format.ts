@@ -1,7 +1,7 @@
 /** Formats figures for display: short, with their unit. */
 import type { MapFlowView, MapPortView } from "../../../api/mesh-map.ts";
 
-/** `0.3 ms`, `12 ms`, `1.2 s`. */
+/** Formats microseconds: `0.3 ms`, `12 ms`, `1.2 s`. */
 export function formatMicros(micros: number): string {
   return micros < 1_000_000 ? `${significant(micros / 1_000)} ms` : `${significant(micros / 1_000_000)} s`;
 }
@@ -13,18 +13,18 @@ export function formatShare(share: number): string {
 
 const prefixes = ["", "k", "M", "G", "T", "P"];
 
-/** `0 B`, `1.2 kB`, `340 MB`: powers of a thousand. */
+/** Formats bytes in powers of a thousand: `0 B`, `1.2 kB`, `340 MB`. */
 export function formatBytes(bytes: number): string {
   const power = Math.min(prefixes.length - 1, Math.max(0, Math.floor(Math.log10(Math.max(1, bytes)) / 3)));
   return `${significant(bytes / 1_000 ** power)} ${prefixes[power]}B`;
 }
 
-/** `tcp/80`, `icmp`. */
+/** Formats the protocol and port of a flow: `tcp/80`, `icmp`. */
 export function formatPort({ protocol, port }: MapFlowView): string {
   return port === null ? protocol : `${protocol}/${port}`;
 }
 
-/** Formats the ports of a host for a row: `80, 443, 53/udp +2`. `most`: how many it names. */
+/** Formats the ports of a host for a row, and names at most `most` of them: `80, 443, 53/udp +2`. */
 export function formatHostPorts(ports: readonly MapPortView[], most: number): string {
   const texts = [...new Set(ports.map(({ hostPorts }) => hostPorts.replace("/tcp", "")))];
   return texts.slice(0, most).join(", ") + (texts.length > most ? ` +${texts.length - most}` : "");
@@ -35,7 +35,7 @@ export function withShortIds(text: string): string {
   return text.replace(/\b([0-9a-f]{12})[0-9a-f]{52}\b/g, "$1");
 }
 
-/** `5 s`, `3 min`, `2 h`, `4 d`. */
+/** Formats a duration: `5 s`, `3 min`, `2 h`, `4 d`. */
 export function formatAge(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000));
   if (seconds < 90) return `${seconds} s`;
@@ -43,14 +43,14 @@ export function formatAge(ms: number): string {
   return seconds < 129_600 ? `${Math.round(seconds / 3_600)} h` : `${Math.round(seconds / 86_400)} d`;
 }
 
-/** `14:03` today, else `3 Jan, 14:03`, in the browser's zone. */
+/** Formats a time in the browser's time zone: `14:03` if it is today, and otherwise `3 Jan, 14:03`. */
 export function formatTime(ms: number): string {
   const isToday = new Date(ms).toDateString() === new Date().toDateString();
   const day = isToday ? {} : ({ day: "numeric", month: "short" } as const);
   return new Date(ms).toLocaleString("en-GB", { ...day, hour: "2-digit", minute: "2-digit" });
 }
 
-/** `1 host`, `3 hosts`. */
+/** Formats a number with its noun: `1 host`, `3 hosts`. */
 export function count(number: number, noun: string, plural = `${noun}s`): string {
   return `${number.toLocaleString("en-GB")} ${number === 1 ? noun : plural}`;
 }

@@ -7,7 +7,7 @@ import { isAbout, type Link, type Mesh, type Service, touches } from "./mesh.ts"
 import { linkTo, search, selected } from "./place.ts";
 import { useRoom } from "./room.ts";
 
-/** A link without a packet for this long is pale. */
+/** A link that had no packet for this long is drawn pale. */
 const recentMs = 300_000;
 
 export function Graph({ mesh }: { readonly mesh: Mesh }) {
@@ -22,10 +22,11 @@ export function Graph({ mesh }: { readonly mesh: Mesh }) {
 function Drawing({ mesh, room }: { readonly mesh: Mesh; readonly room: Size }) {
   const { cards, ports } = mesh;
   const found = search.value
-    ? cards.flatMap(({ services }) => services).filter((one) => isAbout(one, search.value))
+    ? cards.flatMap(({ services }) => services).filter((service) => isAbout(service, search.value))
     : [];
   const { links, rows } = foldedOf(mesh, selected.value, found);
-  const focus = search.value ? found.map(({ id }) => id) : selected.value ? [selected.value] : [];
+  const selectedIds = selected.value ? [selected.value] : [];
+  const focus = search.value ? found.map(({ id }) => id) : selectedIds;
   const lit = links.filter((link) => focus.some((id) => touches(link, id)));
   const marked = new Set([...focus, ...lit.flatMap(({ from, to }) => [from.id, to.id])]);
 
@@ -36,9 +37,10 @@ function Drawing({ mesh, room }: { readonly mesh: Mesh; readonly room: Size }) {
   ]);
   const { width, faces } = facesOf(cards, { isWanted: (service) => wanted.has(service), rows, links, ports });
   const sizes = { width, heights: faces.map(({ height }) => height) };
-  // Other wires keep clear of the arrow of those that reach a service.
+  // The services at which a permitted wire ends. Their outgoing and refused wires are offset vertically, so that they
+  // do not cross that wire's arrowhead.
   const reached = new Set(links.filter(({ tone }) => tone !== "refused").map(({ to }) => to));
-  // The order of links changes with their traffic, and wires must keep their lanes.
+  // Sort by id, so that wires keep their lanes. The order of `links` changes with their traffic.
   const drawn = links.toSorted((a, b) => (a.id < b.id ? -1 : 1));
   const wires = drawn.map(
     ({ from, to, tone }): Wire => [
@@ -47,7 +49,7 @@ function Drawing({ mesh, room }: { readonly mesh: Mesh; readonly room: Size }) {
     ],
   );
   const grid = gridFor(sizes, room);
-  // Cards keep their places until hosts come or go, or other hosts begin to talk.
+  // The order of cards is recomputed only when hosts come or go, or when the pairs of hosts with traffic change.
   const talking = [...new Set(wires.map(([from, to]) => `${from.card}-${to.card}`))].sort().join();
   const order = useMemo(() => orderFor(sizes, wires, grid), [cards.length, grid.columns, talking]);
   const { boxes, height } = place(sizes, order, grid);
@@ -65,8 +67,8 @@ function Drawing({ mesh, room }: { readonly mesh: Mesh; readonly room: Size }) {
       <svg aria-label="Connections">
         {drawn
           .map((link, at) => ({ link, route: routes[at] as Route, isFaded: focus.length > 0 && !lit.includes(link) }))
-          // Later ones are on top.
-          .toSorted((one, other) => Number(one.link.tone === "refused") - Number(other.link.tone === "refused"))
+          // Draw refused wires last, so that they are on top.
+          .toSorted((a, b) => Number(a.link.tone === "refused") - Number(b.link.tone === "refused"))
           .map((props) => (
             <Line key={props.link.id} {...props} />
           ))}
@@ -87,7 +89,7 @@ function endAt(faces: readonly Face[], service: Service, offset: number): Wire[n
 function Line({ link, route, isFaded }: { readonly link: Link; readonly route: Route; readonly isFaded: boolean }) {
   const { id, from, to, tone, bytes, flows } = link;
   const isOld = flows.every(({ lastMs }) => lastMs > recentMs);
-  // By the order of magnitude, from 10 kB to 10 GB.
+  // The line's width grows with the logarithm of the traffic, from 10 kB to 10 GB.
   const width = 1.4 + Math.min(6, Math.max(0, Math.log10(bytes) - 4)) / 3;
   return (
     <a

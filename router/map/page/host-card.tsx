@@ -7,27 +7,32 @@ import { isDown, type Path, toneTexts } from "./paths.ts";
 import { linkTo, selected } from "./place.ts";
 
 const defaultNetwork = "weave";
-/** Services without a link or a fault are listed up to this number of rows. */
+/** Services that have neither a link nor a fault are listed only until the card has this many rows of services. */
 const quietRowsMax = 8;
-/** With more paths, those of one kind share a row. */
+/** If a host has more paths than this, the paths of one kind share a row. */
 const pathsMax = 3;
-/** Pixels, as in `style.css`. */
-const [lineHeight, rowPadding, titlePadding, listPadding] = [16, 6, 18, 4];
-/** A row that needs more than `most` wraps, in cards of at least the width `wrapped`. */
+// These sizes are in pixels, and must match `style.css`.
+const lineHeight = 16;
+const rowPadding = 6;
+const titlePadding = 18;
+const listPadding = 4;
+/**
+ * Card widths in pixels. A row that needs more than `most` is wrapped, and its card is then at least `wrapped` wide.
+ */
 const widths = { least: 200, wrapped: 230, most: 290 };
 
 interface Row {
   readonly id: string;
-  /** The id whose details a click shows. Absent: `id`. */
+  /** The id whose details a click on the row shows. The default is `id`. */
   readonly shows?: string;
   readonly name: string;
   readonly tag?: string;
   readonly remark: string;
-  /** Classes of `style.css`. */
+  /** The row's CSS classes from `style.css`, separated by spaces. */
   readonly kind: string;
 }
 
-/** A card's rows with their places, which the layout needs before they are drawn. */
+/** A card's rows with their positions, which the layout needs before they are drawn. */
 export interface Face {
   readonly card: Card;
   readonly rows: readonly (Row & { readonly y: number; readonly height: number })[];
@@ -35,24 +40,27 @@ export interface Face {
 }
 
 interface Drawn extends Folded {
-  /** This service is listed even on a crowded host. */
+  /** Whether a service must be listed even on a host with many containers. */
   readonly isWanted: (service: Service) => boolean;
   readonly ports: readonly Port[];
 }
 
-/** All faces have one width. */
+/** Computes the rows of each card with their positions, and the width that all cards share. */
 export function facesOf(cards: readonly Card[], drawn: Drawn) {
   const all = cards.map((card) => {
     const list = drawn.rows.get(card)?.map((service) => outsideRowOf(service, drawn.links)) ?? listOf(card, drawn);
     return { card, rows: [titleOf(card), ...list, ...footOf(card)] };
   });
   const needed = all.flatMap(({ rows }) => rows.map((row) => measure(row).whole));
-  const width = Math.max(widths.least, ...needed.map((one) => (one > widths.most ? widths.wrapped : one)));
+  const width = Math.max(
+    widths.least,
+    ...needed.map((rowWidth) => (rowWidth > widths.most ? widths.wrapped : rowWidth)),
+  );
   const faces = all.map(({ card, rows }): Face => {
     let y = 0;
     const placed = rows.map((row, at) => {
       const { name, whole } = measure(row);
-      // A line ends up to one letter early.
+      // Subtract 12 pixels, because a wrapped line can end up to one letter before the edge.
       const lines = whole <= width ? 1 : Math.ceil(name / Math.max(40, width - (whole - name) - 12));
       const height = lines * lineHeight + (at === 0 ? titlePadding : rowPadding);
       const top = y + (at === 1 || isFirstOfFoot(rows, at) ? listPadding : 0);
@@ -75,12 +83,14 @@ function rulerFor(font: string): (text: string) => number {
   return (text) => Math.ceil(context.measureText(text).width);
 }
 
-const [inTitle, inName, inRemark] = [rulerFor("600 14px"), rulerFor("13px"), rulerFor("12px")];
+const inTitle = rulerFor("600 14px");
+const inName = rulerFor("13px");
+const inRemark = rulerFor("12px");
 
-/** The widths of the name, and of a card in which the row needs one line. */
+/** Returns two widths in pixels: that of the row's name, and that of a card in which the whole row fits on one line. */
 function measure({ name, tag, remark, kind }: Row): { readonly name: number; readonly whole: number } {
   const own = kind === "title" ? inTitle(name) : inName(name);
-  // The traffic changes, and the layout must not.
+  // Measure a placeholder in place of the traffic figure, so that the layout does not change when the traffic does.
   const beside =
     inRemark(kind === "service" || kind.includes("outer") ? "000 MB" : remark) + (tag ? inRemark(tag) + 19 : 0);
   return { name: own, whole: own + beside + 52 };
@@ -88,7 +98,8 @@ function measure({ name, tag, remark, kind }: Row): { readonly name: number; rea
 
 function titleOf({ id, name, host }: Card): Row {
   if (host === undefined) return { id, name, remark: "", kind: "title" };
-  const remark = host.state === "self" ? "this host" : host.behindNat ? "behind NAT" : "";
+  let remark = host.behindNat ? "behind NAT" : "";
+  if (host.state === "self") remark = "this host";
   return { id, name, remark, kind: "title" };
 }
 
@@ -155,13 +166,15 @@ interface Props {
 }
 
 export function HostCard({ face: { card, rows }, box: { x, y, width, height }, marked }: Props) {
-  const state = card.host === undefined ? "outside" : isDown(card.host) ? "down" : "";
+  let state = "";
+  if (card.host === undefined) state = "outside";
+  else if (isDown(card.host)) state = "down";
   return (
     <div class={`card ${state}`} style={inPixels({ left: x, top: y, width, height })}>
       {rows.map(({ id, shows = id, name, tag, remark, kind, y, height }, at) => (
         <a
           key={y}
-          // A second click folds the card again.
+          // A second click on the title of a card outside the mesh clears the selection, which folds the card again.
           href={linkTo(card.host === undefined && at === 0 && shows === selected.value ? "" : shows)}
           class={`row ${kind}`}
           style={inPixels({ top: y, height })}

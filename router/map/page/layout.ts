@@ -1,6 +1,7 @@
 /**
- * Positions in the graph, in pixels. Cards stand in columns. A wire bends between two columns, and crosses a column
- * between two cards, so it never covers a text. Deterministic. Pure.
+ * Computes the positions in the graph, in pixels. Cards (hosts) stand in columns. A wire (a line between two cards)
+ * bends between two columns, and crosses a column between two cards, so it never covers a text. The layout is
+ * deterministic.
  */
 
 export interface Size {
@@ -13,12 +14,12 @@ export interface Point {
   readonly y: number;
 }
 
-/** `x` and `y` are its top left corner. */
+/** The rectangle of a card. `x` and `y` are its top left corner. */
 export interface Box extends Size, Point {
   readonly column: number;
 }
 
-/** The index of a card, and the distance from its top. */
+/** One end of a wire: the index of a card, and the distance from that card's top. */
 interface End {
   readonly card: number;
   readonly y: number;
@@ -33,41 +34,42 @@ export interface Cards {
 
 export interface Grid extends Size {
   readonly columns: number;
-  /** The factor by which the drawing fills the room. */
+  /** The zoom factor at which the drawing fills the available space. */
   readonly scale: number;
 }
 
-/** The least and the most room between two cards. */
+/** The minimum and maximum gap between two cards, horizontally and vertically, in pixels. */
 const gap = { across: [68, 190], down: [26, 64] } as const;
-/** It has room for the wires within an outer column. */
+/** The margin around the drawing. It leaves space for the wires that connect two cards of an outer column. */
 const margin: Size = { width: 50, height: 22 };
-/** Smaller text is hard to read, so a larger mesh scrolls. */
+/** The minimum and maximum zoom. Smaller text would be hard to read, so a larger mesh scrolls instead. */
 const scales = [0.8, 1.5] as const;
-/** The search for an order takes O(cards² × wires). */
+/** With more cards than this, their order is not optimized, because the search takes O(cards² × wires). */
 const orderedMax = 40;
 
 function clamp(value: number, [least, most]: readonly [number, number]): number {
   return Math.min(most, Math.max(least, value));
 }
 
-/** The number of columns with which the cards are largest in the room. */
+/** Chooses the number of columns with which the cards appear largest in the available space, `room`. */
 export function gridFor({ width, heights }: Cards, room: Size): Grid {
   const fitOf = (columns: number, across: number) =>
     room.width / (2 * margin.width + columns * (width + across) - across);
   const fits = heights.map((_, at) => {
-    const [columns, across] = [at + 1, fitOf(at + 1, gap.across[0])];
+    const columns = at + 1;
+    const across = fitOf(columns, gap.across[0]);
     return { columns, across, scale: Math.min(across, room.height / heightOf(heights, columns)) };
   });
   const best = fits
     .filter(({ columns, across }) => columns === 1 || across >= scales[0])
-    .reduce((one, other) => (other.scale > one.scale ? other : one));
-  // Room for the wires comes before larger text.
+    .reduce((largest, fit) => (fit.scale > largest.scale ? fit : largest));
+  // Limit the zoom so that the gaps stay wide: space for the wires matters more than larger text.
   const roomy = Math.max(1, fitOf(best.columns, 2 * gap.across[0]));
   const scale = Math.min(best.across, roomy, best.scale < scales[0] ? 1 : clamp(best.scale, scales));
   return { columns: best.columns, scale, width: room.width / scale, height: room.height / scale };
 }
 
-/** Deals the cards from the right, so that the first column has the fewest. */
+/** Distributes the items round-robin over the columns, from the right, so that the first column has the fewest. */
 function dealt<Item>(items: readonly Item[], columns: number): readonly (readonly Item[])[] {
   return Array.from({ length: columns }, (_, column) =>
     items.filter((_, at) => columns - 1 - (at % columns) === column),
@@ -75,7 +77,7 @@ function dealt<Item>(items: readonly Item[], columns: number): readonly (readonl
 }
 
 function sum(numbers: readonly number[]): number {
-  return numbers.reduce((one, other) => one + other, 0);
+  return numbers.reduce((total, number) => total + number, 0);
 }
 
 function heightOf(heights: readonly number[], columns: number): number {
@@ -83,7 +85,10 @@ function heightOf(heights: readonly number[], columns: number): number {
   return 2 * margin.height + Math.max(...stacks);
 }
 
-/** `order`: the indices of the cards. The boxes are in the order of the cards. The height may exceed that of the grid. */
+/**
+ * Places the cards in the grid, in the sequence `order` of their indices. The returned boxes are indexed like the
+ * cards. The returned height may exceed that of the grid.
+ */
 export function place({ width, heights }: Cards, order: readonly number[], grid: Grid) {
   const { columns } = grid;
   const heightsIn = (cards: readonly number[]) => cards.map((card) => heights[card] ?? 0);
@@ -108,7 +113,8 @@ export function orderFor(cards: Cards, wires: readonly Wire[], grid: Grid): read
   const costOf = (order: readonly number[]) => {
     const { boxes, height } = place(cards, order, grid);
     const lengths = wires.map(([from, to]) => {
-      const [start, end] = [boxes[from.card] as Box, boxes[to.card] as Box];
+      const start = boxes[from.card] as Box;
+      const end = boxes[to.card] as Box;
       const columns = end.column - start.column;
       // Wires are clearest between neighbouring columns, and from left to right.
       const detour = (columns === 0 ? 150 : 400 * (Math.abs(columns) - 1)) + (columns < 0 ? 30 : 0);
@@ -120,46 +126,55 @@ export function orderFor(cards: Cards, wires: readonly Wire[], grid: Grid): read
   if (order.length > orderedMax) return order;
   for (let cost = costOf(order), before = Number.POSITIVE_INFINITY; cost < before; ) {
     before = cost;
-    for (const one of order.keys())
-      for (let other = 0; other < one; other++) {
-        const swapped = order.with(one, order[other] as number).with(other, order[one] as number);
+    for (const later of order.keys())
+      for (let earlier = 0; earlier < later; earlier++) {
+        const swapped = order.with(later, order[earlier] as number).with(earlier, order[later] as number);
         const next = costOf(swapped);
-        if (next < cost) [order, cost] = [swapped, next];
+        if (next < cost) {
+          order = swapped;
+          cost = next;
+        }
       }
   }
   return order;
 }
 
 export interface Route {
-  /** For SVG, like `arrow`. */
+  /** The wire's line as SVG path data. `arrow` is the arrowhead in the same format. */
   readonly path: string;
   readonly arrow: string;
-  /** On its last bend, past the middle, where wires often cross. */
+  /** The position of the "refused" mark: on the last bend, past its middle, because wires often cross in the middle. */
   readonly mark: Point;
 }
 
-/** `width`: of the drawing. */
+/** Computes the route of each wire. `width` is the width of the drawing, in pixels. */
 export function routesOf(boxes: readonly Box[], wires: readonly Wire[], width: number): readonly Route[] {
   const loops = loopsOf(boxes, wires, width);
   const columns = Map.groupBy(boxes, ({ column }) => column);
   const taken = new Map<string, number>();
-  /** The height at which a wire crosses a column. Each wire in a gap gets a lane of its own, until the gap is full. */
+  /**
+   * Returns the point at which a wire crosses a column: in the gap between two cards that is nearest to the height
+   * `wanted`. Each wire in a gap gets a slightly different height, until the gap is full.
+   */
   const crossing = (column: number, wanted: number) => {
-    const stack = (columns.get(column) ?? []).toSorted((one, other) => one.y - other.y);
+    const stack = (columns.get(column) ?? []).toSorted((a, b) => a.y - b.y);
     const above = (stack[0]?.y ?? 0) - margin.height / 2;
     const below = stack.map(({ y, height }, at) => (y + height + (stack[at + 1]?.y ?? y + height + margin.height)) / 2);
-    const y = below.reduce((best, one) => (Math.abs(one - wanted) < Math.abs(best - wanted) ? one : best), above);
+    const y = below.reduce((best, gapY) => (Math.abs(gapY - wanted) < Math.abs(best - wanted) ? gapY : best), above);
     const lane = taken.get(`${column} ${y}`) ?? 0;
     taken.set(`${column} ${y}`, lane + 1);
     return { x: stack[0]?.x ?? 0, y: y + 4 * (((lane + 2) % 5) - 2) };
   };
   return wires.map((wire) => {
     const [from, to] = wire;
-    const [start, end] = [boxes[from.card] as Box, boxes[to.card] as Box];
-    const [fromY, toY] = [start.y + from.y, end.y + to.y];
+    const start = boxes[from.card] as Box;
+    const end = boxes[to.card] as Box;
+    const fromY = start.y + from.y;
+    const toY = end.y + to.y;
     const step = Math.sign(end.column - start.column);
     if (step === 0) return loops.get(wire) as Route;
-    const [entry, exit] = step > 0 ? [0, start.width] : [start.width, 0];
+    const entry = step > 0 ? 0 : start.width;
+    const exit = step > 0 ? start.width : 0;
     let at = { x: start.x + exit, y: fromY };
     let path = `M${at.x} ${at.y}`;
     for (let column = start.column + step; column !== end.column; column += step) {
@@ -168,7 +183,7 @@ export function routesOf(boxes: readonly Box[], wires: readonly Wire[], width: n
       at = { x: x + exit, y };
     }
     const last = { x: end.x + entry - step * arrowLength, y: toY };
-    // The point of `bend` at t = 0.7.
+    // The mark is the point at t = 0.7 on the Bézier curve that `bend` draws.
     const mark = { x: at.x + 0.658 * (last.x - at.x), y: at.y + 0.784 * (toY - at.y) };
     return { path: path + bend(at, last), arrow: arrowAt(last, step), mark };
   });
@@ -176,7 +191,7 @@ export function routesOf(boxes: readonly Box[], wires: readonly Wire[], width: n
 
 const arrowLength = 8;
 
-/** `step`: 1 if it points to the right, -1 to the left. */
+/** Returns the SVG path of an arrowhead. It points to the right if `step` is 1, and to the left if it is -1. */
 function arrowAt({ x, y }: Point, step: number): string {
   return `M${x} ${y - 3.5}v7l${step * arrowLength} -3.5z`;
 }
@@ -186,24 +201,30 @@ function bend(from: Point, to: Point): string {
   return `C${middle} ${from.y} ${middle} ${to.y} ${to.x} ${to.y}`;
 }
 
-/** Pixels: from a card to the first lane beside it, the most between two lanes, and the radius of a corner. */
+/**
+ * Vertical lanes for wires, in pixels: the first lane's distance from a card, the maximum spacing, the corner radius.
+ */
 const lanes = { first: 20, apart: 11, radius: 9 };
 
 /**
- * Routes the wires within a column. Wires that pass the same height get different lanes, the shortest the innermost. The first column
- * has its lanes in the left margin, which no other wire needs. A single column, as on a phone, uses both margins.
+ * Routes the wires that connect two cards of the same column. Each runs in a vertical lane beside the column. Wires
+ * that overlap vertically get different lanes, and the shortest wire gets the lane nearest to the cards. The first
+ * column has its lanes in the left margin, which no other wire needs. A single column, as on a phone, uses both
+ * margins.
  */
 function loopsOf(boxes: readonly Box[], wires: readonly Wire[], drawingWidth: number): ReadonlyMap<Wire, Route> {
   const lastColumn = Math.max(...boxes.map(({ column }) => column));
   const spans = wires.flatMap((wire) => {
-    const [start, end] = [boxes[wire[0].card] as Box, boxes[wire[1].card] as Box];
-    const [fromY, toY] = [start.y + wire[0].y, end.y + wire[1].y];
+    const start = boxes[wire[0].card] as Box;
+    const end = boxes[wire[1].card] as Box;
+    const fromY = start.y + wire[0].y;
+    const toY = end.y + wire[1].y;
     const span = { wire, box: start, fromY, toY, top: Math.min(fromY, toY), bottom: Math.max(fromY, toY) };
     return start.column === end.column ? span : [];
   });
   const placed: ((typeof spans)[number] & { readonly side: number; readonly lane: number })[] = [];
   const beside = (box: Box, side: number) =>
-    placed.filter((other) => other.box.column === box.column && other.side === side);
+    placed.filter((routed) => routed.box.column === box.column && routed.side === side);
   for (const span of spans.toSorted((a, b) => a.bottom - a.top - (b.bottom - b.top))) {
     const sides = lastColumn === 0 ? [-1, 1] : [span.box.column === 0 ? -1 : 1];
     const choices = sides.map((side) => {
@@ -215,19 +236,22 @@ function loopsOf(boxes: readonly Box[], wires: readonly Wire[], drawingWidth: nu
   return new Map(
     placed.map(({ wire, box, fromY, toY, side, lane }) => {
       const edge = side < 0 ? box.x : box.x + box.width;
-      const room = side < 0 ? edge : box.column === lastColumn ? drawingWidth - edge : gap.across[0] - arrowLength;
-      const outermost = Math.max(1, ...beside(box, side).map((other) => other.lane));
+      const roomAtRight = box.column === lastColumn ? drawingWidth - edge : gap.across[0] - arrowLength;
+      const room = side < 0 ? edge : roomAtRight;
+      const outermost = Math.max(1, ...beside(box, side).map((routed) => routed.lane));
       const apart = Math.min(lanes.apart, (room - lanes.first - lanes.radius) / outermost);
       return [wire, loop({ x: edge, y: fromY }, { x: edge + side * (lanes.first + lane * apart), y: toY })];
     }),
   );
 }
 
-/** From a card's edge to the lane, along it to `turn`, and back to the edge. */
+/** Returns a U-shaped route: from `start` on a card's edge out to a lane, along it to `turn`, and back to the edge. */
 function loop(start: Point, turn: Point): Route {
-  const [side, down] = [Math.sign(turn.x - start.x), Math.sign(turn.y - start.y)];
+  const side = Math.sign(turn.x - start.x);
+  const down = Math.sign(turn.y - start.y);
   const radius = Math.min(lanes.radius, Math.abs(turn.y - start.y) / 2);
-  const [inner, base] = [turn.x - side * radius, start.x + side * arrowLength];
+  const inner = turn.x - side * radius;
+  const base = start.x + side * arrowLength;
   const out = `M${start.x} ${start.y}H${inner}Q${turn.x} ${start.y} ${turn.x} ${start.y + down * radius}`;
   return {
     path: `${out}V${turn.y - down * radius}Q${turn.x} ${turn.y} ${inner} ${turn.y}H${base}`,

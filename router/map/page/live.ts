@@ -1,6 +1,6 @@
 /**
- * The page's only source of data: the router that serves it. The page asks for the mesh regularly, and not at all while it
- * is hidden. If the router does not answer, the page tries again.
+ * The page's only source of data: the router that serves it. The page polls the state of the mesh, except while the
+ * page is hidden. If the router does not answer, the page tries again.
  */
 import { signal } from "@preact/signals";
 import type { RoutesView } from "../../../api/announced-routes.ts";
@@ -19,15 +19,18 @@ export const standing = signal<Standing>({ kind: "opening" });
 export const mesh = signal<Mesh | undefined>(undefined);
 
 const meshPaceMs = 2_000;
-/** Larger meshes are polled less often: every 5 s with 300 hosts. */
+/** Added to the polling interval for each host, so that a mesh of 300 hosts is polled only every 5 s. */
 const meshPaceMsEach = 10;
 const retryMs = 1_000;
 const patienceMs = 10_000;
 
-/** The storage key of the session's second secret. Unlike the cookie, pages on other ports cannot read it. */
+/**
+ * The key in `localStorage` of the secret that a session needs in addition to its cookie. Browsers share a cookie with
+ * all ports of a host, whereas pages on other ports cannot read this storage.
+ */
 const wordKey = "session";
 
-/** Exchanges the link that opened the page, if there is one, and follows the router from then on. */
+/** Exchanges the login link that opened the page, if there is one, for a session. Then polls the router forever. */
 export async function begin(): Promise<void> {
   await exchangeLink();
   for (;;) {
@@ -38,16 +41,22 @@ export async function begin(): Promise<void> {
   }
 }
 
-/** The link's secret is in the fragment, which no server and no log sees; it is worth nothing once it was used. */
+/**
+ * Exchanges the single-use secret in the page's URL for a session. The secret is in the URL's fragment, which no server
+ * and no log sees.
+ */
 async function exchangeLink(): Promise<void> {
   const link = new URLSearchParams(location.hash.slice(1)).get("link");
   if (link === null) return;
   history.replaceState(null, "", location.pathname);
-  const response = await fetch("/session", { headers: { authorization: `Bearer ${link}` } }).catch(() => undefined);
-  if (response?.ok) localStorage.setItem(wordKey, await response.text());
+  const response = await fetch("/session", { headers: { authorization: `Bearer ${link}` } }).catch(() =>
+    Response.error(),
+  );
+  // After a failure the page has no session, and its next request shows the user why.
+  if (response.ok) localStorage.setItem(wordKey, await response.text());
 }
 
-/** Returns the delay until the next question. */
+/** Fetches the mesh's state once. Returns the delay until the next poll, in milliseconds. */
 async function askMesh(): Promise<number> {
   try {
     const [view, members, { routes }] = await Promise.all([

@@ -27,11 +27,12 @@ export interface Service {
   readonly name: string;
   readonly card: Card;
   readonly container?: MapContainerView;
-  /** It was a container. */
+  /** True if the service was a container that has since ended. */
   readonly hasEnded?: boolean;
   /**
-   * `ports`: the published ports of a host. `visitors`: their clients. `name`: a DNS name. `others`: the outside ends that a router
-   * has summed up. `folded`: the services that the graph hides (`fold.ts`).
+   * Marks a special row. `ports` stands for the published ports of a host, and `visitors` for their clients. `name` is
+   * a DNS name. `others` stands for the outside addresses that a router has summed up, and `folded` for the services
+   * that the graph hides (`fold.ts`).
    */
   readonly role?: "ports" | "visitors" | "name" | "others" | "folded";
 }
@@ -42,16 +43,19 @@ export interface Port extends MapPortView {
   readonly service: Service | undefined;
 }
 
-/** All refused flows from one service to another, or all other flows. The links of a published port exist also without flows. */
+/**
+ * The flows from one service to another: one link has all refused flows, and another link all the rest. The links of a
+ * published port exist even without flows.
+ */
 export interface Link {
   readonly id: string;
   readonly from: Service;
   readonly to: Service;
   readonly flows: readonly MapFlowView[];
-  /** Between the hosts of its ends. */
+  /** The network path between the hosts of the link's two ends. */
   readonly path: Path | undefined;
   readonly tone: Tone | "refused";
-  /** Both ways. */
+  /** The traffic of all flows of the link, in both directions. */
   readonly bytes: number;
 }
 
@@ -62,9 +66,9 @@ interface Answers {
 }
 
 export interface Mesh extends Answers {
-  /** This host first. */
+  /** All cards, with this host's card first. */
   readonly cards: readonly Card[];
-  /** The busiest first. */
+  /** All links, the busiest first. */
   readonly links: readonly Link[];
   readonly ports: readonly Port[];
 }
@@ -73,9 +77,10 @@ export function meshOf(answers: Answers): Mesh {
   const { hosts, flows, self } = answers.view;
   const paths = pathsOf(hosts);
   const cards = hosts
-    .toSorted((one, other) => Number(other.id === self) - Number(one.id === self) || inOrder(one, other))
+    .toSorted((a, b) => Number(b.id === self) - Number(a.id === self) || inOrder(a, b))
     .map((host) => cardOf(host, paths.get(host.id) ?? [], answers.routes));
-  const [internet, nearby] = [outsideCard("internet", "Internet"), outsideCard("nearby", "Other networks")];
+  const internet = outsideCard("internet", "Internet");
+  const nearby = outsideCard("nearby", "Other networks");
   const ports = portsOf(cards);
   const visitors = () => serviceNamed(internet, "visitors", { role: "visitors" });
   const serviceOf = (end: FlowEndView, isClient: boolean): Service => {
@@ -87,10 +92,11 @@ export function meshOf(answers: Answers): Mesh {
     if (name !== null) return serviceNamed(card, name, { role: "name" });
     return address === null ? serviceNamed(card, "other addresses", { role: "others" }) : serviceNamed(card, address);
   };
-  // A port's links do not depend on its traffic, so visitors move nothing.
+  // A published port has its links even without traffic, so that the layout does not change when clients connect.
   const published = ports.filter(isOpenToVisitors).flatMap((port) => linksThrough(port, visitors(), []));
   const used = flows.flatMap((flow) => {
-    const [from, to] = [serviceOf(flow.from, true), serviceOf(flow.to, false)];
+    const from = serviceOf(flow.from, true);
+    const to = serviceOf(flow.to, false);
     const port = from.role === "visitors" ? portFor(flow, to, ports) : undefined;
     return port === undefined ? linkOf(from, to, [flow]) : linksThrough(port, from, [flow]);
   });
@@ -119,9 +125,9 @@ function cardOf(host: MapHostView, paths: readonly Path[], allRoutes: readonly R
   return card;
 }
 
-/** Adds the service to the card if it is new. */
+/** Returns the card's service with this name and role, and adds it to the card if it is new. */
 function serviceNamed(card: Card, name: string, more: Partial<Service> = {}): Service {
-  // A DNS name may be `visitors`.
+  // The id includes the role, because a DNS name could be equal to a fixed name such as `visitors`.
   const id = `${card.id}/${more.role ?? ""}/${name}`;
   const known = card.services.find((service) => service.id === id);
   if (known !== undefined) return known;
@@ -130,7 +136,10 @@ function serviceNamed(card: Card, name: string, more: Partial<Service> = {}): Se
   return service;
 }
 
-/** The name decides, because another container may have the address by now. Undefined: the end is neither a container nor a host. */
+/**
+ * Returns the service for the end of a flow, or undefined if the end is neither a container nor a host. A container is
+ * matched by name if possible, because another container may have its address by now.
+ */
 function serviceOnHost(cards: readonly Card[], { type, host, address, name, ended }: FlowEndView): Service | undefined {
   const card = cards.find(({ id }) => id === host);
   if (card === undefined) return undefined;
@@ -152,12 +161,15 @@ function portsOf(cards: readonly Card[]): readonly Port[] {
   );
 }
 
-/** Only the host's own programs reach a port on loopback. */
+/** Whether other machines can reach the published port. Only the host's own programs reach a port on loopback. */
 export function isOpenToVisitors({ address }: MapPortView): boolean {
   return address === null || !(address.startsWith("127.") || address === "::1");
 }
 
-/** A flow does not say by which port it came. So this is the container's first published port that fits. */
+/**
+ * Returns the published port through which a flow reached the container `server`. A flow does not record that port, so
+ * the first one with the flow's protocol and container port is taken.
+ */
 function portFor({ protocol, port }: MapFlowView, server: Service, ports: readonly Port[]): Port | undefined {
   return ports.find((published) => {
     const [numbers = "", itsProtocol = "tcp"] = published.ports.split("/");
@@ -167,11 +179,14 @@ function portFor({ protocol, port }: MapFlowView, server: Service, ports: readon
   });
 }
 
-/** One link leads to the ports of the host, and another from there to a container on another host. */
+/**
+ * Returns the links for a published port: one from its clients to the row of the publishing host's ports and, if the
+ * container is on another host, a second one from that row to the container.
+ */
 function linksThrough({ card, service }: Port, visitors: Service, flows: readonly MapFlowView[]): readonly Link[] {
   const ports = serviceNamed(card, `ports of ${card.name}`, { role: "ports" });
   if (service === undefined || service.card === card) return [linkOf(visitors, ports, flows)];
-  // The container's host refuses a visitor, so the first link has let it pass.
+  // It is the container's host that refuses a client, so the first link does not show the refusal.
   const passed = flows.filter(({ verdict }) => verdict !== "denied");
   return [linkOf(visitors, ports, passed), linkOf(ports, service, flows)];
 }
@@ -183,7 +198,9 @@ function linkOf(from: Service, to: Service, flows: readonly MapFlowView[]): Link
   return { id: "", from, to, path, tone, flows, bytes };
 }
 
-/** Makes one link of those with the same ends that were all refused or all not, and gives it its id. The busiest come first. */
+/**
+ * Merges the links that have the same ends and are all refused or all not, and assigns their ids. The busiest is first.
+ */
 export function joined(links: readonly Link[]): readonly Link[] {
   const byId = Map.groupBy(links, ({ from, to, tone }) => `${from.id}${tone === "refused" ? "!" : "~"}${to.id}`);
   return Array.from(byId, ([id, same]) => ({
@@ -206,7 +223,7 @@ export function isAbout({ name, card, container }: Service, words: string): bool
   return texts.some((text) => text.toLowerCase().includes(words.trim().toLowerCase()));
 }
 
-/** Undefined: it is healthy, or its host is down. */
+/** Returns the problem of the service's container as text. Undefined if it is healthy, or if its host is down. */
 export function faultOf({ container }: Service): string | undefined {
   const { health = "ok" } = container ?? {};
   return health === "ok" || health === "unknown" ? undefined : health.replace("-", " ");

@@ -2,7 +2,7 @@
 import type { MapHostView, MapPathView } from "../../../api/mesh-map.ts";
 import { formatMicros, formatShare } from "./format.ts";
 
-/** The kind or the fault of a path, worst first. A tone has one colour on the whole page. */
+/** The tones, worst first. A tone is the kind or the fault of a path, and has the same colour on the whole page. */
 export const tones = ["cut", "lossy", "tcp", "relay", "plain", "direct", "idle"] as const;
 export type Tone = (typeof tones)[number];
 
@@ -18,21 +18,27 @@ export const toneTexts: Readonly<Record<Tone, string>> = {
 
 export interface Path extends MapPathView {
   readonly peer: MapHostView;
-  /** The host that has reported it. */
+  /** The host that reported this path. */
   readonly reporter: MapHostView;
   readonly tone: Tone;
-  /** `direct, 14 ms`, `via vps`. */
+  /** The path's label, such as `direct, 14 ms` or `via vps`. */
   readonly text: string;
 }
 
-/** A busy link loses this much now and then; more slows every connection. */
+/**
+ * The loss ratio from which a path counts as lossy. A healthy but busy link loses up to this much at times, and a
+ * higher loss slows connections down.
+ */
 const lossFelt = 0.01;
 
 export function isDown({ downSince }: MapHostView): boolean {
   return downSince !== null;
 }
 
-/** The paths of each host that is up, by its id, worst first. The worse direction stands for both. */
+/**
+ * Maps the id of each host that is up to its paths, worst first. Of the two directions between a pair of hosts, only
+ * the worse one is listed.
+ */
 export function pathsOf(hosts: readonly MapHostView[]): ReadonlyMap<string, readonly Path[]> {
   const up = new Map(hosts.filter((host) => !isDown(host)).map((host) => [host.id, host]));
   const all = [...up.values()].flatMap((host) =>
@@ -52,20 +58,20 @@ export function pathsOf(hosts: readonly MapHostView[]): ReadonlyMap<string, read
   return new Map(Array.from(byHost, ([id, paths]) => [id, worstOfEach(paths)]));
 }
 
-function worstFirst(one: Path, other: Path): number {
-  return tones.indexOf(one.tone) - tones.indexOf(other.tone) || inOrder(one.peer, other.peer);
+function worstFirst(a: Path, b: Path): number {
+  return tones.indexOf(a.tone) - tones.indexOf(b.tone) || inOrder(a.peer, b.peer);
 }
 
-/** By name: h2 before h10. */
-export function inOrder(one: { readonly name: string }, other: { readonly name: string }): number {
-  return collator.compare(one.name, other.name);
+/** Compares by name, with numbers in numeric order: h2 comes before h10. */
+export function inOrder(a: { readonly name: string }, b: { readonly name: string }): number {
+  return collator.compare(a.name, b.name);
 }
 
 const collator = new Intl.Collator("en", { numeric: true });
 
 function toneOf({ path, loss, encrypted }: MapPathView): Tone {
   if (path === "none") return "cut";
-  // That the direct path is not used matters more than the loss on these.
+  // For a relayed or TCP path, the missing direct path matters more than any packet loss.
   if (path === "relay" || path === "tcp") return path;
   if ((loss ?? 0) >= lossFelt) return "lossy";
   if (path === "idle") return path;

@@ -1,11 +1,11 @@
-/** The page's state: the selection, which the address contains, and the search text. */
+/** The page's state: the selection, which is stored in the URL, and the search text. */
 import { signal } from "@preact/signals";
 
-/** The id of a card, a service or a link; empty: none. */
+/** The id of the selected card, service or link. Empty if nothing is selected. */
 export const selected = signal("");
 export const search = signal("");
 
-/** Follows the address from now on. */
+/** Reads the selection from the URL's fragment, now and whenever the fragment changes. */
 export function beginPlace(): void {
   const read = () => {
     selected.value = new URLSearchParams(location.hash.slice(2)).get("show") ?? "";
@@ -14,7 +14,7 @@ export function beginPlace(): void {
   read();
 }
 
-/** With the slash, assistive tools do not take the link for one that skips to an element. */
+/** Returns the URL that selects `id`. The slash keeps assistive tools from taking it for a link to a page element. */
 export function linkTo(id: string): string {
   return `#/${new URLSearchParams({ show: id })}`;
 }

@@ -5,9 +5,9 @@ import { type Card, faultOf, isAbout, type Link, type Mesh } from "./mesh.ts";
 import { linkTo, search } from "./place.ts";
 
 const listedMax = 8;
-/** As in `MapHostView.published`. */
+/** The maximum number of published ports that a host reports. It must match the limit of `MapHostView.published`. */
 const publishedMax = 64;
-/** More would push the connections out of sight. */
+/** The number of warnings that are shown at first. More would push the connections out of sight. */
 const warningsMax = 3;
 
 export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Mesh }) {
@@ -18,7 +18,7 @@ export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Me
     </a>
   ));
   const found = search.value
-    ? cards.flatMap(({ services }) => services).filter((one) => isAbout(one, search.value))
+    ? cards.flatMap(({ services }) => services).filter((service) => isAbout(service, search.value))
     : [];
   return (
     <>
@@ -34,7 +34,7 @@ export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Me
         {down.map(({ id, name, downSince, state }) => (
           <a key={id} href={linkTo(id)} class="warning alarm">
             {name}, since {formatTime(downSince ?? 0)}
-            {state === "stale" && ". Only its router: its containers still answer"}
+            {state === "stale" && ". Only its router is down; its containers still answer"}
           </a>
         ))}
       </List>
@@ -52,12 +52,12 @@ export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Me
   );
 }
 
-/** Each with the id of what it concerns. */
+/** Returns the card's problems, each as the id of the affected card or service, and a text. */
 function problemsOf({ id, name, host, paths, routes, services }: Card): readonly (readonly [string, string])[] {
   if (host?.downSince !== null) return [];
   const texts = [
     ...paths
-      // Both hosts have the path.
+      // Both ends list the same path, so only the host whose name sorts first reports it.
       .filter(({ tone, peer }) => ["cut", "lossy", "tcp"].includes(tone) && name < peer.name)
       .map(({ peer, text }) => `${name} – ${peer.name}: ${text}`),
     ...routes
@@ -69,12 +69,17 @@ function problemsOf({ id, name, host, paths, routes, services }: Card): readonly
     ...host.warnings.map((warning) => `${name}: ${warning}`),
   ];
   return [
-    ...services.filter(faultOf).map((one) => [one.id, `${one.name} on ${name}: ${faultOf(one)}`] as const),
+    ...services
+      .filter(faultOf)
+      .map((service) => [service.id, `${service.name} on ${name}: ${faultOf(service)}`] as const),
     ...texts.map((text) => [id, text] as const),
   ];
 }
 
-/** `most`: the limit of those that were not refused, and of the refused ones that are listed before the user asks for more. */
+/**
+ * Lists the refused and the busiest connections. `most` limits both lists. The user can expand the list of refused
+ * connections beyond that limit.
+ */
 export function Links({ links, most }: { readonly links: readonly Link[]; readonly most?: number }) {
   const used = links.filter(({ flows }) => flows.length > 0);
   const { refused = [], passed = [] } = Object.groupBy(used, ({ tone }) => (tone === "refused" ? tone : "passed"));
@@ -106,7 +111,7 @@ function entryOf({ id, from, to, flows, tone, bytes }: Link) {
   );
 }
 
-/** An empty list is left out. */
+/** A titled section of the side panel. It renders nothing if it has no children. */
 export function List({ title, children }: { readonly title: string; readonly children: readonly ComponentChildren[] }) {
   if (children.length === 0) return null;
   return (

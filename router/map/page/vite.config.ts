@@ -2,7 +2,7 @@ import { defineConfig } from "vite";
 
 export default defineConfig({
   root: import.meta.dirname,
-  // Wherever the page is served from.
+  // Use relative URLs, so that the page works wherever it is served from.
   base: "./",
   build: {
     outDir: "../../../build/map",

@@ -33,8 +33,9 @@ type Paths = Record<string, Pair<Path>>;
 /** Each batch has new sockets, so that no lucky port or hash bucket decides a figure. */
 const batchRounds = 10;
 /**
- * Above 20,000 packets a second, a router counts flows only for a small part of the time (decision 0023), and a median would leave
- * that part out. A batch has up to 7,000 packets, so at this pace the router counts all of them.
+ * Above 20,000 packets a second, a router counts flows only for a small part of the time
+ * (features/flows/README.md#counting-flows), and a median would leave that part out. A batch has up to 7,000 packets,
+ * so at this pace the router counts all of them.
  */
 const countedBatchMsMin = 500;
 

@@ -193,7 +193,8 @@ const connections: readonly Scenario[] = [
     { needs: fromDocker28 },
   ),
   {
-    // Decision 0116: every member can publish any name on `weave`, so a project's names come first.
+    // features/dns/README.md#the-owner-of-a-name: every member can publish any name on `weave`, so a project's names
+    // come first.
     name: "--gw-priority that prefers weave to a separate network",
     async see(place) {
       await play(place, [

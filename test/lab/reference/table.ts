@@ -84,7 +84,8 @@ export function compareWithBridge(engine: Engine & { readonly release: DockerRel
     for (const host of hosts) await site.connect(host);
     await Promise.all(hosts.map(async (host) => daemons.set(host, await install(ground, host, folder, options))));
     places = (["bridge", "one host", "two hosts", "separate"] as const).map((kind) => new Place(kind, ground));
-    // A separate network changes the containers that start later on `weave` (decision 0077).
+    // A separate network changes the containers that start later on `weave`
+    // (features/docker/README.md#routes-beside-separate-networks).
     await Promise.all(places.slice(0, -1).map(startContainers));
     await Promise.all(places.slice(-1).map(startContainers));
   });

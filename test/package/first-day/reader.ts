@@ -71,6 +71,7 @@ export class Reader {
     expect(status === 0, `${seen}exit status ${status}`).toBe(promise?.succeeds ?? true);
     expect(stdout + stderr, seen).toContain(promise?.text ?? "");
     if (command.startsWith("weave invite")) this.#read["TOKEN"] = /weave join (\S+)/.exec(stdout)?.[1] ?? "";
+    if (command.startsWith("weave cluster k3s")) this.#read["TOKEN"] = /K3S_TOKEN=(\S+)/.exec(stdout)?.[1] ?? "";
     if (command === "weave recover --new") this.#read["FINGERPRINT"] = /--accept (\S+)/.exec(stdout)?.[1] ?? "";
     if (command.startsWith("weave expose")) this.#read["ADDRESS"] = /\d+(\.\d+){3}/.exec(stdout)?.[0] ?? "";
     if (/^cat .*recovery-phrase$/.test(command)) this.#phrase = stdout.trim();

@@ -15,6 +15,10 @@ const places: Readonly<Record<string, Place>> = {
   office: { site: "office", number: 10 },
   proxy: { site: "office", number: 11 },
   laptop: { site: "cafe", number: 10 },
+  // Those of docs/guides/k3s.md. Both homes have the same address.
+  server: { site: "internet", number: 10 },
+  home1: { site: "home", number: 10 },
+  home2: { site: "cafe", number: 10 },
   copy: { site: "cafe", number: 11 },
 };
 
@@ -41,6 +45,8 @@ echo "* $(cat ssh/authorized_keys)" >ssh/known_hosts`;
 export class World {
   readonly #folder = mkdtempSync(join(tmpdir(), "day"));
   readonly #prefix = basename(this.#folder);
+  /** The folder that the download server serves, and that computers see as `/packages`. */
+  readonly packages = join(this.#folder, "packages");
   readonly internet = new Internet(this.#prefix);
   readonly #computers = new Map<string, Computer>();
   #ground: Ground | undefined;
@@ -48,7 +54,7 @@ export class World {
   /** Boots the computers. Takes minutes the first time. Call `end` also if this fails. */
   async build(names: readonly string[] = ["vps", "home", "office"]): Promise<void> {
     const tree = await dockerHostFiles(13, [...programs, ...forImages]);
-    const packages = join(this.#folder, "packages");
+    const { packages } = this;
     await publishRelease(packages, repository);
     await run("sh", [join(import.meta.dirname, "images.sh"), tree, packages], { timeoutMs: 120_000 });
     await run("sh", ["-euc", writeFiles, "sh", packages, tree]);

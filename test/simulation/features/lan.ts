@@ -9,7 +9,7 @@ import type { LanKernel } from "../../../features/lan/lan-kernel.ts";
 import { helloEtherType, lanSets, lanTableOf, leaseMs } from "../../../features/lan/lan-rules.ts";
 import type { LanFrames } from "../../../features/lan/lan-socket.ts";
 import { lanPorts } from "../../../features/lan/settings.ts";
-import { sleeveMark } from "../../../host/bridge.ts";
+import { sleeveMark } from "../../../host/devices/bridge.ts";
 import type { Link } from "../../../host/netlink/link.ts";
 import type { Rule } from "../../../host/nftables/rules.ts";
 import type { Host } from "../host.ts";
@@ -103,7 +103,10 @@ export class Lan {
   }
 }
 
-/** A router ignores the hellos of its clone, of ejected hosts, and of hosts that it has never met (decision 0045). */
+/**
+ * A router ignores the hellos of its clone, of ejected hosts, and of hosts that it has never met
+ * (features/lan/README.md#electing-a-forwarder).
+ */
 function hears(listener: Member, speaker: Member): boolean {
   const { key } = speaker.host.identity;
   const context = listener.router?.context;

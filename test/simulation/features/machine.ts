@@ -3,7 +3,7 @@ import type { Millis } from "../../../base/time.ts";
 import { rowFilesInMemory } from "../../../features/containers/testing/memory-mesh.ts";
 import type { RuleSet } from "../../../features/policy/compiler/rule-set.ts";
 import type { GatewayRoutes } from "../../../features/subnet-routes/gateway-routes.ts";
-import type { Attachment } from "../../../host/attachment.ts";
+import type { Attachment } from "../../../host/containers/attachment.ts";
 import type { KernelState, TableSpec } from "../../../host/kernel/state.ts";
 import { netnsOfName } from "../../../host/netns.ts";
 import type { Disk } from "../durable.ts";

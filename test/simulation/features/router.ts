@@ -25,10 +25,10 @@ import type { RoutesKernel } from "../../../features/subnet-routes/mesh-routes.t
 import { hostError } from "../../../host/error.ts";
 import type { Kernel } from "../../../host/kernel/state.ts";
 import type { KernelChanges } from "../../../host/kernel/watch.ts";
-import type { Task } from "../../../host/periodic.ts";
-import { egressInterfacesOf } from "../../../host/spoof.ts";
+import { egressInterfacesOf } from "../../../host/spoofing/spoof.ts";
+import type { Task } from "../../../host/system/periodic.ts";
+import type { RouterOutput } from "../../../router/core/core-types.ts";
 import type { RouterCore } from "../../../router/core.ts";
-import type { RouterOutput } from "../../../router/core-types.ts";
 import type { Drive } from "../../../router/drive.ts";
 import { meshContextOf } from "../../../router/feature-context.ts";
 import { FeatureList } from "../../../router/feature-list.ts";
@@ -354,7 +354,7 @@ export class FeatureRouter {
     return twins.some((twin) => own.send(twin.shortId) && twin.send(own.shortId));
   }
 
-  /** As `host/periodic.ts`. No other program changes the model's tables. */
+  /** As `host/system/periodic.ts`. No other program changes the model's tables. */
   async #repeat(task: Task): Promise<void> {
     for (let seen: number | undefined, waitMs = task.startsAtOnce ? 0 : task.everyMs; ; waitMs = task.everyMs) {
       await this.context.clock.sleep(waitMs);

@@ -9,8 +9,8 @@ import { type Whole, wholeOf } from "../../../features/policy/compiler/rule-set.
 import { policySpecs } from "../../../features/policy/objects/shared-values.ts";
 import { announcements } from "../../../features/subnet-routes/announcement.ts";
 import { routeApprovals } from "../../../features/subnet-routes/approval.ts";
-import type { Attachment } from "../../../host/attachment.ts";
-import { bridgeOf, defaultNetwork } from "../../../host/network-devices.ts";
+import type { Attachment } from "../../../host/containers/attachment.ts";
+import { bridgeOf, defaultNetwork } from "../../../host/devices/network-devices.ts";
 import { overlaps, rangeOf } from "../../../ipam-crdt/range.ts";
 import { lets } from "../../policy/interpret.ts";
 import { pick } from "../draw.ts";
@@ -137,7 +137,7 @@ function brokenRules(world: World, sites: readonly Site[], rules: readonly Rule[
 
 /**
  * All hosts list the same networks with their true users. Hosts that were apart can give a network two subnets, or two networks one
- * subnet (decision 0042). Then a host must warn of it.
+ * subnet (features/networks/README.md#declaring-networks). Then a host must warn of it.
  */
 function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<string> {
   const [first] = all as readonly [Running];
@@ -159,7 +159,10 @@ function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<
   }
 }
 
-/** Differs from the machine's name if the admitting host knew another member of that name (decision 0106). */
+/**
+ * Differs from the machine's name if the admitting host knew another member of that name
+ * (mesh/members/README.md#host-names).
+ */
 function signedNameOf({ host }: Running): string {
   return shownOn(host, host.identity.key)?.name ?? "";
 }

@@ -2,9 +2,9 @@
 import type { Handlers } from "../../../api/routes.ts";
 import type { Joining } from "../../../features/containers/life-cycle/requests.ts";
 import { netnsOfName } from "../../../host/netns.ts";
+import type { RouterOutput } from "../../../router/core/core-types.ts";
 import type { RouterCore } from "../../../router/core.ts";
-import type { RouterOutput } from "../../../router/core-types.ts";
-import { copyValues, exchangeValues, type Writable } from "../../../router/value-copies.ts";
+import { copyValues, exchangeValues, type Writable } from "../../../router/state/value-copies.ts";
 import { Disk } from "../durable.ts";
 import type { Host } from "../host.ts";
 import type { HostObserver } from "../host-deps.ts";

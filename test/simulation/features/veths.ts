@@ -2,14 +2,14 @@
 import { formatIpv4 } from "../../../base/address.ts";
 import type { ContainerKernel } from "../../../features/containers/container-kernel.ts";
 import type { EgressKernel } from "../../../features/docker/egress-ports.ts";
-import { type Attachment, hostInterfaceName } from "../../../host/attachment.ts";
-import type { EgressPorts } from "../../../host/egress-rules.ts";
+import { type Attachment, hostInterfaceName } from "../../../host/containers/attachment.ts";
+import { egressBridge } from "../../../host/devices/network-devices.ts";
 import { sharedRouteChanges } from "../../../host/kernel/shared-routes.ts";
 import type { KernelState } from "../../../host/kernel/state.ts";
 import type { LinkSummary } from "../../../host/netlink/link-message.ts";
 import { ownProtocol, type Route } from "../../../host/netlink/route.ts";
 import { notANamespace } from "../../../host/netns.ts";
-import { egressBridge } from "../../../host/network-devices.ts";
+import type { EgressPorts } from "../../../host/spoofing/egress-rules.ts";
 
 export interface Netns {
   /** As an inode's number, it is used again when the namespace has ended. */

@@ -1,10 +1,14 @@
 /** A model of dockerd: libnetwork's calls of a remote driver, the interface on docker_gwbridge, and the parts of the API that the router reads. */
+
+import * as v from "valibot";
 import { formatCidr } from "../../../base/address.ts";
-import { type Fields, fieldsAt, listAt, textAt } from "../../../base/fields.ts";
 import { ipOf } from "../../../base/ip.ts";
-import type { DockerApi } from "../../../host/docker.ts";
+import { read } from "../../../base/json/read.ts";
+import { fieldsOf, optionalListOf, optionalText } from "../../../base/json/schema.ts";
+import type { Fields } from "../../../base/json/values.ts";
+import { egressBridge } from "../../../host/devices/network-devices.ts";
 import { mainTable } from "../../../host/netlink/route.ts";
-import { egressBridge } from "../../../host/network-devices.ts";
+import type { DockerApi } from "../../../host/runtimes/docker.ts";
 import type { FeatureRouter } from "../features/router.ts";
 import type { Netns, Veth } from "../features/veths.ts";
 import { CallFailed, ignoreFailure, labelsOf, type ModelContainer, Runtime } from "./runtime.ts";
@@ -25,6 +29,11 @@ const dockersProtocol = 3;
 const idOfNetwork = (name: string) => `${name}-id`;
 /** The id of the pool of a network without `--subnet`. */
 const openPool = "0.1.2.3";
+
+const JoinResponse = fieldsOf({
+  InterfaceName: v.optional(fieldsOf({ SrcName: optionalText }), {}),
+  StaticRoutes: optionalListOf(fieldsOf({ Destination: optionalText, NextHop: optionalText })),
+});
 
 export class DockerModel extends Runtime {
   /** Before release 28 Docker creates a namespace, and moves the interfaces, only after the plugin's last call. */
@@ -99,14 +108,14 @@ export class DockerModel extends Runtime {
   async #moveIn(endpoint: Endpoint): Promise<void> {
     const { container, network, joined = {} } = endpoint;
     const netns = container.netns as Netns;
-    const name = fieldsAt(joined, "InterfaceName")["SrcName"];
+    const { InterfaceName, StaticRoutes } = read(JoinResponse, joined);
+    const name = InterfaceName.SrcName;
     const veth = [...this.veths.pairs.values()].find(({ device, netns: moved }) => device === name && !moved);
     if (veth === undefined) throw new CallFailed(`there is no interface ${String(name)}`);
     endpoint.veth = veth;
     this.veths.move(veth, netns, `eth-${network}`);
     await this.pause(20);
-    for (const route of listAt(joined, "StaticRoutes") as readonly Fields[]) {
-      const [destination = "", gateway] = [textAt(route, "Destination"), textAt(route, "NextHop")];
+    for (const { Destination: destination = "", NextHop: gateway } of StaticRoutes) {
       if (netns.routes.some((other) => other.destination === destination))
         this.site.world.violate(`Docker cannot start ${container.name}: it has the route to ${destination} already`);
       netns.routes.push({ table: mainTable, destination, gateway, device: veth.device, protocol: dockersProtocol });

@@ -1,7 +1,7 @@
 /** Draws the scenarios of `./test/simulate --runtimes`. */
 import { type Random, randomBelow, seededRandom } from "../../../base/random.ts";
 import type { Millis } from "../../../base/time.ts";
-import { phases } from "../../../host/attachment.ts";
+import { phases } from "../../../host/containers/attachment.ts";
 import { alike, scenarioOf } from "../by-hand.ts";
 import { pick } from "../draw.ts";
 import type { Scenario, Step } from "../scenario.ts";

@@ -1,6 +1,6 @@
 /** A model of podman: netavark's calls of a plugin, and the commands that the router runs. */
 import { hostError } from "../../../host/error.ts";
-import type { PodmanProgram } from "../../../host/podman.ts";
+import type { PodmanProgram } from "../../../host/runtimes/podman.ts";
 import type { FeatureRouter } from "../features/router.ts";
 import { CallFailed, ignoreFailure, labelsOf, type ModelContainer, Runtime } from "./runtime.ts";
 import { networkNames } from "./work.ts";

@@ -3,7 +3,7 @@ import { formatIpv4 } from "../../../base/address.ts";
 import { isKept } from "../../../features/containers/owners.ts";
 import { numberOf } from "../../../features/networks/network.ts";
 import { wholeOf } from "../../../features/policy/compiler/rule-set.ts";
-import { defaultNetwork } from "../../../host/network-devices.ts";
+import { defaultNetwork } from "../../../host/devices/network-devices.ts";
 import { lets } from "../../policy/interpret.ts";
 import type { Machine } from "../features/machine.ts";
 import { domain, type FeatureRouter } from "../features/router.ts";

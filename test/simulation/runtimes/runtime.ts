@@ -2,11 +2,11 @@
 import type { Handlers } from "../../../api/routes.ts";
 import { toHex } from "../../../base/bytes.ts";
 import { WeaveError } from "../../../base/error.ts";
-import type { Fields } from "../../../base/fields.ts";
+import type { Fields } from "../../../base/json/values.ts";
 import { type Random, randomBelow } from "../../../base/random.ts";
 import type { Millis } from "../../../base/time.ts";
-import type { Subscription } from "../../../host/docker.ts";
 import { netnsOfProcess } from "../../../host/netns.ts";
+import type { Subscription } from "../../../host/runtimes/docker.ts";
 import { queuesByName } from "../../../host/serialize.ts";
 import type { FeatureRouter } from "../features/router.ts";
 import type { Site } from "../features/site.ts";

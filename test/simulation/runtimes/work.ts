@@ -1,6 +1,6 @@
 /** What happens on the host that has the runtimes: its users' commands, and faults. */
 import type { Millis } from "../../../base/time.ts";
-import type { Phase } from "../../../host/attachment.ts";
+import type { Phase } from "../../../host/containers/attachment.ts";
 
 export type RuntimeName = (typeof runtimeNames)[number];
 export const runtimeNames = ["docker", "podman", "cni"] as const;

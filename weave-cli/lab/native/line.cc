@@ -1,15 +1,16 @@
-// The lab's line: a piece of cable in user space. Takes Ethernet frames from two interfaces and passes each on to the
-// other, with delay, loss, reordering, duplication, a rate and an MTU that may differ by direction and by the host at the
-// other end. Frames to no named host (broadcast, ARP requests) pass untouched, and at once.
+// The lab's link emulator, called a line. It reads Ethernet frames from two interfaces and passes each frame to the
+// opposite interface, with delay, loss, reordering, duplication, a rate limit and an MTU. These may differ by direction
+// and by remote host. Frames whose remote MAC is not a lab host's (broadcasts, ARP requests) pass at once, unchanged.
 //
 //   weave-line NEAR FAR RULES
 //
-// NEAR leads to one host, FAR to the switch. The command returns when the line runs in the background, and the line ends when one of
-// the interfaces goes. The file RULES is an array of `Rule`, which is read anew for each frame: at 2 N for frames from NEAR to the
-// lab's host N, and at 2 N + 1 for frames from that host. Rules that the file lacks are zero.
+// NEAR leads to one host, FAR to the switch. The command returns when the line runs in the background, and the line
+// ends when one of the interfaces is deleted. The file RULES is an array of `Rule`, which is read anew for each frame.
+// The rule at index 2 * N is for frames from NEAR to the lab's host N, and that at 2 * N + 1 for frames from host N.
+// Rules that the file lacks are zero.
 //
-// Checksums that the sender left to its (virtual) card are passed on unfinished, as the kernel's own cables do: both sockets carry
-// virtio's header. At most framesMax frames are held, and further ones are dropped.
+// Checksums that the sender left to offloading are passed on unfinished, as a veth pair does. For that, both sockets
+// use the virtio header. At most framesMax frames are queued, and further frames are dropped.
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -33,18 +34,19 @@ namespace {
 
 constexpr size_t framesMax = 65536;
 constexpr size_t frameBytesMax = 66 * 1024;
-constexpr size_t headerBytes = 10;  // virtio_net_hdr, written here as bytes: Debian 12's header is not C++
+// The size of virtio_net_hdr. It is a number here, because Debian 12's header for that struct does not compile as C++.
+constexpr size_t headerBytes = 10;
 constexpr long long millisecond = 1000 * 1000;
 // The last byte of a host's MAC is its number (state.ts).
 constexpr unsigned char hostMacStart[] = {0x02, 0x99, 0, 0, 0};
 
 enum Direction { out = 0, in = 1 };
 
-// Zero: no such effect.
+// The impairments of one direction between two hosts. A value of zero turns an impairment off.
 struct Rule {
   int64_t delayUs, lossPpm, reorderPpm, duplicatePpm;
-  int64_t rateBps;  // bits of Ethernet frames a second
-  int64_t queueUs;  // how long a frame may wait for the rate; zero: 200 ms
+  int64_t rateBps;  // the rate limit, in bits of Ethernet frames per second
+  int64_t queueUs;  // how long a frame may queue behind the rate limit; zero means 200 ms
   int64_t mtu;      // longer IP packets are dropped silently, as in a black hole
 };
 
@@ -55,8 +57,8 @@ struct Frame {
 
 int rulesFile;
 int ports[2];                          // frames of direction d arrive at ports[d] and leave at ports[!d]
-long long freeAt[2 * 256];             // for each rule, when its rate lets the next frame begin
-std::multimap<long long, Frame> held;  // by the time when they are due, then in the order of arrival
+long long freeAt[2 * 256];             // for each rule, the time (ns) at which its rate limit admits the next frame
+std::multimap<long long, Frame> held;  // delayed frames, ordered by the time (ns) to send them, then by arrival
 
 long long now() {
   timespec t;
@@ -68,7 +70,8 @@ bool happens(int64_t ppm) { return ppm > 0 && drand48() * 1e6 < ppm; }
 
 int openPort(const char *name) {
   int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  int one = 1, room = 8 << 20;
+  int enabled = 1;
+  int room = 8 << 20;
   sockaddr_ll address{};
   address.sll_family = AF_PACKET;
   address.sll_protocol = htons(ETH_P_ALL);
@@ -77,11 +80,11 @@ int openPort(const char *name) {
   promiscuous.mr_ifindex = address.sll_ifindex;
   promiscuous.mr_type = PACKET_MR_PROMISC;
   setsockopt(fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &promiscuous, sizeof promiscuous);
-  setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &one, sizeof one);
-  setsockopt(fd, SOL_PACKET, PACKET_QDISC_BYPASS, &one, sizeof one);
+  setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &enabled, sizeof enabled);
+  setsockopt(fd, SOL_PACKET, PACKET_QDISC_BYPASS, &enabled, sizeof enabled);
   setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &room, sizeof room);
   setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room);
-  if (fd < 0 || address.sll_ifindex == 0 || setsockopt(fd, SOL_PACKET, PACKET_VNET_HDR, &one, sizeof one) != 0 ||
+  if (fd < 0 || address.sll_ifindex == 0 || setsockopt(fd, SOL_PACKET, PACKET_VNET_HDR, &enabled, sizeof enabled) != 0 ||
       bind(fd, reinterpret_cast<sockaddr *>(&address), sizeof address) != 0) {
     perror(name);
     exit(1);
@@ -89,13 +92,14 @@ int openPort(const char *name) {
   return fd;
 }
 
-// After a failed call: the kernel reports the end of an interface once, to the next call on its socket.
+// Exits if the last socket call failed because its interface is gone. Call it after every failure, because the kernel
+// reports that only once, to the next call on the socket.
 void endIfUnplugged() {
   if (errno == ENETDOWN) exit(0);
 }
 
 void pass(Direction direction, const unsigned char *bytes, size_t length) {
-  // A full card loses the frame, as cards do.
+  // If the send buffer is full, the frame is lost, as with a real network card.
   if (send(ports[!direction], bytes, length, MSG_DONTWAIT) < 0) endIfUnplugged();
 }
 
@@ -104,14 +108,16 @@ void impair(Direction direction, int index, const unsigned char *bytes, size_t l
   if (pread(rulesFile, &rule, sizeof rule, static_cast<off_t>(index * sizeof rule)) < 0) return;
   auto frameBytes = static_cast<int64_t>(length - headerBytes);
   if ((rule.mtu > 0 && frameBytes - ETH_HLEN > rule.mtu) || happens(rule.lossPpm) || held.size() >= framesMax) return;
-  long long t = now(), due = t, delay = rule.delayUs * 1000;
+  long long t = now();
+  long long due = t;
+  long long delay = rule.delayUs * 1000;
   if (rule.rateBps > 0) {
     long long start = std::max(freeAt[index], t);
     if (start - t > (rule.queueUs > 0 ? rule.queueUs * 1000 : 200 * millisecond)) return;
     due = freeAt[index] = start + frameBytes * 8 * 1000 * millisecond / rule.rateBps;
   }
   due += delay;
-  // Held back long enough for those behind it to overtake.
+  // To reorder a frame, delay it long enough for later frames to overtake it.
   if (happens(rule.reorderPpm)) due += std::max(delay / 4, 2 * millisecond);
   for (int copies = happens(rule.duplicatePpm) ? 2 : 1; copies > 0; copies--) {
     if (due <= t)
@@ -127,7 +133,7 @@ void takeAll(Direction direction) {
     ssize_t length = recv(ports[direction], buffer, sizeof buffer, MSG_DONTWAIT | MSG_TRUNC);
     if (length < 0) return endIfUnplugged();
     if (static_cast<size_t>(length) > sizeof buffer || static_cast<size_t>(length) < headerBytes + ETH_HLEN) continue;
-    // The host at the other end: the destination of `out`, the source of `in`.
+    // Find the MAC of the remote host: the destination of an outgoing frame, or the source of an incoming frame.
     const unsigned char *mac = buffer + headerBytes + (direction == out ? 0 : ETH_ALEN);
     if (memcmp(mac, hostMacStart, sizeof hostMacStart) != 0)
       pass(direction, buffer, static_cast<size_t>(length));
@@ -162,7 +168,8 @@ int main(int argc, char **argv) {
     return 1;
   }
   for (;;) {
-    long long due = passDue(), ns = std::max(0LL, due - now());
+    long long due = passDue();
+    long long ns = std::max(0LL, due - now());
     timespec wait{ns / (1000 * millisecond), ns % (1000 * millisecond)};
     pollfd watched[2] = {{ports[out], POLLIN, 0}, {ports[in], POLLIN, 0}};
     if (ppoll(watched, 2, due < 0 ? nullptr : &wait, nullptr) < 0) continue;

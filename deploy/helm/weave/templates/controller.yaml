@@ -39,41 +39,7 @@ spec:
       labels: { app.kubernetes.io/name: weave-controller }
       annotations: { checksum/join: {{ sha256sum .Values.join }} }
     spec:
-      serviceAccountName: weave-controller
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      priorityClassName: system-cluster-critical
-      # It runs before there is a pod network. It listens on no port.
-      hostNetwork: true
-      terminationGracePeriodSeconds: 5
-      # Root on its node can read the Secret, so the scheduler never chooses an arbitrary worker. The node must have a router.
-      nodeSelector:
-        {{- toYaml (merge (dict) .Values.controller.nodeSelector .Values.nodeSelector (dict "kubernetes.io/os" "linux")) | nindent 8 }}
-      {{- if not .Values.controller.nodeSelector }}
-      {{- include "weave.assertControllerNode" . }}
-      # In a managed cluster, which has no control-plane nodes, give a node that you trust the second label.
-      affinity:
-        nodeAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            nodeSelectorTerms:
-              {{- range include "weave.controllerLabels" . | splitList " " }}
-              - matchExpressions: [{ key: {{ . }}, operator: Exists }]
-              {{- end }}
-      {{- end }}
-      tolerations:
-        - { key: node-role.kubernetes.io/control-plane, operator: Exists }
-        - { key: CriticalAddonsOnly, operator: Exists }
-        - { key: node.cloudprovider.kubernetes.io/uninitialized, operator: Exists }
-        - { key: node.kubernetes.io/not-ready, operator: Exists, effect: NoSchedule }
-        # In a new cluster no node is ready. An evicted controller is then replaced by one that gets this time again.
-        - { key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 300 }
-        - { key: node.kubernetes.io/network-unavailable, operator: Exists }
-        - { key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 60 }
-        {{- with .Values.controller.tolerations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- include "weave.controllerPod" . | nindent 6 }}
       containers:
         - name: controller
           image: {{ .Values.image }}
@@ -82,6 +48,9 @@ spec:
           {{- if not .Values.secondary }}
           args:
             - --routers=app.kubernetes.io/name=weave
+            {{- if .Values.k3s }}
+            - --k3s
+            {{- end }}
             {{- with .Values.sites }}
             {{- $sites := list }}
             {{- range $node, $address := . }}{{ $sites = append $sites (printf "%s=%s" $node $address) }}{{ end }}

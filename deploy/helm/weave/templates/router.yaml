@@ -39,6 +39,7 @@ spec:
         - name: router
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
+          # On a machine that has its own router, this runs only the agent.
           command: [weave, launch, --foreground, --log-file=-, --kubernetes={{ if .Values.secondary }}secondary{{ else }}primary{{ end }}, --join=/etc/weave-mesh/join]
           env:
             - name: NODE_NAME
@@ -61,13 +62,13 @@ spec:
             - { name: control, containerPort: {{ $port }}, hostPort: {{ $port }}, protocol: TCP }
             - { name: metrics, containerPort: {{ $metricsPort }}, hostPort: {{ $metricsPort }}, protocol: TCP }
           readinessProbe:
-            # Not /ready, which a router that the machine itself runs would answer too.
-            httpGet: { host: 127.0.0.1, port: {{ $metricsPort }}, path: /ready/node }
+            # The agent's own port. On a host of the mesh, that host's router has the metrics' port.
+            httpGet: { host: 127.0.0.1, port: 6781, path: /ready }
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
           livenessProbe:
-            httpGet: { host: 127.0.0.1, port: {{ $metricsPort }}, path: /metrics }
+            httpGet: { host: 127.0.0.1, port: 6781, path: /live }
             initialDelaySeconds: 300
             periodSeconds: 30
             timeoutSeconds: 10

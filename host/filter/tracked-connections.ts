@@ -1,0 +1,261 @@
+/** Lists, adds, labels and deletes conntrack entries. After a deletion, the connection's next packet counts as new. */
+import { hostError } from "../error.ts";
+import { type Attributes, type Message, MessageWriter } from "../netlink/message.ts";
+import { decodeIp, encodeIp, requestsPerWrite } from "../netlink/rtnetlink.ts";
+import {
+  type Answer,
+  describeErrno,
+  NETLINK_NETFILTER,
+  NetlinkSocket,
+  NLM_F_ACK,
+  NLM_F_DUMP,
+  NLM_F_REQUEST,
+} from "../netlink/socket.ts";
+import { labelBits } from "../nftables/rules.ts";
+import { coalesced } from "../serialize.ts";
+
+/** The message types IPCTNL_MSG_CT_* (linux/netfilter/nfnetlink_conntrack.h). The high byte is the subsystem. */
+const CT_NEW = 0x100;
+const CT_GET = 0x101;
+const CT_DELETE = 0x102;
+/** The flags NLM_F_CREATE and NLM_F_EXCL: create an entry, and fail if it exists. */
+const createOnly = 0x600;
+const CTA = {
+  TUPLE_ORIG: 1,
+  TUPLE_REPLY: 2,
+  TUPLE_IP: 1,
+  IP_V4_SRC: 1,
+  IP_V4_DST: 2,
+  IP_V6_SRC: 3,
+  IP_V6_DST: 4,
+  STATUS: 3,
+  PROTOINFO: 4,
+  TIMEOUT: 7,
+  ZONE: 18,
+  LABELS: 22,
+  LABELS_MASK: 23,
+};
+const CTA_PROTO = { TUPLE: 2, NUM: 1, SRC_PORT: 2, DST_PORT: 3 };
+const CTA_TCP = { INFO: 1, STATE: 1, FLAGS_ORIGINAL: 4, FLAGS_REPLY: 5 };
+const NLA_F_NESTED = 0x8000;
+/** The status bits of an established connection: IPS_SEEN_REPLY, IPS_ASSURED and IPS_CONFIRMED. */
+const establishedStatus = 0b1110;
+/** The kernel's default timeouts for established connections. */
+const timeoutSeconds = { tcp: 432_000, udp: 120 };
+const TCP_CONNTRACK_ESTABLISHED = 3;
+/** Disables TCP window checks. An added entry needs this, because the kernel has not seen the window scale option. */
+const IP_CT_TCP_FLAG_BE_LIBERAL = 8;
+
+export const ipProtocols = { TCP: 6, UDP: 17 } as const;
+
+export interface End {
+  readonly address: string;
+  /** The port, or 0 if the protocol has no ports. */
+  readonly port: number;
+}
+
+export interface Connection {
+  /** The number of the IP protocol. */
+  readonly protocol: number;
+  /** The client's real address and port, before any source NAT. */
+  readonly client: End;
+  /** The server's real address and port, after any destination NAT. */
+  readonly server: End;
+}
+
+export interface TrackedConnection extends Connection {
+  /** The server as the client sees it. */
+  readonly dialled: End;
+  /** The client as the server sees it. */
+  readonly seen: End;
+  readonly entry: Message;
+}
+
+const socket = new NetlinkSocket(NETLINK_NETFILTER);
+const waiting = new Set<string>();
+
+/**
+ * Deletes the conntrack entries in which an address is the client or the server. Call it when the address gets a new
+ * owner. Otherwise a sender that was allowed to reach the old owner could continue to send to the new owner.
+ * @throws HOST_NETLINK_REFUSED
+ */
+export function forgetConnections(address: string): Promise<void> {
+  waiting.add(address);
+  return forgetWaiting();
+}
+
+/** Deletes the entries of all waiting addresses with one dump. A dump is costly: it visits even empty hash buckets. */
+const forgetWaiting = coalesced(async () => {
+  const wanted = Array.from(waiting, (address) => encodeIp(address).bytes);
+  const addresses = new Set(wanted.map(decodeIp));
+  waiting.clear();
+  await forget((connection) => sendersOf(connection).some((sender) => addresses.has(sender)), wanted);
+});
+
+/**
+ * Deletes the conntrack entries that lack this label, and whose client or server address satisfies `isMeant`.
+ * @throws HOST_NETLINK_REFUSED
+ */
+export function forgetUnlabelled(label: number, isMeant: (address: string) => boolean): Promise<void> {
+  const hasLabel = ({ attributes }: Message) => (attributes.bytes(CTA.LABELS)?.[label >> 3] ?? 0) & (1 << (label & 7));
+  return forget((connection) => !hasLabel(connection) && sendersOf(connection).some(isMeant));
+}
+
+/** The address and the port that a client asked for, and the address and port that answer after destination NAT. */
+export type Destination = Readonly<
+  Record<"protocol" | "port" | "serverPort", number | undefined> & Record<"address" | "server", string | undefined>
+>;
+
+/** Deletes the conntrack entries whose destination satisfies `isMeant`. @throws HOST_NETLINK_REFUSED */
+export function forgetByDestination(isMeant: (destination: Destination) => boolean): Promise<void> {
+  return forget((connection) => {
+    const original = connection.attributes.nested(CTA.TUPLE_ORIG);
+    const ports = original?.nested(CTA_PROTO.TUPLE);
+    const protocol = ports?.number(CTA_PROTO.NUM);
+    const port = ports?.number(CTA_PROTO.DST_PORT);
+    const ends = original?.nested(CTA.TUPLE_IP);
+    const address = decodeIp(ends?.bytes(CTA.IP_V4_DST) ?? ends?.bytes(CTA.IP_V6_DST));
+    const serverPort = connection.attributes
+      .nested(CTA.TUPLE_REPLY)
+      ?.nested(CTA_PROTO.TUPLE)
+      ?.number(CTA_PROTO.SRC_PORT);
+    return isMeant({ protocol, port, address, server: sendersOf(connection)[1], serverPort });
+  });
+}
+
+/** Lists the conntrack entries whose client or server has one of these addresses. @throws HOST_NETLINK_REFUSED */
+export async function listConnections(addresses: ReadonlySet<string>): Promise<readonly TrackedConnection[]> {
+  const entries = await list(Array.from(addresses, (address) => encodeIp(address).bytes));
+  return entries.flatMap((entry) => {
+    const original = entry.attributes.nested(CTA.TUPLE_ORIG);
+    const [client, dialled] = endsOf(original);
+    const [server, seen] = endsOf(entry.attributes.nested(CTA.TUPLE_REPLY));
+    if (!addresses.has(client.address) && !addresses.has(server.address)) return [];
+    const protocol = original?.nested(CTA_PROTO.TUPLE)?.number(CTA_PROTO.NUM) ?? 0;
+    return { protocol, client, dialled, server, seen, entry };
+  });
+}
+
+/** Sets one label of each connection and clears another, in one step. @throws HOST_NETLINK_REFUSED */
+export function relabelConnections(
+  connections: readonly TrackedConnection[],
+  { set, clear }: { readonly set: number; readonly clear: number },
+): Promise<void> {
+  const labels = labelBits([set]);
+  const mask = labelBits([set, clear]);
+  return send("label", connections, (to, { entry: { family, attributes } }) => {
+    to.begin(CT_NEW, NLM_F_REQUEST | NLM_F_ACK, family);
+    to.bytes(CTA.TUPLE_ORIG | NLA_F_NESTED, attributes.bytes(CTA.TUPLE_ORIG) as Buffer);
+    const zone = attributes.number(CTA.ZONE);
+    if (zone !== undefined) to.u16(CTA.ZONE, zone);
+    to.bytes(CTA.LABELS, labels);
+    to.bytes(CTA.LABELS_MASK, mask);
+  });
+}
+
+/**
+ * Adds conntrack entries for TCP and UDP connections, as established and without NAT. Existing entries are unchanged.
+ * @throws HOST_NETLINK_REFUSED
+ */
+export function trackConnections(connections: readonly Connection[]): Promise<void> {
+  return send("add", connections, writeCreation);
+}
+
+/** Swaps client and server in the entries of TCP and UDP connections that have no NAT. @throws HOST_NETLINK_REFUSED */
+export function reverseConnections(connections: readonly TrackedConnection[]): Promise<void> {
+  return send("reverse", connections, (to, { protocol, client, server, entry }) => {
+    to.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, entry.body);
+    writeCreation(to, { protocol, client: server, server: client });
+  });
+}
+
+function writeCreation(to: MessageWriter, { protocol, client, server }: Connection): void {
+  const { family, bytes } = encodeIp(client.address);
+  const isIpv4 = bytes.length === 4;
+  const source = isIpv4 ? CTA.IP_V4_SRC : CTA.IP_V6_SRC;
+  const destination = isIpv4 ? CTA.IP_V4_DST : CTA.IP_V6_DST;
+  const writeTuple = (sender: End, receiver: End) => {
+    to.nest(CTA.TUPLE_IP, () => {
+      to.bytes(source, encodeIp(sender.address).bytes);
+      to.bytes(destination, encodeIp(receiver.address).bytes);
+    });
+    to.nest(CTA_PROTO.TUPLE, () => {
+      to.u8(CTA_PROTO.NUM, protocol);
+      to.u16(CTA_PROTO.SRC_PORT, sender.port);
+      to.u16(CTA_PROTO.DST_PORT, receiver.port);
+    });
+  };
+  to.begin(CT_NEW, NLM_F_REQUEST | NLM_F_ACK | createOnly, family);
+  to.nest(CTA.TUPLE_ORIG, () => writeTuple(client, server));
+  to.nest(CTA.TUPLE_REPLY, () => writeTuple(server, client));
+  to.u32(CTA.STATUS, establishedStatus);
+  to.u32(CTA.TIMEOUT, protocol === ipProtocols.TCP ? timeoutSeconds.tcp : timeoutSeconds.udp);
+  if (protocol !== ipProtocols.TCP) return;
+  const flagsAndMask = Uint8Array.of(IP_CT_TCP_FLAG_BE_LIBERAL, IP_CT_TCP_FLAG_BE_LIBERAL);
+  to.nest(CTA.PROTOINFO, () =>
+    to.nest(CTA_TCP.INFO, () => {
+      to.u8(CTA_TCP.STATE, TCP_CONNTRACK_ESTABLISHED);
+      to.bytes(CTA_TCP.FLAGS_ORIGINAL, flagsAndMask);
+      to.bytes(CTA_TCP.FLAGS_REPLY, flagsAndMask);
+    }),
+  );
+}
+
+/** Deletes the conntrack entries that satisfy `isMeant`. `wanted` narrows the dump first, as in `list`. */
+async function forget(isMeant: (connection: Message) => boolean, wanted?: readonly Buffer[]): Promise<void> {
+  const found = (await list(wanted)).filter(isMeant);
+  await send("delete", found, (to, { body }) => to.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body));
+}
+
+/** Dumps the conntrack table. With `wanted`, the addon returns only entries that contain one of these byte strings. */
+async function list(wanted?: readonly Buffer[]): Promise<readonly Message[]> {
+  const question = new MessageWriter();
+  question.begin(CT_GET, NLM_F_REQUEST | NLM_F_DUMP, 0);
+  return accepted("list", await socket.exchange(question.end(), undefined, wanted));
+}
+
+async function send<Item>(
+  verb: string,
+  items: readonly Item[],
+  write: (to: MessageWriter, item: Item) => void,
+): Promise<void> {
+  for (let at = 0; at < items.length; at += requestsPerWrite) {
+    const requests = new MessageWriter();
+    for (const item of items.slice(at, at + requestsPerWrite)) write(requests, item);
+    accepted(verb, await socket.exchange(requests.end()));
+  }
+}
+
+/** Returns the sender and the receiver of a tuple. */
+function endsOf(tuple: Attributes | undefined): readonly [End, End] {
+  const ips = tuple?.nested(CTA.TUPLE_IP);
+  const ports = tuple?.nested(CTA_PROTO.TUPLE);
+  const endOf = (ipv4: number, ipv6: number, port: number) => ({
+    address: decodeIp(ips?.bytes(ipv4) ?? ips?.bytes(ipv6)) ?? "",
+    port: ports?.number(port) ?? 0,
+  });
+  return [
+    endOf(CTA.IP_V4_SRC, CTA.IP_V6_SRC, CTA_PROTO.SRC_PORT),
+    endOf(CTA.IP_V4_DST, CTA.IP_V6_DST, CTA_PROTO.DST_PORT),
+  ];
+}
+
+function sendersOf({ attributes }: Message): readonly string[] {
+  return [CTA.TUPLE_ORIG, CTA.TUPLE_REPLY].flatMap((direction) => {
+    const ends = attributes.nested(direction)?.nested(CTA.TUPLE_IP);
+    return decodeIp(ends?.bytes(CTA.IP_V4_SRC) ?? ends?.bytes(CTA.IP_V6_SRC)) ?? [];
+  });
+}
+
+/**
+ * Returns a reply's messages, or throws if the kernel refused a request. ENOENT and EEXIST are ignored, because an
+ * entry may expire before it is changed, or a packet may create it before it is added.
+ */
+function accepted(verb: string, { messages, refusals }: Answer): readonly Message[] {
+  const failure = refusals
+    .map(({ errno }) => describeErrno(errno))
+    .find(({ name }) => name !== "ENOENT" && name !== "EEXIST");
+  if (failure === undefined) return messages;
+  const text = `cannot ${verb} tracked connections: ${failure.text}. Check that the kernel has CONFIG_NF_CT_NETLINK`;
+  throw hostError("HOST_NETLINK_REFUSED", text, { errno: failure.name });
+}

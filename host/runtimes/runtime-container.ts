@@ -1,0 +1,158 @@
+/** Parses the JSON in which Docker and podman describe a container. podman's `inspect` follows Docker's format. */
+import type { ContainerInfo, ContainerInspectInfo, EndpointSettings } from "dockerode";
+import { netnsOfProcess } from "../netns.ts";
+
+/**
+ * An API type as the runtimes really send it, with every field optional and nullable. Go writes `null` for an empty
+ * list or map, and the fields differ between releases.
+ */
+export type Sent<T> = T extends readonly (infer Item)[]
+  ? readonly Sent<Item>[]
+  : T extends object
+    ? { readonly [Key in keyof T]?: Sent<T[Key]> | null }
+    : T;
+
+/** A container's networks by name. Docker 28 added the field `GwPriority`. */
+type SentNetworks = Sent<Record<string, EndpointSettings & { GwPriority: number }>>;
+/** The reply to `inspect`. Only podman sends the fields `IsInfra` and `Pod`. */
+export type SentInspection = Sent<ContainerInspectInfo & { IsInfra: boolean; Pod: string }>;
+
+/** A container as Docker lists it. Unlike `inspect`, the list does not wait for a container that is starting. */
+export interface ListedContainer {
+  readonly id: string;
+  readonly name: string;
+  readonly isRunning: boolean;
+  /** The container's labels, including those that it inherits from its image. */
+  readonly labels: Readonly<Record<string, string>>;
+  /** The id of the container's image. */
+  readonly image: string | undefined;
+  /** The name or the id of the network on which the container was created. */
+  readonly firstNetwork: string | undefined;
+  readonly networks: readonly Membership[];
+}
+
+/** The answer to `inspect`, which both runtimes give only when the container has finished starting. */
+export interface InspectedContainer extends ListedContainer {
+  /** `pid` and `netns` are undefined unless the container is running. */
+  readonly pid: number | undefined;
+  readonly netns: string | undefined;
+  /** The container's host name, followed by its domain name if it has one. */
+  readonly hostname: string;
+  /** `starting`, `healthy` or `unhealthy`; undefined without a health check. */
+  readonly health: string | undefined;
+  /** For the infra container of a podman pod, which holds the pod's network namespace: the pod's id. */
+  readonly pod: string | undefined;
+  /** The path on the host of the resolv.conf that the runtime wrote for the container. */
+  readonly resolvConf: string | undefined;
+  /** The DNS servers that the user gave with `--dns`. */
+  readonly dnsServers: readonly string[];
+  readonly published: readonly PublishedPort[];
+  /** The container can change the netfilter rules in its namespace, because it is privileged or has CAP_NET_ADMIN. */
+  readonly mayChangeRules: boolean;
+}
+
+/** A container on one of its runtime's networks, of any driver. */
+export interface Membership {
+  /** The network's name. If the user gave the network's id, Docker reports the id until the container's first start. */
+  readonly network: string;
+  /** Docker's id for the interface. It is undefined, and the addresses are empty, while the container is stopped. */
+  readonly endpoint: string | undefined;
+  readonly addresses: readonly string[];
+  /** The container's additional DNS names on this network: from `--network-alias`, its short id, and its host name. */
+  readonly aliases: readonly string[];
+  /** The names under which this container finds other containers, from `--link`. */
+  readonly links: readonly string[];
+  /** The network's gateway priority, from `--gw-priority`. Undefined if it is 0. */
+  readonly priority: number | undefined;
+}
+
+/** Docker's `-p HOST_ADDRESS:HOST_PORT:PORT`. */
+export interface PublishedPort {
+  readonly protocol: "TCP" | "UDP" | "SCTP";
+  /** The host address at which the port is published. `0.0.0.0` and `::` mean all addresses of that family. */
+  readonly hostAddress: string;
+  readonly hostPort: number;
+  readonly port: number;
+}
+
+export function parseListed(sent: Sent<ContainerInfo>): ListedContainer {
+  return {
+    id: String(sent.Id),
+    // Take the name with a single slash. The other names come from `--link`, such as `/proxy/web`.
+    name: sent.Names?.find((name) => name.lastIndexOf("/") === 0)?.slice(1) ?? "",
+    isRunning: sent.State === "running" || sent.State === "paused",
+    labels: labelsIn(sent.Labels),
+    image: sent.ImageID || undefined,
+    firstNetwork: networkOfMode(sent.HostConfig?.NetworkMode),
+    networks: membershipsIn(sent.NetworkSettings?.Networks ?? {}, []),
+  };
+}
+
+export function parseInspected(sent: SentInspection): InspectedContainer {
+  const { State: state, Config: config, HostConfig: hostConfig, NetworkSettings: settings } = sent;
+  const id = String(sent.Id);
+  const pid = state?.Running && state.Pid ? state.Pid : undefined;
+  return {
+    id,
+    name: String(sent.Name).replace(/^\//, ""),
+    isRunning: pid !== undefined,
+    labels: labelsIn(config?.Labels),
+    image: sent.Image || undefined,
+    firstNetwork: networkOfMode(hostConfig?.NetworkMode),
+    networks: membershipsIn(settings?.Networks ?? {}, textsIn([id.slice(0, 12), config?.Hostname])),
+    pid,
+    netns: pid === undefined ? undefined : netnsOfProcess(pid),
+    hostname: textsIn([config?.Hostname, config?.Domainname]).join("."),
+    health: state?.Health?.Status || undefined,
+    pod: (sent.IsInfra && sent.Pod) || undefined,
+    resolvConf: sent.ResolvConfPath || undefined,
+    dnsServers: textsIn(hostConfig?.Dns),
+    published: publishedIn(settings?.Ports ?? {}),
+    mayChangeRules:
+      hostConfig?.Privileged === true ||
+      textsIn(hostConfig?.CapAdd).some((name) => /^(CAP_)?(NET_ADMIN|ALL)$/i.test(name)),
+  };
+}
+
+/** Whether the container's health check passes. A container without a health check counts as healthy. */
+export function isHealthy({ health }: Pick<InspectedContainer, "health">): boolean {
+  return health === undefined || health === "none" || health === "healthy";
+}
+
+/** The labels of a container or an image. */
+export function labelsIn(sent: Sent<Record<string, string>> | null | undefined): Readonly<Record<string, string>> {
+  return Object.fromEntries(Object.entries(sent ?? {}).map(([key, value]) => [key, String(value)]));
+}
+
+function networkOfMode(mode: string | null | undefined): string | undefined {
+  return mode === "default" ? "bridge" : mode || undefined;
+}
+
+function membershipsIn(networks: SentNetworks, implicitAliases: readonly string[]): readonly Membership[] {
+  return Object.entries(networks).map(([network, sent]) => ({
+    network,
+    endpoint: sent?.EndpointID || undefined,
+    addresses: textsIn([sent?.IPAddress, sent?.GlobalIPv6Address]),
+    aliases: [...textsIn(sent?.Aliases), ...implicitAliases],
+    links: textsIn(sent?.Links).map((link) => link.replace(/.*[:/]/, "")),
+    priority: sent?.GwPriority || undefined,
+  }));
+}
+
+/** Parses `NetworkSettings.Ports`, which maps a container's port, such as `80/tcp`, to its bindings on the host. */
+function publishedIn(ports: Sent<ContainerInspectInfo["NetworkSettings"]["Ports"]>): readonly PublishedPort[] {
+  return Object.entries(ports).flatMap(([key, bindings]) => {
+    const protocol = (["TCP", "UDP", "SCTP"] as const).find((name) => key.toUpperCase().endsWith(`/${name}`));
+    if (protocol === undefined) return [];
+    return (bindings ?? []).map(({ HostIp, HostPort }) => ({
+      protocol,
+      hostAddress: HostIp || "0.0.0.0",
+      hostPort: Number(HostPort),
+      port: Number.parseInt(key, 10),
+    }));
+  });
+}
+
+function textsIn(values: readonly unknown[] | null | undefined): readonly string[] {
+  return (values ?? []).filter((value): value is string => typeof value === "string" && value !== "");
+}

@@ -1,0 +1,56 @@
+/**
+ * Tasks that a router repeats, because other programs change the host's network too. Reading the kernel's state starts
+ * programs, which costs an idle host more than everything else in the router. So each task is told what has changed in
+ * the kernel, and decides whether it needs to read that state.
+ */
+import { WeaveError } from "../../base/error.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import { everythingChanged, type KernelChanges, watchKernel } from "../kernel/watch.ts";
+
+export interface Task {
+  /** The pause from the end of one run to the start of the next, rounded to half a second. Use at least a second. */
+  readonly everyMs: Millis;
+  /** The first run does not wait for `everyMs`. */
+  readonly startsAtOnce?: boolean;
+  /** Runs the task once. `changed` has the kernel's changes since the last successful run. */
+  run(changed: KernelChanges): Promise<void>;
+}
+
+/**
+ * Runs start at multiples of this time. So do the heartbeats of connections, so an idle router wakes up once for all of
+ * them.
+ */
+const spacingMs: Millis = 500;
+
+/** Repeats each task until `signal` aborts. A failure is logged, and the next run is told that everything changed. */
+export function startTasks(tasks: readonly Task[], report: (event: EventOutput) => void, signal?: AbortSignal): void {
+  for (const task of tasks) startTask(task, report, signal);
+}
+
+function startTask(task: Task, report: (event: EventOutput) => void, signal: AbortSignal | undefined): void {
+  const watch = watchKernel();
+  let isComplete = false;
+  const run = async () => {
+    if (signal?.aborted === true) return;
+    const taken = watch.take();
+    const changed = isComplete ? taken : everythingChanged;
+    isComplete = true;
+    try {
+      await task.run(changed);
+    } catch (error) {
+      isComplete = false;
+      // End the task silently if the router is shutting down: it refuses requests before it stops its tasks.
+      if (error instanceof WeaveError && error.code === "API_ROUTER_ENDING") return;
+      report(event("warn", "task-failed", { reason: (error as Error).message }));
+    }
+    runLater();
+  };
+  const runLater = () => {
+    const now = performance.now();
+    const dueAt = Math.round((now + task.everyMs) / spacingMs) * spacingMs;
+    setTimeout(() => void run(), Math.ceil(dueAt - now)).unref();
+  };
+  if (task.startsAtOnce) void run();
+  else runLater();
+}

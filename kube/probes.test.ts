@@ -1,0 +1,44 @@
+/** The Kubernetes agent has no timer, and learns of a failure from kubelet's probe. */
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { WeaveClient } from "../api/client.ts";
+import { type Probes, serveProbes } from "./probes.ts";
+import { whyNoPackets } from "./readiness.ts";
+
+async function listening() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  return { server, port: (server.address() as AddressInfo).port };
+}
+
+/** Returns the function that asks for a path, and gives the status. */
+async function serve(probes: Probes): Promise<(path: string) => Promise<number>> {
+  const { server, port } = await listening();
+  await once(server.close(), "close");
+  const ending = new AbortController();
+  onTestFinished(() => ending.abort());
+  await serveProbes(port, probes, ending.signal);
+  return async (path) => (await fetch(`http://127.0.0.1:${port}${path}`)).status;
+}
+
+test.each([true, false])("a probe wakes the agent only if the router is not ready (ready: %s)", async (ok) => {
+  const router = { call: async () => ({ checks: [{ ok, detail: "no datapath" }] }) } as unknown as WeaveClient;
+  const agent = { hostChanged: vi.fn(), meshChanged: vi.fn() };
+  const ask = await serve({ ready: () => whyNoPackets(router, agent), live: async () => {} });
+  expect([await ask("/ready"), await ask("/live"), await ask("/metrics")]).toEqual([ok ? 200 : 503, 200, 404]);
+  expect(agent.hostChanged).toHaveBeenCalledTimes(ok ? 0 : 1);
+});
+
+test("a router that does not answer fails both probes", async () => {
+  const down = () => Promise.reject(new Error("no router"));
+  const ask = await serve({ ready: down, live: down });
+  expect([await ask("/ready"), await ask("/live")]).toEqual([503, 503]);
+});
+
+test("a port that is taken is an error with a remedy", async () => {
+  const { server, port } = await listening();
+  onTestFinished(() => void server.close());
+  const serving = serveProbes(port, { ready: async () => "", live: async () => {} }, new AbortController().signal);
+  await expect(serving).rejects.toThrow("Stop the program that ss -ltnp names");
+});

@@ -1,0 +1,194 @@
+/**
+ * Keeps a datapath process running. The supervision connects to the process that an earlier router left, or starts a
+ * new one. It replaces a process that dies within a second, and kills a process that hangs. The state machines see only
+ * `process-up`, messages and `process-down`. If processes keep dying right after their start, the delay before the next
+ * start grows up to `retryMsMax`.
+ */
+
+import { isDeepStrictEqual } from "node:util";
+import type { EventOutput } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
+import type { ProcessClient, ProcessEvents } from "../../datapath/process-client.ts";
+import type { FromProcess, OwnAddress, ToProcess } from "../../datapath/process-messages.ts";
+import type { RouterInput } from "../core/core-types.ts";
+
+/** A connection to a running process. */
+export type ProcessConnection = Pick<ProcessClient, "send" | "close">;
+
+export interface SupervisionDeps {
+  /**
+   * The required flags. A process with other flags is replaced, which interrupts traffic for a moment; only the MTU can
+   * be changed while it runs.
+   */
+  readonly wanted: {
+    readonly port: number;
+    readonly underlayMtu: number;
+    readonly fastPath: boolean;
+  };
+  /** Makes sure that a process runs, and connects to it. `started` is true if it had to be started. */
+  open(events: ProcessEvents): Promise<{ readonly connection: ProcessConnection; readonly started: boolean }>;
+  /** Kills the datapath process. Returns false if it cannot be killed. */
+  kill(): boolean;
+  feed(input: RouterInput): void;
+  event(event: EventOutput): void;
+}
+
+type State = Extract<FromProcess, { readonly kind: "state" }>;
+
+const retryMsFirst = 50;
+const retryMsMax = 2_000;
+/** The maximum number of this host's addresses that the datapath process accepts. */
+const addressesMax = 256;
+/** A process that ran for this time counts as started successfully. */
+const settledMs = 10_000;
+/**
+ * How often the watchdog checks for a message from the packet thread, which reports every second. The watchdog counts
+ * silent checks instead of time, because the router itself may have been suspended.
+ */
+const checkEveryMs = 10_000;
+const silentChecksMax = 4;
+
+export class DatapathSupervision {
+  readonly #deps: SupervisionDeps;
+  #connection: ProcessConnection | undefined;
+  #underlayMtu: number;
+  #addresses: readonly OwnAddress[] = [];
+  #starts = 0;
+  #ended = false;
+  #retryMs = retryMsFirst;
+  #timer: NodeJS.Timeout | undefined;
+  #watchdog: NodeJS.Timeout | undefined;
+  #silentChecks = 0;
+  /** Why the last attempt to start a process failed. */
+  #failure: string | undefined;
+
+  constructor(deps: SupervisionDeps) {
+    this.#deps = deps;
+    this.#underlayMtu = deps.wanted.underlayMtu;
+  }
+
+  /**
+   * Resolves when the first connection is up.
+   * @throws the error of `open`, so that the launch fails if the datapath does not start
+   */
+  async start(): Promise<void> {
+    await this.#open();
+    this.#watchdog = setInterval(() => this.#killIfSilent(), checkEveryMs).unref();
+  }
+
+  #killIfSilent(): void {
+    if (this.#connection === undefined || ++this.#silentChecks !== silentChecksMax) return;
+    this.#deps.event(event("error", "datapath-hangs", { killed: this.#deps.kill() }));
+  }
+
+  /** Sends a message to the process. If none runs, the message is dropped: all state is resent after `process-up`. */
+  send(message: ToProcess): void {
+    this.#connection?.send(message);
+  }
+
+  /** Tells the datapath process the underlay's MTU and this host's addresses in the underlay, if they have changed. */
+  setUnderlay(mtu: number, all: readonly OwnAddress[]): void {
+    const addresses = all.map(({ address, isTunnel }) => ({ address, isTunnel }));
+    if (mtu === this.#underlayMtu && isDeepStrictEqual(addresses, this.#addresses)) return;
+    if (mtu !== this.#underlayMtu) this.#deps.event(event("info", "underlay-mtu", { before: this.#underlayMtu, mtu }));
+    this.#underlayMtu = mtu;
+    this.#addresses = addresses;
+    this.#tellUnderlay();
+  }
+
+  #tellUnderlay(): void {
+    this.send({ kind: "underlay", mtu: this.#underlayMtu, addresses: this.#addresses.slice(0, addressesMax) });
+  }
+
+  warnings(): readonly string[] {
+    const { length } = this.#addresses;
+    const surplus = `this host has ${length} addresses, and other hosts are told only the first ${addressesMax}`;
+    return [
+      ...(this.#failure === undefined ? [] : [`no packets pass to other hosts: ${this.#failure}`]),
+      ...(length > addressesMax ? [surplus] : []),
+    ];
+  }
+
+  /** Returns how many datapath processes this router has started. */
+  starts(): number {
+    return this.#starts;
+  }
+
+  /** Ends the supervision and disconnects. The datapath process keeps running. */
+  end(): void {
+    this.#ended = true;
+    clearTimeout(this.#timer);
+    clearInterval(this.#watchdog);
+    this.#connection?.close();
+    this.#connection = undefined;
+  }
+
+  async #open(): Promise<void> {
+    const upSince = performance.now();
+    let isDown = false;
+    const { connection, started } = await this.#deps.open({
+      message: (message) => {
+        if (isDown || this.#ended) return;
+        this.#silentChecks = 0;
+        if (message.kind === "state") {
+          if (!this.#isAsWanted(message)) return this.#replace(message);
+          this.#tellUnderlay();
+        }
+        this.#deps.feed({ kind: "process", message });
+      },
+      closed: (reason) => {
+        if (isDown) return;
+        isDown = true;
+        if (!this.#ended) this.#lost(reason, performance.now() - upSince);
+      },
+    });
+    this.#failure = undefined;
+    if (started) this.#starts++;
+    if (isDown) return; // The process died while we connected, and the next attempt is already scheduled.
+    if (this.#ended) return connection.close();
+    this.#connection = connection;
+    this.#silentChecks = 0;
+    this.#deps.event(event("info", started ? "datapath-started" : "datapath-found"));
+    this.#deps.feed({ kind: "process-up" });
+  }
+
+  #isAsWanted({ port, fastPath }: State): boolean {
+    const { wanted } = this.#deps;
+    return port === wanted.port && fastPath === wanted.fastPath;
+  }
+
+  /** Stops a process that has the wrong flags. Its connection then ends, and the next attempt starts a new process. */
+  #replace({ port, fastPath }: State): void {
+    const { wanted } = this.#deps;
+    const facts = {
+      port,
+      portWanted: wanted.port,
+      fastPath,
+      fastPathWanted: wanted.fastPath,
+    };
+    this.#deps.event(event("warn", "datapath-replaced", facts));
+    this.#connection?.send({ kind: "stop" });
+  }
+
+  #lost(reason: string, livedMs: number): void {
+    if (this.#connection !== undefined) {
+      this.#connection = undefined;
+      this.#deps.feed({ kind: "process-down" });
+    }
+    if (livedMs >= settledMs) this.#retryMs = retryMsFirst;
+    this.#deps.event(event("warn", "datapath-lost", { reason, retryMs: this.#retryMs }));
+    this.#retryLater();
+  }
+
+  #retryLater(): void {
+    this.#timer = setTimeout(() => {
+      if (this.#ended) return;
+      this.#open().catch((error: Error) => {
+        this.#failure = error.message;
+        this.#deps.event(event("error", "datapath-not-started", { reason: error.message, retryMs: this.#retryMs }));
+        this.#retryLater();
+      });
+    }, this.#retryMs);
+    this.#retryMs = Math.min(retryMsMax, this.#retryMs * 2);
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * The gate (host/filter/gate.ts) blocks containers' packets while weave's firewall rules are missing. This feature
+ * opens the gate when the rules are in force, and warns about devices on which the kernel cannot enforce the gate.
+ */
+import { linkLocalIpv6 } from "../../base/ip.ts";
+import { abridged } from "../../base/lists.ts";
+import { addressesOn } from "../../features/containers/endpoint-row.ts";
+import type { Feature, FeatureContext } from "../../features/feature.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
+import { devicesWithoutChecksumGuard, forgetDeletedDevices, ungatedDevices } from "../../host/filter/gate.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { isAllowed } from "../../host/spoofing/allowed-address.ts";
+import { isInUserNamespace, privilegeRemedy } from "../../host/system/user-namespace.ts";
+import { rangesOf } from "../../ipam-crdt/range.ts";
+
+const namesMax = 3;
+
+/** Returns the advice for a BPF program that cannot be loaded. `options` names the kernel options that it needs. */
+function remedy(options: string): string {
+  if (isInUserNamespace) return `An unprivileged container cannot load eBPF programs: ${privilegeRemedy}`;
+  return `Use a kernel with ${options}; with the CNI plugin bandwidth, use Linux 6.6 or later`;
+}
+
+function shown(devices: readonly string[]): string {
+  return abridged(devices, namesMax);
+}
+
+/**
+ * Creates the feature that keeps the gate. `restorePolicies` rewrites the policy rules after another program has
+ * deleted them. The kernel reconciler restores all other rules by itself.
+ */
+export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies: () => Promise<void>): Feature {
+  const kernel = kernelOf();
+  const judged = () => judgedAddresses(endpoints.all(), rangesOf(ipam()));
+  return {
+    name: "gate",
+    begin() {
+      kernel.watch(({ interfaces }) => (interfaces ? forgetDeletedDevices() : undefined));
+      return kernel.keepGate({ restore: restorePolicies, judged });
+    },
+    warningKind: "protection",
+    warnings() {
+      const ports = endpoints.all().flatMap(({ isUngated, hostInterface }) => (isUngated ? hostInterface : []));
+      const devices = [...ungatedDevices(), ...ports];
+      const unchecked = [
+        ...endpoints
+          .all()
+          .flatMap(({ lacksChecksumGuard, hostInterface }) => (lacksChecksumGuard ? hostInterface : [])),
+        ...devicesWithoutChecksumGuard(),
+      ];
+      const flush = "if another program deletes weave's rules";
+      const warnings: string[] = [];
+      if (devices.length > 0)
+        warnings.push(
+          `the kernel refuses a BPF program on ${shown(devices)}. So ${flush}, forbidden packets pass there until the router has restored the rules. ${remedy("CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS")}`,
+        );
+      if (unchecked.length > 0)
+        warnings.push(
+          `the checksum guard cannot run on ${shown(unchecked)}. So these containers send without offload, which is slower, and a container with CAP_NET_ADMIN, or with CAP_NET_RAW on Docker's egress interface, can change a packet after the rules have accepted it. ${remedy("CONFIG_DEBUG_INFO_BTF")}`,
+        );
+      if (kernel.gate.problem !== undefined)
+        warnings.push(`${flush}, forbidden connections may survive: ${kernel.gate.problem}`);
+      return warnings;
+    },
+  };
+}
+
+/**
+ * Returns a function that tells whether weave's firewall rules apply to the connections of an address. `ranges` are the
+ * mesh's address ranges, as prefixes.
+ */
+export function judgedAddresses(rows: readonly Attachment[], ranges: readonly string[]): (address: string) => boolean {
+  const own = new Set(rows.flatMap((row) => [...addressesOn(row), ...(row.egressInterface?.addresses ?? [])]));
+  // Skip the prefix /0, which lets a container that acts as a router use any source address. It would also match the
+  // host's own connections.
+  const floating = rows.flatMap(({ allowed = [] }) => allowed).filter((prefix) => !prefix.endsWith("/0"));
+  const networks = [...ranges, linkLocalIpv6, ...floating];
+  return (address) => own.has(address) || isAllowed(networks, address);
+}

@@ -1,0 +1,236 @@
+/**
+ * The devices of the separate networks (all but the default network) that this host has. Each network has a bridge, a
+ * TAP device whose queues the datapath process holds, and VXLAN devices where the host has a fast path. The devices
+ * outlive both the router and the datapath process: the next router adopts them, and hands them to the next process.
+ * The caller decides when to add or remove a network.
+ */
+import { EventEmitter, once } from "node:events";
+import { WeaveError } from "../../base/error.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { KernelPath } from "../../datapath/kernel/kernel-path.ts";
+import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
+import type { EndpointsView } from "../../features/feature.ts";
+import {
+  bridgeOf,
+  defaultNetwork,
+  networksPerHostMax,
+  separateNetworks,
+  tapOf,
+} from "../../host/devices/network-devices.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { listLinks } from "../../host/netlink/link.ts";
+import { coalesced, oneAtATime } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
+import { type BridgeSettings, ensureSeparateDevices, removeSeparateDevices } from "./network.ts";
+
+interface NetworkPortsParts {
+  readonly bridge: BridgeSettings;
+  readonly endpoints: EndpointsView;
+  readonly kernelPath: KernelPath;
+  send(message: ToProcess): void;
+  /** Opens the TAP device and sends the file descriptors of its queues to the datapath process. */
+  handOver(tap: string, network: number): void;
+  event(event: EventOutput): void;
+}
+
+/** How often the handover of a TAP device is retried, if the datapath process did not take it. */
+const retryEveryMs = 20_000;
+/** How long a handover waits for the datapath process. A process that is being replaced is back within this time. */
+const processPatienceMs = 15_000;
+
+export class NetworkPorts {
+  readonly name = "network ports";
+  readonly warningKind = "networks";
+  readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#reconnect() }];
+  readonly #parts: NetworkPortsParts;
+  readonly #present = new Set<number>();
+  /** The networks whose TAP device the datapath process has open, or "down" if no process runs. */
+  #process: Set<number> | "down" = "down";
+  #isClosed = false;
+  readonly #events = new EventEmitter<{ process: [] }>();
+  readonly #serialize = oneAtATime();
+  /**
+   * Hands over the TAP devices that the datapath process lacks. A new process has none, and a process loses one when
+   * another program deletes the device.
+   */
+  readonly #reconnect = coalesced(() =>
+    this.#serialize(async () => {
+      if (this.#cutOff().length > 0) await this.#restore();
+    }).catch((error: Error) => this.#parts.event(event("warn", "network-not-restored", { reason: error.message }))),
+  );
+
+  constructor(parts: NetworkPortsParts) {
+    this.#parts = parts;
+  }
+
+  /** Adopts the devices of an earlier router. They keep forwarding, so the launch does not wait for their check. */
+  async begin(): Promise<void> {
+    for (const network of await separateNetworks()) this.#present.add(network);
+    void this.#checkAdopted();
+    kernelOf().watch(({ devices }) => (devices ? this.#serialize(() => this.#restore()) : undefined));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Returns the numbers of the separate networks that have devices on this host, in ascending order. */
+  present(): readonly number[] {
+    return [...this.#present].toSorted((a, b) => a - b);
+  }
+
+  /**
+   * Resolves when the network's frames pass between its bridge and other hosts. A failure leaves no new device.
+   * @throws NETWORK_LIMIT_REACHED, NETWORK_NOT_CARRIED, HOST_INTERFACE_TAKEN, HOST_NETLINK_REFUSED
+   */
+  async ensure(network: number): Promise<void> {
+    if (network === defaultNetwork) return;
+    await this.#serialize(() => (this.#present.has(network) ? this.#connect(network) : this.#add(network)));
+  }
+
+  /** Removes the network's devices. The datapath process needs no message: it notices that the TAP device is gone. */
+  async remove(network: number): Promise<void> {
+    await this.#serialize(async () => {
+      if (!this.#present.has(network)) return;
+      await this.#removeDevices(network);
+      this.#present.delete(network);
+    });
+  }
+
+  processMessage(message: FromProcess): void {
+    if (message.kind !== "state" && message.kind !== "networks") return;
+    this.#process = new Set(message.networks);
+    this.#events.emit("process");
+    void this.#reconnect();
+  }
+
+  processDown(): void {
+    this.#process = "down";
+    this.#events.emit("process");
+  }
+
+  warnings(): readonly string[] {
+    const cutOff = this.#cutOff();
+    if (cutOff.length === 0 || this.#process === "down") return [];
+    return [`containers on ${cutOff.map(bridgeOf).join(", ")} do not reach other hosts; see the router's log`];
+  }
+
+  /**
+   * Checks the adopted devices. It takes the lock once per network, so that an attach need not wait for all of them.
+   */
+  async #checkAdopted(): Promise<void> {
+    for (const network of this.present()) {
+      await this.#serialize(async () => {
+        if (this.#present.has(network) && !this.#isClosed) await this.#ensureDevices(network);
+      }).catch((error: Error) => this.#notRestored(network, error));
+    }
+  }
+
+  async #add(network: number): Promise<void> {
+    if (this.#parts.kernelPath.isRouted) throw notCarried(network, "a routed mesh has only one network");
+    if (this.#present.size >= networksPerHostMax) {
+      const message = `this host already has ${networksPerHostMax} separate networks, which is the limit. Detach the containers of one, or use another host`;
+      throw new WeaveError("NETWORK_LIMIT_REACHED", message, { limit: networksPerHostMax });
+    }
+    try {
+      await this.#ensureDevices(network);
+      await this.#connect(network);
+    } catch (error) {
+      await this.#removeDevices(network);
+      throw error;
+    }
+    this.#present.add(network);
+  }
+
+  /**
+   * Creates the network's bridge, TAP and VXLAN devices. VXLAN must be ready before the first frame leaves, because a
+   * peer that learns a MAC of this host may answer by VXLAN at once.
+   */
+  async #ensureDevices(network: number): Promise<void> {
+    await ensureSeparateDevices(network, this.#parts.bridge, this.#parts.endpoints.all());
+    await this.#parts.kernelPath.vxlan.addNetwork(network);
+  }
+
+  async #removeDevices(network: number): Promise<void> {
+    await this.#parts.kernelPath.vxlan.removeNetwork(network);
+    await removeSeparateDevices(network);
+    // Forget the old TAP device, or the next `ensure` would assume that the process already has the new one.
+    if (this.#process !== "down") this.#process.delete(network);
+  }
+
+  #cutOff(): readonly number[] {
+    return this.present().filter((network) => !this.#isConnected(network));
+  }
+
+  #isConnected(network: number): boolean {
+    return this.#process !== "down" && this.#process.has(network);
+  }
+
+  /** Hands the network's TAP device to the datapath process, if necessary, and waits until the process has it. */
+  async #connect(network: number): Promise<void> {
+    const signal = AbortSignal.timeout(processPatienceMs);
+    let isHandedOver = false;
+    while (!this.#isConnected(network) && !this.#isClosed) {
+      if (this.#process === "down") isHandedOver = false;
+      else if (!isHandedOver) {
+        this.#handOver(network);
+        isHandedOver = true;
+      }
+      await once(this.#events, "process", { signal }).catch(() => {
+        throw notCarried(network, "the datapath process did not take its TAP device. See datapath.log");
+      });
+    }
+  }
+
+  #handOver(network: number): void {
+    try {
+      this.#parts.handOver(tapOf(network), network);
+    } catch (error) {
+      throw notCarried(network, (error as Error).message);
+    }
+    this.#parts.send({ kind: "take-taps" });
+  }
+
+  /** Repairs the devices. Network managers remove unknown interfaces from bridges, take them down, or change MACs. */
+  async #restore(): Promise<void> {
+    if (this.#present.size === 0) return;
+    for (const network of await this.#damaged()) {
+      if (this.#isClosed) return;
+      await this.#ensureDevices(network).then(
+        () => this.#parts.event(event("warn", "bridge-restored", { bridge: bridgeOf(network) })),
+        (error: Error) => this.#notRestored(network, error),
+      );
+    }
+    for (const network of this.#cutOff()) {
+      // Give up while no datapath process runs. The next process triggers another attempt.
+      if (this.#process === "down") return;
+      await this.#connect(network).catch((error: Error) => this.#notRestored(network, error));
+    }
+  }
+
+  async #damaged(): Promise<readonly number[]> {
+    const lists = await Promise.all(["bridge", "tun"].map((kind) => listLinks(kind)));
+    const links = new Map(
+      lists
+        .flat()
+        .filter(({ isUp }) => isUp)
+        .map((link) => [link.name, link]),
+    );
+    return this.present().filter(
+      (network) =>
+        links.get(bridgeOf(network))?.mac !== this.#parts.bridge.mac ||
+        links.get(tapOf(network))?.master !== bridgeOf(network),
+    );
+  }
+
+  #notRestored(network: number, { message }: Error): void {
+    this.#parts.event(event("warn", "network-not-restored", { bridge: bridgeOf(network), reason: message }));
+  }
+}
+
+function notCarried(network: number, why: string): WeaveError {
+  const bridge = bridgeOf(network);
+  return new WeaveError("NETWORK_NOT_CARRIED", `cannot connect the bridge ${bridge} to other hosts: ${why}`, {
+    bridge,
+  });
+}

@@ -1,0 +1,244 @@
+/**
+ * The host's side of the overlay: bridge, TAP device, anti-spoofing table, and exceptions in other programs' firewalls.
+ * Each launch creates the missing parts, rules before interfaces, so that no packet passes without them. Correct parts
+ * are not changed, so a restart does not interrupt containers' traffic. `weave stop` leaves everything; `weave reset`
+ * removes it.
+ */
+
+import { rmSync } from "node:fs";
+import type { RunPaths } from "../../api/paths.ts";
+import type { Endpoint } from "../../base/address.ts";
+import { parseIp } from "../../base/ip.ts";
+import {
+  closeHostPorts,
+  ensureFastPathDevices,
+  type FastPathFound,
+  guardFastPath,
+  removeFastPath,
+} from "../../datapath/kernel/fast-path.ts";
+import { otherControlPortsMax } from "../../datapath/kernel/fast-path-rules.ts";
+import { ensureRouted, guardRouted, isRoutedTap } from "../../datapath/kernel/routed.ts";
+import type { KernelSettings } from "../../datapath/kernel/settings.ts";
+import { forwardFrom, noInterfaces } from "../../features/containers/forwarding-interfaces.ts";
+import { releaseLanPorts, tapMtu } from "../../features/lan/lan-interface.ts";
+import { reconcileAttachments, rejoinNetwork, removeAttachments } from "../../host/containers/attach.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
+import {
+  addBridgePort,
+  type BridgeOptions,
+  closeWithoutAddress,
+  ensureBridge,
+  gsoMaxSizes,
+  overlayBridge,
+  removeBridge,
+} from "../../host/devices/bridge.ts";
+import { filterNewBridge } from "../../host/devices/bridged-frames.ts";
+import { bridgeOf, defaultNetwork, egressBridge, tapOf } from "../../host/devices/network-devices.ts";
+import { ensureTap, overlayTap } from "../../host/devices/tap.ts";
+import {
+  allowForwarding,
+  allowInFirewalld,
+  allowInIptables,
+  firewalldTable,
+  firewallsRevision,
+  usesLegacyTables,
+  withdrawForwarding,
+} from "../../host/filter/firewall.ts";
+import { gateDevice } from "../../host/filter/gate.ts";
+import { removeAllLinks } from "../../host/kernel/links.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { removeAllRouting } from "../../host/kernel/routing.ts";
+import { removeAllTables } from "../../host/kernel/tables.ts";
+import { deleteLinkOfKind, getLink, listLinks, setLink } from "../../host/netlink/link.ts";
+import { coalesced } from "../../host/serialize.ts";
+import type { Task } from "../../host/system/periodic.ts";
+import type { RouterLog } from "../process/log.ts";
+
+/** The settings that the bridges of all networks share. */
+export type BridgeSettings = Omit<BridgeOptions, "name">;
+
+export interface HostDevices {
+  readonly bridge: BridgeSettings;
+  readonly fastPath: FastPathFound;
+  /** Whether the mesh is already known to be in routed mode. */
+  readonly isRouted: boolean;
+  /** The ports whose containers have ended while no router ran. */
+  readonly endedPorts: readonly string[];
+}
+
+/**
+ * Creates or adopts the default network's devices and rules. `recorded` lists the containers that the previous router
+ * had attached. `isNode` is true if weave is the pod network of this Kubernetes node.
+ * @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
+ */
+export async function bringUpNetwork(
+  settings: KernelSettings,
+  recorded: readonly Attachment[],
+  { isRouted, isNode }: { readonly isRouted: boolean; readonly isNode: boolean },
+): Promise<HostDevices> {
+  if (isRouted) await guardRouted(settings);
+  if (isRouted) await removeFastPath();
+  const unguarded = isRouted ? undefined : await guardFastPath(settings);
+  const gsoMaxSize = settings.mode === "plain" && !isRouted ? gsoMaxSizes.kernel : gsoMaxSizes.sleeve;
+  const bridge = { mac: settings.mac, mtu: settings.mtu, gsoMaxSize };
+  await ensureBridge({ name: overlayBridge, ...bridge });
+  if (!isRouted) await closeWithoutAddress(overlayBridge);
+  const endedPorts = (await reconcileAttachments(recorded)).map(({ hostInterface }) => hostInterface);
+  await ensureTap(overlayTap, await tapMtu(overlayTap, settings.mtu));
+  if (isRouted) {
+    await ensureRouted(settings);
+    await allowForwarding();
+    return { bridge, fastPath: undefined, isRouted: true, endedPorts };
+  }
+  await joinBridge(defaultNetwork, isNode);
+  const fastPath = unguarded ?? (await ensureFastPathDevices(settings));
+  await allowForwarding();
+  return { bridge, fastPath, isRouted: false, endedPorts };
+}
+
+/**
+ * Adds the network's TAP device to its bridge. The TAP port is isolated from the VXLAN port. The VXLAN port does not
+ * learn MACs, so the bridge finds every remote MAC behind the TAP port (decision 0006).
+ *
+ * `hasUTurns` is true if frames from the mesh may have to go back into the mesh, as at a Kubernetes NodePort. The TAP
+ * port is then in hairpin mode instead of isolated, and a rule of host/spoofing/spoof-rules.ts keeps the two ports
+ * apart.
+ */
+async function joinBridge(network: number, hasUTurns = false): Promise<void> {
+  await gateDevice(tapOf(network), "tap");
+  await addBridgePort(bridgeOf(network), tapOf(network), { isolated: !hasUTurns, hairpin: hasUTurns, learning: true });
+}
+
+/** Creates the bridge and the TAP device of a separate network, if they are missing (see network-ports.ts). */
+export async function ensureSeparateDevices(
+  network: number,
+  bridge: BridgeSettings,
+  attached: readonly Attachment[],
+): Promise<void> {
+  const isNew = (await getLink(bridgeOf(network))) === undefined;
+  await ensureBridge({ name: bridgeOf(network), ...bridge });
+  await filterNewBridge(bridgeOf(network));
+  await closeWithoutAddress(bridgeOf(network));
+  await ensureTap(tapOf(network), await tapMtu(tapOf(network), bridge.mtu));
+  await joinBridge(network);
+  if (isNew) await rejoinNetwork(attached.filter((attachment) => attachment.network === network));
+}
+
+/**
+ * Removes a separate network's TAP device and bridge. An interface with the same name but another type is left alone.
+ */
+export async function removeSeparateDevices(network: number): Promise<void> {
+  await deleteLinkOfKind(tapOf(network), "tun");
+  if ((await getLink(bridgeOf(network)))?.kind === "bridge") await removeBridge(bridgeOf(network));
+}
+
+interface HostNetworkParts {
+  readonly settings: KernelSettings;
+  readonly log: RouterLog;
+  readonly isNode: boolean;
+  isRouted(): boolean;
+  hasSeparateNetworks(): boolean;
+  /** Addresses and ports at which other hosts listen for control connections, if not at this host's port. */
+  foreignControlPorts(): readonly Endpoint[];
+}
+
+/** The minimum time between two full checks of other programs' firewalls, because each check runs external commands. */
+const firewallsPauseMs = 20_000;
+const controlPortsEveryMs = 5_000;
+
+/** Restores the host's network after changes by other programs. */
+export class HostNetwork {
+  readonly name = "host network";
+  readonly tasks: readonly Task[] = [{ everyMs: controlPortsEveryMs, run: () => this.#closeControlPorts() }];
+  readonly #parts: HostNetworkParts;
+  readonly #allowInFirewalld = coalesced(() => allowInFirewalld(this.#parts.hasSeparateNetworks()));
+  #firewallsRevision = "";
+  /** Other hosts' control ports that are closed to containers. An entry stays even while its host is unreachable. */
+  readonly #closedPorts = new Map<string, Endpoint>();
+
+  constructor(parts: HostNetworkParts) {
+    this.#parts = parts;
+  }
+
+  begin(): void {
+    kernelOf().watch(({ devices }) => (devices ? this.#restoreBridge() : undefined));
+    kernelOf().watch(({ rules, routes, devices }) =>
+      rules || routes || devices ? this.#reconcileFirewalls() : undefined,
+    );
+    // Changes to firewalld's zones or to the chains of iptables-legacy do not show in `firewallsRevision`, so they need
+    // a full check.
+    kernelOf().watch(async (changed) => {
+      if (changed.table(firewalldTable.name) || (changed.interfaces && (await usesLegacyTables())))
+        await this.allowForwarding();
+    }, firewallsPauseMs);
+  }
+
+  /** Like `allowForwarding`, but runs no external command if netlink shows that nothing has changed. */
+  async assureForwarding(): Promise<void> {
+    await ((await usesLegacyTables()) ? this.allowForwarding() : this.#reconcileFirewalls());
+  }
+
+  /**
+   * Restores weave's exceptions in other firewalls, but only if `firewallsRevision` has changed. Docker changes its
+   * rules for each published port, and that must not run an external command each time.
+   */
+  async #reconcileFirewalls(): Promise<void> {
+    const revision = [await firewallsRevision(), this.#parts.hasSeparateNetworks()].join();
+    if (revision === this.#firewallsRevision) return;
+    await allowInIptables();
+    this.#firewallsRevision = revision;
+    // Do not wait for firewalld, so that it cannot delay the next change of iptables.
+    this.#allowInFirewalld().catch(({ message: reason }: Error) => {
+      // Clear the revision, so that the next check tries again.
+      this.#firewallsRevision = "";
+      this.#parts.log.logger.warn({ reason }, "kernel-not-restored");
+    });
+  }
+
+  /**
+   * Repairs the default network's bridge and TAP device. Network managers remove unknown interfaces from bridges, take
+   * them down, or change their MAC, which would cut containers off from other hosts until the next launch.
+   */
+  async #restoreBridge(): Promise<void> {
+    const { mac } = this.#parts.settings;
+    const [bridge, tap] = await Promise.all([getLink(overlayBridge), getLink(overlayTap)]);
+    if (bridge === undefined || tap === undefined) return;
+    const isTapRight = isRoutedTap(tap.alias) || (tap.isUp && tap.master === overlayBridge);
+    if (isTapRight && bridge.isUp && bridge.mac === mac) return;
+    await setLink(overlayBridge, { mac, isUp: true });
+    if (!isTapRight) await joinBridge(defaultNetwork, this.#parts.isNode);
+    this.#parts.log.logger.warn("bridge-restored");
+  }
+
+  /** Adds weave's exceptions to other programs' firewalls, which lose or reorder rules when they restart. */
+  allowForwarding(): Promise<void> {
+    return allowForwarding(this.#parts.hasSeparateNetworks());
+  }
+
+  async #closeControlPorts(): Promise<void> {
+    // Routed mode need not close control ports, because it lets containers send only to other containers.
+    const ports = this.#parts.isRouted() ? [] : this.#parts.foreignControlPorts();
+    const isNew = ({ host, port }: Endpoint) =>
+      parseIp(host) !== undefined && !this.#closedPorts.has(`${host} ${port}`);
+    if (!ports.some(isNew)) return;
+    for (const endpoint of ports.filter(isNew)) this.#closedPorts.set(`${endpoint.host} ${endpoint.port}`, endpoint);
+    for (const oldest of this.#closedPorts.keys())
+      if (this.#closedPorts.size > otherControlPortsMax) this.#closedPorts.delete(oldest);
+    await closeHostPorts(this.#parts.settings, [...this.#closedPorts.values()]);
+  }
+}
+
+/** Removes containers' interfaces, the bridges, TAP devices and all rules. Stop the datapath process first. */
+export async function takeDownNetwork({ endpoints, values, role, forwarding }: RunPaths): Promise<void> {
+  await releaseLanPorts();
+  await removeAttachments();
+  for (const { name, master } of await listLinks())
+    if ([name, master].includes(egressBridge)) await gateDevice(name, "none");
+  for (const path of [endpoints, values, role]) rmSync(path, { recursive: true, force: true });
+  await removeAllRouting();
+  await removeAllLinks();
+  // Turn forwarding off on the other interfaces before the rules that restrict it are removed.
+  await forwardFrom(noInterfaces, forwarding, () => removeAllTables());
+  // Do this last, because it may have to wait for another program that holds the iptables lock.
+  await withdrawForwarding();
+}

@@ -1,0 +1,80 @@
+/**
+ * Two values that depend on the underlay's MTU. The overlay's MTU is set at launch from the smallest MTU of the
+ * underlay's interfaces, so that every frame fits one datagram. The upper limit of path MTU discovery follows the
+ * largest MTU of these interfaces while the router runs, because the MTU of each path is discovered separately.
+ */
+import { defaultMtu, tunnelBytes } from "../../api/defaults.ts";
+import { areSameItems } from "../../base/lists.ts";
+import type { Feature } from "../../features/feature.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { coalesced } from "../../host/serialize.ts";
+import {
+  type UnderlayDevice,
+  type UsableAddress,
+  underlayDevices,
+  usableAddresses,
+} from "../../host/underlay/underlay-devices.ts";
+
+/** The range of MTUs that the sleeve, weave's tunnel over UDP, supports (`datapath/native/wire.h`). */
+const underlayMtuMin = 576;
+const underlayMtuMax = 9_216;
+/** The largest overlay MTU that is chosen automatically. It fits 9,000-byte jumbo frames, the size in common use. */
+const autoMtuMax = 9_000 - tunnelBytes;
+
+/** The MTU of bridge, TAP device and containers' interfaces. */
+export function overlayMtuFor(asked: number | "auto", devices: readonly Pick<UnderlayDevice, "mtu">[]): number {
+  if (asked !== "auto") return asked;
+  if (devices.length === 0) return defaultMtu;
+  const smallest = Math.min(...devices.map(({ mtu }) => mtu));
+  return Math.min(autoMtuMax, Math.max(underlayMtuMin, smallest - tunnelBytes));
+}
+
+/**
+ * Returns the size of the largest IP packet that the datapath sends or probes with: the largest MTU of the underlay's
+ * interfaces. If none is known, returns the size that the overlay's frames need.
+ */
+export function probeCeilingFor(devices: readonly Pick<UnderlayDevice, "mtu">[], overlayMtu: number): number {
+  const largest = devices.length === 0 ? overlayMtu + tunnelBytes : Math.max(...devices.map(({ mtu }) => mtu));
+  return Math.min(underlayMtuMax, Math.max(underlayMtuMin, largest));
+}
+
+interface UnderlayParts {
+  /** Hosts and addresses that the user named. */
+  readonly targets: readonly string[];
+  /** Underlay addresses of the peers. */
+  peers(): readonly string[];
+  /** Called with the interfaces that lead to the targets and peers, whenever these interfaces may have changed. */
+  changed(devices: readonly UnderlayDevice[]): void;
+  /** Called with this host's addresses, whenever they may have changed. */
+  addressesChanged(addresses: readonly UsableAddress[]): void;
+}
+
+/** How often the interfaces are checked, which finds a larger MTU. The datapath notices a smaller MTU by itself. */
+const everyMs = 5_000;
+
+/**
+ * Finds this host's addresses and the interfaces that lead to its peers. Repeats that when the peers or the host's
+ * network change.
+ */
+export function underlayOf(parts: UnderlayParts): Feature {
+  let known: readonly string[] | undefined;
+  const find = coalesced(async () => {
+    const addresses = addressesNow();
+    const devices = await underlayDevices(addresses);
+    known = addresses;
+    if (devices.length > 0) parts.changed(devices);
+  });
+  const listAddresses = coalesced(async () => parts.addressesChanged(await usableAddresses()));
+  const addressesNow = () => [...new Set([...parts.peers(), ...parts.targets])].toSorted();
+  const isUpToDate = () => known !== undefined && areSameItems(addressesNow(), known);
+  return {
+    name: "underlay",
+    begin() {
+      kernelOf().watch(({ host }) => (host ? find() : undefined), everyMs);
+      kernelOf().watch(({ host }) => (host ? listAddresses() : undefined));
+      // List the addresses once now, because one may have changed since the launch first listed them.
+      return listAddresses();
+    },
+    tasks: [{ everyMs, run: async () => (isUpToDate() ? undefined : find()) }],
+  };
+}

@@ -1,0 +1,49 @@
+/**
+ * `weave setup-cni`: installs the CNI plugins and, once the router is ready, the network's configuration. The
+ * configuration must wait, because the kubelet starts pods as soon as it finds that file.
+ */
+import * as files from "../../host/runtimes/cni-files.ts";
+import { assertRoot } from "../error.ts";
+import { note, print } from "../output.ts";
+import { assureReady } from "../status/status.ts";
+
+export interface SetupCniOptions {
+  readonly json?: boolean;
+  readonly binDir: string;
+  readonly confDir: string;
+  /** How many seconds to wait for the router, as the user typed it. */
+  readonly wait: string;
+  readonly remove?: boolean;
+}
+
+/** @throws NOT_ROOT, SETUP_NOT_POSSIBLE, API_UNREACHABLE */
+export async function setupCni(options: SetupCniOptions): Promise<void> {
+  assertRoot("setup-cni");
+  const output = { json: options.json ?? false };
+  if (options.remove) {
+    const removed = files.removeCniFiles(options);
+    return print(output, { changed: removed.length > 0, removed }, () =>
+      removed.map((file) => `removed ${file}`).join("\n"),
+    );
+  }
+  const before = files.inodesOfCniFiles(options);
+  const executables = files.placePlugins(options);
+  const configuration = files.networkFile(options);
+  await assureReady(options.wait, `the plugins are installed, but ${configuration} needs a ready router`);
+  const placed = await files.placeNetwork(options);
+  const changed = files.inodesOfCniFiles(options) !== before;
+  const earlier = files.earlierNetworks(options);
+  print(output, { changed, executables, configuration, ...placed, earlier }, (done) =>
+    [
+      ...done.executables.map((file) => `installed ${file}`),
+      done.kept ? `kept the existing ${done.configuration}` : `installed ${done.configuration}`,
+      ...(done.kept ? [] : done.missing).map(
+        (type) => `left out the plugin ${type}, because ${options.binDir} does not have it`,
+      ),
+    ].join("\n"),
+  );
+  for (const file of earlier)
+    note(
+      `weave: warning: runtimes use ${file} instead of ${configuration}. Remove it, or rename it so that it sorts later`,
+    );
+}

@@ -1,0 +1,118 @@
+/** `weave set`: lists the stored options, or changes some and restarts the router with them. */
+import { mkdirSync } from "node:fs";
+import { resolve } from "node:path";
+import { invalidSetting, optionNamed, parseConfigFile } from "../../api/config-file.ts";
+import { configFile, launchOptions, oneTimeOptions } from "../../api/launch-options.ts";
+import type { LaunchOrders } from "../../api/launch-orders.ts";
+import { runPaths } from "../../api/paths.ts";
+import type { StatusView } from "../../api/status.ts";
+import { assertRoot, cliError } from "../error.ts";
+import { note, print } from "../output.ts";
+import { table } from "../render.ts";
+import { supervisorPid } from "../service/processes.ts";
+import { checkOrders, runningRouter, runsAs, startRouter } from "../service/router-service.ts";
+import { adoptProxy, proxyDraft, storeWithProxy } from "../service/stored-proxy.ts";
+import { hasIdentity, readSettings, storedValue, withChanges } from "../service/stored-settings.ts";
+import { isRouterUnit } from "../service/systemd.ts";
+import { awaitHostNames } from "./await-host-names.ts";
+import { claimLaunch } from "./launch-claim.ts";
+
+export interface SetOptions {
+  readonly json?: boolean;
+  readonly default?: boolean;
+}
+
+const newMesh = "a mesh keeps the value with which it began. Run weave reset on all hosts, then launch a new mesh";
+/** Options that cannot change on a host that is in a mesh, with the remedy. */
+const fixedInMesh = new Map([
+  ["ipalloc-range", newMesh],
+  ["mode", newMesh],
+  ["state-dir", "the router would lose its identity. Run weave stop and move the directory first"],
+]);
+
+export async function set(words: readonly string[], options: SetOptions): Promise<void> {
+  const { json = false, default: isDefault = false } = options;
+  if (words.length === 0 && isDefault) throw invalidSetting("--default", "name the options, such as: --default mtu");
+  if (words.length === 0) return list(json);
+  assertRoot("set");
+  const changes = new Map(words.map((word) => changeOf(word, isDefault)));
+  const paths = runPaths(process.env);
+  mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
+  using _alone = claimLaunch(paths);
+  using _draft = proxyDraft();
+  adoptProxy(changes);
+  const orders = {
+    configuration: withChanges(readSettings(), changes),
+    arguments: [...changes].flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`])),
+  };
+  await checkOrders(orders);
+  const running = await runningRouter();
+  const isStored = orders.configuration === readSettings();
+  if (running !== undefined || hasIdentity())
+    for (const [name, remedy] of fixedInMesh)
+      if (changes.has(name) && changes.get(name) !== storedValue(name)) throw invalidSetting(name, remedy);
+  const wish = changes.get("name");
+  if (running !== undefined && wish !== undefined && wish !== running.router.name)
+    throw invalidSetting(
+      "name",
+      `this host has joined. On an admin, run weave host rename ${running.router.id} ${wish}`,
+    );
+  if (running !== undefined) await assertRestartable();
+  const restarted = running !== undefined && !(await runsAs(orders));
+  if (restarted) await restart(orders, running.router, json);
+  else storeWithProxy(orders.configuration);
+  print({ json }, { changed: restarted || !isStored, restarted }, () =>
+    running ? `stored in ${configFile}, and in effect` : `stored in ${configFile} for the next start of the router`,
+  );
+}
+
+/** @throws CONFIG_INVALID */
+function changeOf(word: string, isDefault: boolean): readonly [string, string | undefined] {
+  const [name = "", value] = word.split(/=(.*)/s);
+  if (name === "peers") throw invalidSetting(name, "use weave connect to add or remove peers");
+  const option = optionNamed(name, name);
+  if (isDefault && value !== undefined) throw invalidSetting(name, "--default takes only the names of options");
+  if (isDefault) return [name, undefined];
+  if (oneTimeOptions.includes(name)) throw invalidSetting(name, "this flag of weave launch is never stored");
+  if (value === undefined) throw invalidSetting(name, `it needs a value: ${name}=${option.value ?? "true"}`);
+  return [name, name === "password-file" ? resolve(value) : value];
+}
+
+/** @throws SETUP_NOT_POSSIBLE */
+async function assertRestartable(): Promise<void> {
+  if (supervisorPid(runPaths(process.env)) !== undefined || (await isRouterUnit("active"))) return;
+  throw cliError(
+    "SETUP_NOT_POSSIBLE",
+    "cannot restart a router without a supervisor. If it runs with --foreground, as in a lab or in Kubernetes, change its flags there. Otherwise run weave launch first",
+  );
+}
+
+/**
+ * Restarts the router with new settings. If that fails, starts it with the stored settings, and throws the first error.
+ */
+async function restart(orders: LaunchOrders, before: StatusView["router"], json: boolean): Promise<void> {
+  if (!json) note("weave: restarting the router");
+  const status = await startRouter(orders).catch(async (error: unknown) => {
+    await startRouter({ configuration: readSettings(), arguments: [] });
+    if (!json) note("weave: the change failed, and the router runs with its previous settings");
+    throw error;
+  });
+  await awaitHostNames(status);
+  const { router } = status;
+  for (const warning of router.warnings) if (!before.warnings.includes(warning)) note(`weave: warning: ${warning}`);
+  if (router.mtu !== before.mtu)
+    note("weave: set the same MTU on all hosts, then restart the containers. Until then they may lose large packets");
+}
+
+function list(json: boolean): void {
+  const { settings } = parseConfigFile(readSettings(), configFile);
+  const options = launchOptions
+    .filter(({ name, isHidden }) => !isHidden && !oneTimeOptions.includes(name))
+    .map(({ name, fallback }) => ({ name, stored: settings.get(name)?.value ?? null, default: fallback }));
+  print({ json }, options, (all) =>
+    table([
+      ["OPTION", "STORED", "DEFAULT"],
+      ...all.map((option) => [option.name, option.stored ?? "-", option.default]),
+    ]),
+  );
+}

@@ -1,0 +1,111 @@
+/** `weave host ...`. */
+
+import type { RouteView } from "../../api/announced-routes.ts";
+import { WeaveClient } from "../../api/client.ts";
+import { invalidField } from "../../api/error.ts";
+import { hostLabel } from "../../api/host-label.ts";
+import { findHost } from "../../api/host-lookup.ts";
+import type { MembersView } from "../../api/members.ts";
+import { ownNetworksText, unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
+import { escapeControls } from "../../base/printable.ts";
+import { note, print } from "../output.ts";
+import { type EjectOptions, eject, membersText, waitingText } from "./members.ts";
+
+export async function list({ json = false }: { readonly json?: boolean }): Promise<void> {
+  print({ json }, await new WeaveClient().call("GET /v1/members"), membersText);
+}
+
+export async function rename(host: string, name: string, { json = false }: { readonly json?: boolean }): Promise<void> {
+  const client = new WeaveClient();
+  const warningsNow = async () => new Set((await client.call("GET /v1/status")).router.warnings);
+  const before = await warningsNow();
+  const { changed } = await client.call("POST /v1/members/rename", { peer: host, name });
+  // Print the warnings that the new name has caused: a policy may still deny the host by its former name.
+  for (const warning of (await warningsNow()).difference(before)) note(escapeControls(`weave: warning: ${warning}`));
+  print({ json }, { changed, host, name }, () =>
+    changed ? `${host} is now called ${name}` : `renamed nothing: a host is called ${name} already`,
+  );
+}
+
+export async function confine(
+  host: string,
+  named: readonly string[],
+  { json = false, undo = false }: { readonly json?: boolean; readonly undo?: boolean },
+): Promise<void> {
+  if (undo === named.length > 0)
+    throw invalidField(
+      "networks",
+      `name the networks that ${host} may use, such as weave, or use --undo alone to allow all`,
+    );
+  const networks = undo ? null : [...new Set(named)];
+  const client = new WeaveClient();
+  const { changed } = await client.call("POST /v1/members/confine", { peer: host, networks });
+  const { members } = await client.call("GET /v1/members");
+  const member = findHost(host, members, ({ state }) => state !== "ejected");
+  const waiting = member && unacceptedGrant(member);
+  print({ json }, { changed, host, networks, awaitedCommand: waiting?.command ?? null }, () => {
+    const granted =
+      networks === null ? `${host} may use all networks` : `${host} is confined to ${networks.join(", ")}`;
+    return member && waiting ? `${granted}\n${waitingText(member)}` : granted;
+  });
+}
+
+export async function accept(
+  named: readonly string[],
+  { json = false, all = false }: { readonly json?: boolean; readonly all?: boolean },
+): Promise<void> {
+  if (all === named.length > 0)
+    throw invalidField("networks", "name the networks that this host may use too, or use --all alone");
+  const client = new WeaveClient();
+  await assertNoHostIsNamed(client, named);
+  const { changed } = await client.call("POST /v1/members/accept", { networks: all ? null : named });
+  const [{ router }, { members }] = await Promise.all([client.call("GET /v1/status"), client.call("GET /v1/members")]);
+  const own = members.find(({ id }) => id === router.id);
+  const usable = own && usableNetworks(own);
+  print({ json }, { changed, networks: usable ?? null }, () => {
+    const now = `this host may use ${(own && ownNetworksText(own)) ?? "all networks"}`;
+    const missing = named.filter((name) => usable?.includes(name) === false);
+    if (usable === undefined || (!all && missing.length === 0)) return now;
+    const words = all ? `--undo ${router.name}` : [router.name, ...usable, ...missing].join(" ");
+    return `${now}\nFor ${all ? "all networks" : missing.join(", ")}, an admin must also run: weave host confine ${words}`;
+  });
+}
+
+/**
+ * Catches the mistake `weave host accept HOST`, which admins make because the other `weave host` commands take a host.
+ * @throws API_REQUEST_INVALID
+ */
+async function assertNoHostIsNamed(client: WeaveClient, named: readonly string[]): Promise<void> {
+  const [{ router }, { members }] = await Promise.all([client.call("GET /v1/status"), client.call("GET /v1/members")]);
+  const host = members.find(({ name, limit }) => limit !== null && named.includes(name));
+  // If this host's own root has limited its networks, `weave host accept` is meant to run here. The argument may then
+  // be a network that has the same name as a host.
+  if (host === undefined || members.some(({ id, limit }) => id === router.id && limit !== null)) return;
+  const command = unacceptedGrant(host)?.command ?? "weave host accept NETWORK";
+  throw invalidField(
+    "networks",
+    `${host.name} is a host, and only its own root can accept networks. Run there: ${command}`,
+  );
+}
+
+export async function remove(hosts: readonly string[], options: EjectOptions): Promise<void> {
+  const client = new WeaveClient();
+  const { routes } = await client.call("GET /v1/routes");
+  await eject(hosts, options);
+  if (options.undo !== true) noteLostRoutes(await client.call("GET /v1/members"), routes);
+}
+
+/** Tells the user which routes have lost their gateway. `routes` is the list from before the hosts were removed. */
+function noteLostRoutes({ members }: MembersView, routes: readonly RouteView[]): void {
+  const isRemoved = ({ host }: RouteView) => members.some(({ id, state }) => id === host.id && state === "ejected");
+  const approved = routes.filter(({ state }) => state !== "unapproved");
+  for (const { network, host, twoWay } of approved.filter(isRemoved)) {
+    const successor = approved.find(
+      (route) => route.network === network && route.state !== "down" && !isRemoved(route),
+    );
+    const next = successor
+      ? `The gateway is now ${hostLabel(successor.host)}`
+      : `To keep it, run on another host in that network: weave route add ${network}${twoWay ? " --two-way" : ""}`;
+    note(escapeControls(`weave: the route to ${network} goes with ${hostLabel(host)}. ${next}`));
+  }
+}

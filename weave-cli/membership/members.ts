@@ -1,0 +1,459 @@
+/** `weave invite` and `weave recover`, and the ejection and the table of members for `weave host rm` and `ls`. */
+
+import { existsSync, readFileSync } from "node:fs";
+import { createInterface } from "node:readline/promises";
+import { WeaveClient } from "../../api/client.ts";
+import { defaultInvitation, neverExpires, usesMax } from "../../api/defaults.ts";
+import { apiError, invalidField } from "../../api/error.ts";
+import { hostLabels } from "../../api/host-label.ts";
+import { findHost } from "../../api/host-lookup.ts";
+import type { MembersView, MemberView } from "../../api/members.ts";
+import { unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
+import { recoveryPhraseFile } from "../../api/paths.ts";
+import { portMappingTexts } from "../../api/port-mapping.ts";
+import type { StatusView } from "../../api/status.ts";
+import { takeoverWaitText } from "../../api/takeover-wait.ts";
+import type { WeaveError } from "../../base/error.ts";
+import { warnOfClocks } from "../doctor/clock.ts";
+import { note, type OutputOptions, print } from "../output.ts";
+import { duration, table } from "../render.ts";
+import { readSettings, storedValue, storeSettings, withChanges } from "../service/stored-settings.ts";
+import { warnIfAdminNode } from "./cluster.ts";
+
+export interface InviteOptions extends OutputOptions {
+  readonly uses?: string;
+  readonly network?: readonly string[];
+  /** How long an ephemeral host may be gone before it is ejected, such as `30m`. */
+  readonly ephemeral?: string;
+  readonly cluster?: string;
+  readonly replace?: boolean;
+  readonly expires?: string;
+  readonly address?: readonly string[];
+  readonly connect?: string;
+  readonly cancel?: string;
+}
+
+export async function invite({ json = false, ...options }: InviteOptions): Promise<void> {
+  const client = new WeaveClient();
+  if (options.cancel !== undefined) {
+    const answer = await client.call("DELETE /v1/members/invitations/{id}", { id: options.cancel });
+    print({ json }, answer, () => `invitation ${options.cancel} is cancelled`);
+    return;
+  }
+  const uses = options.uses === undefined ? undefined : usesOf(options.uses);
+  const invited = await client.call("POST /v1/members/invitations", {
+    replace: options.replace === true,
+    ...(uses !== undefined && { uses }),
+    ...(options.expires !== undefined && { seconds: secondsOf(options.expires, "expires") }),
+    addresses: options.address ?? [],
+    networks: options.network ?? [],
+    ...(options.cluster !== undefined && { cluster: options.cluster }),
+    ...(options.connect !== undefined && { connect: options.connect }),
+    ...(options.ephemeral !== undefined && { ephemeralSeconds: secondsOf(options.ephemeral, "ephemeral") }),
+  });
+  await warnOfClocks(client);
+  const { router, ipam } = await client.call("GET /v1/status");
+  print({ json }, { changed: true, ...invited }, ({ token, id, networks, ephemeralSeconds, cluster }) =>
+    [
+      ...(cluster === null
+        ? [
+            `on the new host, run within ${options.expires ?? `${defaultInvitation.hours}h`}:\n\n  weave join ${token}\n`,
+            `invitation ${id}, for ${(uses ?? 1) === 1 ? "one host" : `${uses} hosts`}${ephemeralSeconds === null ? "" : " at a time"}`,
+          ]
+        : [
+            clusterSteps(token, ipam),
+            `invitation ${id}, for the cluster ${cluster}. Any admin adds its nodes. This host must be running to remove one`,
+            ...(options.replace
+              ? ["its former token is cancelled, so no node joins until the cluster has this one"]
+              : []),
+          ]),
+      ...(networks === null
+        ? []
+        : [`confined to ${networks.map(({ name, subnet }) => (subnet ? `${name} (${subnet})` : name)).join(", ")}`]),
+      ...(ephemeralSeconds === null
+        ? []
+        : [
+            `a host that is gone for ${options.ephemeral ?? duration(1_000 * ephemeralSeconds)} is ejected, and one that powers off leaves at once`,
+          ]),
+    ].join("\n"),
+  );
+  if (options.connect !== undefined && invited.addresses.length === 0) await noteUnreached(client, options.connect);
+  if (invited.cluster !== null) await warnOfDenials(client, invited.cluster);
+  const unmapped = router.warnings.find((text) => text.startsWith(portMappingTexts.failed));
+  if (unmapped !== undefined) note(`weave: warning: ${unmapped}`);
+  const mapping = unmapped === undefined ? "run weave set port-mapping=true" : "repair the port mapping";
+  if (invited.omitted.length > 0 && !json)
+    note(`
+weave: warning: the token has no room for ${invited.omitted.join(", ")}.
+If the new host reaches only such an address, make another token: weave invite --address ADDRESS`);
+  if (invited.privateOnly && !json)
+    note(`
+weave: warning: the token has no public IPv4 address, only ${invited.addresses.join(", ")}.
+A new host can join if it is in the network of one of these addresses. If it is in another network:
+  - if a member has a public address, make another token: weave invite --address ADDRESS
+  - if only the new host has one, make another token: weave invite --connect ADDRESS
+  - if no host has one, ${mapping}, then invite again`);
+}
+
+export async function warnOfDenials(client: WeaveClient, cluster: string): Promise<void> {
+  const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
+  const denials = [...policies, ...meshPolicies].flatMap(({ name, rules }) =>
+    rules.flatMap(({ rule, deniesOtherDomains }) => (deniesOtherDomains ? `${name} ${rule}` : [])),
+  );
+  if (denials.length > 0)
+    note(`weave: warning: these Deny rules will match all pods of ${cluster}, whatever their labels: ${denials.join(", ")}.
+To allow pods, accept them in an earlier rule that selects the label weave.cluster=${cluster}`);
+}
+
+function clusterSteps(token: string, { range, mode }: StatusView["ipam"]): string {
+  return `for k3s on a host of this mesh, run there, with that host's public address:
+
+  weave cluster k3s --token ${token} ADDRESS
+
+Any other cluster's pod range must be ${range} (kubeadm: --pod-network-cidr), and its Services must lie
+outside it (--service-cidr). Put the chart of your release in place of oci://CHART, and run:
+
+  kubectl create namespace weave
+  kubectl label namespace weave pod-security.kubernetes.io/enforce=privileged
+  helm upgrade --install weave oci://CHART --namespace weave --reset-then-reuse-values ${mode === "routed" ? "--set options.mode=routed " : ""}--set join=${token}
+`;
+}
+
+/**
+ * After `weave invite --connect`, tells the user which members are unreachable. Members learn the new host's address
+ * only from this host, so those members cannot connect to the new host by themselves.
+ */
+async function noteUnreached(client: WeaveClient, address: string): Promise<void> {
+  const { members } = await client.call("GET /v1/members");
+  const names = members.flatMap(({ name, state, reachable }) => (state === "ejected" || reachable ? [] : [name]));
+  if (names.length > 0)
+    note(
+      `\nweave: this host does not reach ${names.join(", ")}. To connect them too, run there: weave connect ${address}`,
+    );
+}
+
+/** @throws API_REQUEST_INVALID */
+function usesOf(text: string): number {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= usesMax) return Number(text);
+  throw invalidField("uses", `--uses ${text} is not valid. Use a number from 1 to ${usesMax}`);
+}
+
+interface PhraseOptions extends OutputOptions {
+  readonly phraseFile?: string;
+}
+
+export interface EjectOptions extends PhraseOptions {
+  readonly now?: boolean;
+  readonly undo?: boolean;
+  readonly keepToken?: boolean;
+}
+
+export async function eject(peers: readonly string[], options: EjectOptions): Promise<void> {
+  const { json = false, now = false, undo = false, keepToken = false } = options;
+  const client = new WeaveClient();
+  const hosts = peers.join(" ");
+  let changed = false;
+  if (undo) {
+    for (const peer of peers) {
+      const answer = await client.call("POST /v1/members/admit", { peer });
+      changed ||= answer.changed;
+    }
+    print({ json }, { changed, peers }, () => `${hosts} can connect again`);
+    return;
+  }
+  await warnOfClocks(client);
+  const before = await client.call("GET /v1/members");
+  const { owners } = (await client.call("GET /v1/status")).ipam;
+  const hasPhrase = before.admission === "invitation";
+  let phrase: string | undefined;
+  for (const peer of peers) {
+    const send = () => client.call("POST /v1/members/eject", { peer, keepToken, ...(now && { releaseSeconds: 0 }) });
+    const answer = await send().catch(async (error: WeaveError) => {
+      if (error.code !== "HOST_IS_ADMIN") throw error;
+      if (hasPhrase) {
+        note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase, and leaves this host an admin`);
+        phrase ??= await readPhrase(options);
+      }
+      await client.call("POST /v1/members/recover", { ...(phrase !== undefined && { phrase }), dismiss: [peer] });
+      await send();
+      if (hasPhrase) note(reviewAdvice);
+      return { changed: true };
+    });
+    changed ||= answer.changed;
+  }
+  const after = await client.call("GET /v1/members");
+  const notes = tokenNotes(before, after);
+  for (const text of notes) note(text);
+  if (before.admission !== "invitation")
+    note(`weave: this does not lock ${hosts} out: ${lockOutAdvice[before.admission]}`);
+  if (keepToken && notes.length === 0) note("weave: there is no token to keep: it was for one host, or has ended");
+  const awaited = now ? await awaitedAbsentMembers(client, after) : [];
+  if (awaited.length > 0) note(`weave: warning: ${takeoverWaitText(awaited)}`);
+  const ejected = after.members.filter(
+    (member) => member.state === "ejected" && peers.some((peer) => findHost(peer, [member]) !== undefined),
+  );
+  const hadAddresses = owners.some(({ id, addresses }) => addresses > 0 && ejected.some((host) => host.id === id));
+  print({ json }, { changed, peers }, () => {
+    if (!changed) return `ejected ${hosts} already`;
+    return awaited.length > 0 ? `ejected ${hosts}` : ejectionText(hosts, now, hadAddresses);
+  });
+}
+
+/**
+ * Returns the display names of the unreachable members whose answer the mesh awaits before it takes over an ejected
+ * host's addresses. Reachable members are left out, because they answer within moments.
+ */
+async function awaitedAbsentMembers(client: WeaveClient, { members }: MembersView): Promise<readonly string[]> {
+  const { ipam } = await client.call("GET /v1/status");
+  const awaited = new Set(ipam.takeoverAwaits.map(({ id }) => id));
+  return members.filter(({ id, reachable }) => awaited.has(id) && !reachable).map(hostLabels(members));
+}
+
+function ejectionText(hosts: string, now: boolean, hadAddresses: boolean): string {
+  const undoAdvice = `If this was a mistake: weave host rm --undo ${hosts}`;
+  if (!hadAddresses) return `ejected ${hosts}. ${undoAdvice}`;
+  return now
+    ? `ejected ${hosts}. The addresses return to the mesh now`
+    : `ejected ${hosts}. The addresses return to the mesh when this router has run for another day. ${undoAdvice}`;
+}
+
+const lockOutAdvice = {
+  password: "every host with the password can join. To replace the password with invitations, run weave recover --new",
+  open: "every host that reaches an open mesh can join it",
+};
+
+/** Describes the effect of an ejection on the invitations. */
+function tokenNotes(before: MembersView, after: MembersView): readonly string[] {
+  const open = new Set(after.invitations.map(({ id }) => id));
+  const earlier = new Set(before.members.flatMap(({ key, state }) => (state === "ejected" ? [key] : [])));
+  const ejected = after.members.filter(({ key, state }) => state === "ejected" && !earlier.has(key));
+  const nodes = ejected.flatMap(({ name, cluster }) =>
+    cluster === null
+      ? []
+      : `weave: warning: ${name} is a node of the cluster ${cluster}, and returns with a new key while its Node exists. Run kubectl delete node there. To lock an invited cluster out, cancel its invitation. If you keep the Node, delete its pods, which lose their network but may stay ready: kubectl delete pods -A --field-selector spec.nodeName=NODE,spec.hostNetwork=false`,
+  );
+  const invitations = before.invitations.flatMap(({ id, cluster }) => {
+    if (cluster !== null || !ejected.some(({ invitation }) => invitation === id)) return [];
+    return open.has(id)
+      ? `weave: warning: invitation ${id} stays valid. Its token admits anyone who has it, also an ejected host with a new key. To end this: weave invite --cancel ${id}`
+      : `weave: invitation ${id} is cancelled too. New hosts need a new token`;
+  });
+  return [...nodes, ...invitations];
+}
+
+export interface RecoverOptions extends PhraseOptions {
+  readonly dismiss?: readonly string[];
+  readonly new?: boolean;
+  /** The fingerprint of another host's new recovery key, which this host shall accept. */
+  readonly accept?: string;
+}
+
+const reviewAdvice = `All admissions, ejections and policies stay. If an attacker had an admin's rights, check them:
+  weave host ls      correct with weave host rm and weave host rm --undo
+  weave policy ls    correct with weave policy apply and weave policy rm`;
+
+export async function recover({ json = false, dismiss = [], ...options }: RecoverOptions): Promise<void> {
+  const client = new WeaveClient();
+  if (options.new === true) {
+    const key = await client.call("POST /v1/members/recovery-key");
+    forgetPassword();
+    const status = await client.call("GET /v1/status");
+    const file = recoveryPhraseFile(status.router.stateDirectory);
+    // The file is missing in the pod of a cluster's controller, which has the router's socket but not its files.
+    if (existsSync(file)) showRecoveryPhrase(status);
+    else note(`weave: the recovery phrase is in ${file} on ${status.router.name}`);
+    print(
+      { json },
+      { changed: true, ...key },
+      ({ fingerprint }) =>
+        `this host is the only admin now. On every other host, run:\n\n  weave recover --accept ${fingerprint}\n\n${reviewAdvice}`,
+    );
+  } else if (options.accept !== undefined) {
+    note("weave: waiting for the records of the new recovery key, up to 30 s");
+    const answer = await client.call("PUT /v1/members/recovery-key", { fingerprint: options.accept });
+    forgetPassword();
+    print({ json }, answer, () => "this host uses the new recovery key");
+  } else {
+    const hasPhrase = (await client.call("GET /v1/members")).admission === "invitation";
+    const { changed } = await client.call("POST /v1/members/recover", {
+      ...(hasPhrase && { phrase: await readPhrase(options) }),
+      dismiss,
+    });
+    print({ json }, { changed, ...(await client.call("GET /v1/members")) }, (members) =>
+      dismiss.length === 0
+        ? "this host is an admin"
+        : `this host is an admin, and dismissed ${dismiss.join(" ")}\n\n${membersText(members)}\n\n${reviewAdvice}`,
+    );
+  }
+  await warnIfAdminNode(client);
+}
+
+/**
+ * Removes the password file from weave.conf. The recovery phrase has replaced the password, so the next launch must not
+ * need that file.
+ * @throws SETUP_NOT_POSSIBLE
+ */
+function forgetPassword(): void {
+  if (storedValue("password-file")) storeSettings(withChanges(readSettings(), new Map([["password-file", undefined]])));
+}
+
+/**
+ * Reads the recovery phrase from `--phrase-file`, or else from the terminal or the first line of standard input.
+ * @throws CONFIG_FILE_UNREADABLE, RECOVERY_PHRASE_WRONG
+ */
+async function readPhrase({ phraseFile: file }: PhraseOptions): Promise<string> {
+  if (file !== undefined)
+    try {
+      return readFileSync(file, "utf8").trim();
+    } catch (error) {
+      throw apiError("CONFIG_FILE_UNREADABLE", `cannot read the recovery phrase: ${(error as Error).message}`, {
+        file,
+      });
+    }
+  const isTerminal = process.stdin.isTTY === true;
+  // The phrase stays invisible: `terminal` turns the echo off, and readline has no output stream to echo to.
+  using lines = createInterface({ input: process.stdin, terminal: isTerminal });
+  if (isTerminal) note("recovery phrase (12 words; they are not shown):");
+  for await (const line of lines) if (line.trim() !== "") return line.trim();
+  throw apiError("RECOVERY_PHRASE_WRONG", "no recovery phrase was entered: type its 12 words, or use --phrase-file");
+}
+
+export function membersText({
+  admission,
+  fingerprint,
+  members,
+  invitations,
+  admin,
+  adminHeardMs,
+}: MembersView): string {
+  const all = [...members, ...invitations];
+  const showsNetworks = all.some((entry) => entry.networks);
+  const showsEphemeral = all.some((entry) => entry.ephemeralSeconds);
+  const showsCluster = all.some((entry) => entry.cluster) || members.some((member) => nodeRoleCell(member) !== null);
+  const termsHeadings = [
+    ...(showsCluster ? ["CLUSTER"] : []),
+    ...(showsNetworks ? ["NETWORKS"] : []),
+    ...(showsEphemeral ? ["EPHEMERAL"] : []),
+  ];
+  // The column NETWORKS shows what admins grant a host. The column LIMIT shows the most that the host's own root
+  // allows.
+  const showsLimit = members.some((member) => member.networks ?? member.limit);
+  const networksCell = (networks: MemberView["networks"]) =>
+    networks === null ? "all" : networks.map(({ name }) => name).join(",") || "none";
+  const termsCells = ({
+    networks,
+    ephemeralSeconds,
+    cluster,
+  }: Pick<MemberView, "networks" | "ephemeralSeconds" | "cluster">) => [
+    ...(showsCluster ? [cluster ?? ""] : []),
+    ...(showsNetworks ? [networksCell(networks)] : []),
+    ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : duration(1_000 * ephemeralSeconds)] : []),
+  ];
+  const rows = members.map(({ name, id, state, by, at, reachable, limit, nodeRole, ...terms }: MemberView) => [
+    name,
+    id,
+    state,
+    by ?? (admission === "invitation" ? "recovery phrase" : "itself"),
+    ago(at),
+    ...(showsLimit ? [limit === null ? "no limit" : networksCell(limit)] : []),
+    ...termsCells({ ...terms, cluster: terms.cluster ?? nodeRoleCell({ state, nodeRole }) }),
+    reachabilityCell({ state, reachable }),
+  ]);
+  const parts = [
+    table([["HOST", "ID", "STATE", "BY", "SINCE", ...(showsLimit ? ["LIMIT"] : []), ...termsHeadings, ""], ...rows]),
+  ];
+  const waiting = members.flatMap((member) => (member.state === "ejected" ? [] : (waitingText(member) ?? [])));
+  if (waiting.length > 0) parts.push(waiting.join("\n"));
+  if (invitations.length > 0) {
+    const open = invitations.map(({ id, by, uses, used, expires, ...terms }) => [
+      id,
+      by,
+      `${used} of ${uses}`,
+      expires === neverExpires ? "never" : `in ${duration(1_000 * expires - Date.now())}`,
+      ...termsCells(terms),
+    ]);
+    parts.push(table([["INVITATION", "BY", "HOSTS", "EXPIRES", ...termsHeadings], ...open]));
+    parts.push(...invitations.flatMap(excessText));
+  }
+  if (admission !== "invitation")
+    return `${parts.join("\n\n")}\n\nevery host that ${admission === "open" ? "reaches this mesh" : "has the password"} can join, and becomes an admin when a command needs it`;
+  parts.push(
+    // Abbreviate the fingerprint: users paste this output into reports, and anyone who knows the whole fingerprint can
+    // begin a handshake with the mesh.
+    `fingerprint of the recovery key: ${fingerprint?.slice(0, 8)}... (--json shows all of it)\n${admin ? "this host is an admin" : ageText(adminHeardMs)}`,
+  );
+  return parts.join("\n\n");
+}
+
+function reachabilityCell({ state, reachable }: Pick<MemberView, "state" | "reachable">): string {
+  if (state === "ejected") return "";
+  return reachable ? "reachable" : "not reachable";
+}
+
+/** Returns the cell CLUSTER for a host that has the node role or waits for its approval, and null for other hosts. */
+function nodeRoleCell({ state, nodeRole }: Pick<MemberView, "state" | "nodeRole">): string | null {
+  if (!nodeRole || nodeRole.state === "ended" || state === "ejected") return null;
+  return `${nodeRole.cluster} (${nodeRole.state === "approved" ? "node role" : "not approved"})`;
+}
+
+/** Returns a warning if the invitation has admitted more hosts than its limit, and otherwise an empty list. */
+function excessText({ id, uses, used }: MembersView["invitations"][number]): readonly string[] {
+  if (used <= uses) return [];
+  return [
+    `invitation ${id} has admitted ${used} hosts, ${used - uses} more than its limit, because admins could not reach each other. It admits no further host. To remove one: weave host rm --keep-token HOST`,
+  ];
+}
+
+/**
+ * Describes the networks that an admin has granted the host, but its root has not accepted. Undefined if there are
+ * none.
+ */
+export function waitingText(member: MemberView): string | undefined {
+  const waiting = unacceptedGrant(member);
+  if (waiting === undefined) return undefined;
+  const used = usableNetworks(member)?.join(", ") || "no network";
+  return `${member.name} joined for fewer networks, and uses ${used}. For ${waiting.networks}, its root must run there: ${waiting.command}`;
+}
+
+function ageText(adminHeardMs: number | null): string {
+  if (adminHeardMs === 0) return "an admin is reachable";
+  const since = adminHeardMs === null ? "since the launch" : `for ${duration(adminHeardMs)}`;
+  return `no admin has been reachable ${since}: this list may be outdated`;
+}
+
+/**
+ * Shows the recovery phrase of a mesh that this host founded, as long as its file exists. Prints the phrase itself only
+ * to a terminal, because other output ends up in logs.
+ */
+export function showRecoveryPhrase({ router }: Pick<StatusView, "router">): void {
+  const file = recoveryPhraseFile(router.stateDirectory);
+  let phrase: string;
+  try {
+    phrase = readFileSync(file, "utf8").trim();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return;
+    throw error;
+  }
+  const where = process.stderr.isTTY ? `recovery phrase:\n\n  ${phrase}` : `the recovery phrase is in ${file}`;
+  note(
+    `\n${where}\n\nWrite it down. It makes another host an admin when this one is lost or stolen.\nThen delete ${file}\n`,
+  );
+}
+
+/** Formats the age of a past time, which `at` gives in seconds since 1970. */
+function ago(at: number): string {
+  return `${duration(Math.max(0, Date.now() - 1_000 * at))} ago`;
+}
+
+const units: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400 };
+
+/**
+ * Parses a duration from `1m` to `366d` into seconds. `field` names the flag in the error.
+ * @throws API_REQUEST_INVALID
+ */
+export function secondsOf(text: string, field: string): number {
+  const [, count, unit = ""] = /^(\d{1,5})([mhd])$/.exec(text) ?? [];
+  const seconds = Number(count) * (units[unit] ?? 0);
+  if (seconds >= 60 && seconds <= 366 * 86_400) return seconds;
+  throw invalidField(field, `--${field} ${text} is not valid. Use 1m to 366d, for example 30m or 12h`);
+}

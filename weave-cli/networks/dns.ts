@@ -1,0 +1,164 @@
+/** `weave dns ...`. */
+
+import { Resolver } from "node:dns/promises";
+import { WeaveClient } from "../../api/client.ts";
+import { apiError, invalidField } from "../../api/error.ts";
+import type { NameRequest, NamesView } from "../../api/names.ts";
+import { ipOf, isIp } from "../../base/ip.ts";
+import { isRuntimeId } from "../../host/containers/attachment.ts";
+import { cliError } from "../error.ts";
+import { note, print } from "../output.ts";
+import { table } from "../render.ts";
+
+export interface NameOptions {
+  readonly json?: boolean;
+  readonly name?: string;
+  /** Services for SRV records, each in the form `http=8080` or `dns/udp=53`. */
+  readonly service?: readonly string[];
+}
+
+export interface LookupOptions {
+  readonly json?: boolean;
+  readonly network?: string;
+}
+
+export async function add(words: readonly string[], { json = false, name, service }: NameOptions): Promise<void> {
+  const services = service && Object.fromEntries(service.map(splitService));
+  const registered = await new WeaveClient().call("POST /v1/names", { ...requestOf(words, name), services });
+  print({ json }, registered, (view) => `${view.name} ${view.addresses.join(" ")}`);
+  if (!json) for (const warning of registered.warnings) note(`weave: warning: ${warning}`);
+}
+
+export async function remove(words: readonly string[], { json = false, name }: NameOptions): Promise<void> {
+  const answer = await new WeaveClient().call("DELETE /v1/names", requestOf(words, name));
+  print({ json }, answer, ({ changed }) =>
+    changed ? "" : "this host has no such name; weave dns ls shows the host of each",
+  );
+}
+
+export async function approve(name: string, host: string, options: NameOptions): Promise<void> {
+  const answer = await new WeaveClient().call("PUT /v1/names/approvals", { name, host });
+  print(options, answer, () => `${host} may add the name ${name}`);
+}
+
+export async function revoke(name: string, host: string, { json = false }: NameOptions): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/names/approvals", { name, host }), () => "");
+}
+
+/**
+ * Queries this host's DNS server, and prints one address per line. Tries the name in the mesh's domain first.
+ * @throws NAME_UNKNOWN, NAMES_NOT_SERVED
+ */
+export async function lookup(name: string, { json = false, network }: LookupOptions): Promise<void> {
+  const view = await new WeaveClient().call("GET /v1/names");
+  const answer = network === undefined ? await resolved(name, view) : await onNetwork(name, network, view);
+  if (answer.addresses.length === 0)
+    throw apiError("NAME_UNKNOWN", `${name} has no address. weave dns ls lists the mesh's names`, { name });
+  print({ json }, answer, ({ addresses }) => addresses.join("\n"));
+}
+
+/**
+ * Looks up a name of the given network through the router's API. The DNS server cannot be used, because it answers the
+ * host's own queries only with names of the default network.
+ */
+async function onNetwork(text: string, network: string, { domain }: NamesView) {
+  const short = text.toLowerCase().replace(/\.$/, "");
+  const name = short.endsWith(`.${domain}`) ? short : `${short}.${domain}`;
+  return { name, ...(await new WeaveClient().call("POST /v1/names/lookup", { name, networks: [network] })) };
+}
+
+async function resolved(name: string, { listening, domain }: NamesView) {
+  const resolver = new Resolver({ timeout: 3_000, tries: 2 });
+  resolver.setServers(serversFrom(listening));
+  const isWhole = name.endsWith(".") || name.toLowerCase().endsWith(`.${domain}`);
+  let answer = { name, addresses: [] as readonly string[] };
+  for (const asked of isWhole ? [name] : [`${name}.${domain}`, name]) {
+    if (answer.addresses.length === 0) answer = { name: asked, addresses: await addressesOf(asked, resolver) };
+  }
+  return answer;
+}
+
+async function addressesOf(name: string, resolver: Resolver): Promise<readonly string[]> {
+  const asked = [resolver.resolve4(name), resolver.resolve6(name)];
+  return (await Promise.all(asked.map((found) => found.catch(noneOrFailure)))).flat();
+}
+
+/**
+ * @example
+ * names of weave.internal are served at 169.254.67.83; other names are forwarded to 192.0.2.1
+ *
+ * NAME  ADDRESSES  CONTAINER     HOST
+ * db    10.32.0.2  db            h1
+ */
+function namesText({ domain, listening, failures, upstream, names, approvals }: NamesView): string {
+  const where = listening.length === 0 ? "not served on this host" : `served at ${listening.join(", ")}`;
+  const others =
+    upstream.length === 0
+      ? "there is no DNS server for other names"
+      : `other names are forwarded to ${upstream.join(", ")}`;
+  const hasSeparate = names.some(({ network }) => network !== undefined);
+  const headings = ["NAME", ...(hasSeparate ? ["NETWORK"] : []), "ADDRESSES", "CONTAINER", "HOST"];
+  const short = (name: string) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name);
+  const approved = approvals.map(({ name, host }) => [short(name), host.name || "(gone)"]);
+  // Maps host and container id to the container's name. A stopped container is known only by its DNS names,
+  // so the DNS name that is not an alias stands in for its name.
+  const own = new Map([
+    ...names.flatMap((entry) => (entry.alias ? [] : [[`${entry.host.id} ${entry.owner}`, short(entry.name)] as const])),
+    ...names.flatMap((entry) =>
+      entry.container ? [[`${entry.host.id} ${entry.owner}`, entry.container] as const] : [],
+    ),
+  ]);
+  const containerOf = (owner: string, host: string) => (isRuntimeId(owner) && own.get(`${host} ${owner}`)) || owner;
+  const rows = names.map(({ name, network, addresses, owner, host, away, unhealthy, overridden }) => [
+    short(name),
+    ...(hasSeparate ? [network ?? "weave"] : []),
+    `${addresses.join(" ") || "(stopped)"}${overridden ? " (overridden)" : ""}`,
+    containerOf(owner, host.id),
+    `${host.name}${away ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}`,
+  ]);
+  return [
+    `names of ${domain} are ${where}; ${others}`,
+    ...Object.entries(failures).map(([address, reason]) => `  ! not served at ${address}: ${reason}`),
+    ...(rows.length === 0 ? [] : ["", table([headings, ...rows])]),
+    ...(approved.length === 0 ? [] : ["", table([["APPROVED NAME", "HOST"], ...approved])]),
+  ].join("\n");
+}
+
+/** Builds the request from arguments of the form `[ADDRESS...] [CONTAINER]`. @throws API_REQUEST_INVALID */
+function requestOf(words: readonly string[], name: string | undefined): NameRequest {
+  const isAddress = (word: string) => isIp(ipOf(word));
+  const addresses = words.filter(isAddress);
+  const others = words.filter((word) => !isAddress(word));
+  if (others.length > 1)
+    throw invalidField("container", `${others[0]} is not a valid address. Only the last word can be a container`);
+  return { container: others[0], name, ...(addresses.length > 0 && { addresses }) };
+}
+
+function splitService(text: string): readonly [string, number] {
+  const [, service = "", protocol = "tcp", port] = /^([a-z0-9-]+)(?:\/(tcp|udp|sctp))?=(\d+)$/.exec(text) ?? [];
+  if (port !== undefined) return [`_${service}._${protocol}`, Number(port)];
+  throw invalidField("service", `${text} is not a valid service. Use a form such as http=8080 or dns/udp=53`);
+}
+
+/** @throws NAMES_NOT_SERVED */
+function serversFrom(listening: readonly string[]): readonly string[] {
+  if (listening.length > 0) return listening;
+  throw cliError(
+    "NAMES_NOT_SERVED",
+    "the DNS server of this host does not run: it was launched with --no-dns, or weave dns ls shows why",
+  );
+}
+
+/** Returns no addresses if the name or its record does not exist. @throws NAMES_NOT_SERVED for other DNS errors */
+function noneOrFailure(error: NodeJS.ErrnoException & { readonly hostname?: string }): readonly string[] {
+  if (error.code === "ENOTFOUND" || error.code === "ENODATA") return [];
+  const reason =
+    error.code === "ESERVFAIL" || error.code === "EREFUSED"
+      ? `${error.hostname} is not a name of the mesh, and no server of this host's /etc/resolv.conf answers for it`
+      : `the DNS server of this host does not answer: ${error.message}`;
+  throw cliError("NAMES_NOT_SERVED", reason, {}, error);
+}
+
+export async function list({ json = false }: NameOptions): Promise<void> {
+  print({ json }, await new WeaveClient().call("GET /v1/names"), namesText);
+}

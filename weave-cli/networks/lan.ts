@@ -1,0 +1,36 @@
+/** `weave lan ...`: the host's LAN ports. */
+import { WeaveClient } from "../../api/client.ts";
+import type { LanPortView } from "../../api/lan.ts";
+import { type OutputOptions, print } from "../output.ts";
+import { table } from "../render.ts";
+
+type LanOptions = OutputOptions & { readonly network?: string; readonly shareDhcp?: boolean };
+
+export async function list({ json = false }: LanOptions): Promise<void> {
+  print({ json }, await new WeaveClient().call("GET /v1/lan-ports"), portsText);
+}
+
+export async function add(port: string, { json = false, network, shareDhcp }: LanOptions): Promise<void> {
+  const bridged = await new WeaveClient().call("PUT /v1/lan-ports/{port}", { port, network, shareDhcp });
+  print({ json }, bridged, (view) => portsText([view]));
+}
+
+export async function remove(port: string, { json = false }: OutputOptions): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/lan-ports/{port}", { port }), ({ changed }) =>
+    changed ? "" : `${port} is not a LAN port; weave lan ls lists them`,
+  );
+}
+
+function portsText(ports: readonly LanPortView[]): string {
+  if (ports.length === 0) return "this host has no LAN ports. Add one with weave lan add PORT";
+  const rows = ports.map(({ port, network, shareDhcp, state, reason, neighbours }) => [
+    port,
+    network,
+    shareDhcp ? "shared" : "local",
+    reason === null ? state : `${state}: ${reason}`,
+    neighbours
+      .map((neighbour) => `${neighbour.host}:${neighbour.port}${neighbour.forwards ? " (forwarding)" : ""}`)
+      .join(", "),
+  ]);
+  return table([["PORT", "NETWORK", "DHCP", "STATE", "ON THE SAME LAN"], ...rows]);
+}

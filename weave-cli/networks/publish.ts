@@ -1,0 +1,56 @@
+/** `weave publish ...`. */
+import { WeaveClient } from "../../api/client.ts";
+import type { PublicationView } from "../../api/publish.ts";
+import { note, type OutputOptions, print } from "../output.ts";
+import { table } from "../render.ts";
+
+interface Options extends OutputOptions {
+  readonly network?: string;
+  readonly masquerade?: boolean;
+  readonly host?: string;
+  readonly mayMove?: boolean;
+  readonly undo?: boolean;
+}
+
+export async function add(name: string, ports: string, { json = false, network, masquerade, host, mayMove }: Options) {
+  const answer = await new WeaveClient().call("PUT /v1/published", { name, ports, network, masquerade, host, mayMove });
+  print({ json }, answer, (publication) => publishedText([publication]));
+  if (answer.problem) note(`weave: the port ${answer.hostPorts} does not work yet: it ${answer.problem}`);
+}
+
+export async function remove(ports: string, options: Options): Promise<void> {
+  print(options, await new WeaveClient().call("DELETE /v1/published", { ports }), ({ changed }) =>
+    changed ? "" : `this host does not publish ${ports}; weave publish ls lists the ports`,
+  );
+}
+
+export async function list(options: Options): Promise<void> {
+  print(options, await new WeaveClient().call("GET /v1/published"), ({ published, approvals }) =>
+    [
+      published.length > 0 ? publishedText(published) : "This host publishes no port.",
+      ...approvals.map(
+        (approval) => `${approval.host} may publish ${approval.ports} of ${approval.name} on ${approval.network}.`,
+      ),
+    ].join("\n"),
+  );
+}
+
+export async function approve(host: string, name: string, ports: string, { json = false, network, undo }: Options) {
+  const request = { host, name, ports, network };
+  const answer = await new WeaveClient().call(`${undo ? "DELETE" : "PUT"} /v1/published/approvals`, request);
+  print({ json }, answer, () => `${host} may ${undo ? "not " : ""}publish ${ports} of ${name}`);
+}
+
+function publishedText(published: readonly PublicationView[]): string {
+  const rows = published.map((port) => [port.hostPorts, `${port.name}:${port.ports}`, port.host ?? "-", stateOf(port)]);
+  const warnings = published.flatMap(({ hostPorts, warning }) => (warning ? `The port ${hostPorts} ${warning}` : []));
+  const notes = published.flatMap(({ hostPorts, whyIpv4Only }) =>
+    whyIpv4Only ? `The port ${hostPorts} refuses IPv6 clients: ${whyIpv4Only}` : [],
+  );
+  return [table([["PORT", "CONTAINER", "HOST", "STATE"], ...rows]), ...warnings, ...notes].join("\n");
+}
+
+function stateOf({ problem, masquerade, mayMove, whyIpv4Only }: PublicationView): string {
+  const details = [masquerade && "masqueraded", mayMove && "may move", whyIpv4Only && "IPv4 only"].filter(Boolean);
+  return problem ?? ["active", ...details].join(", ");
+}

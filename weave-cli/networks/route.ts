@@ -1,0 +1,133 @@
+/** `weave route ...`. */
+
+import type { RoutesView } from "../../api/announced-routes.ts";
+import { WeaveClient } from "../../api/client.ts";
+import { invalidField } from "../../api/error.ts";
+import { hostArgument } from "../../api/host-label.ts";
+import { findHost } from "../../api/host-lookup.ts";
+import { cidrContains, parseCidr } from "../../base/address.ts";
+import { isIp, parsePrefix, prefixContains } from "../../base/ip.ts";
+import { isPrivateNetwork } from "../../base/private-networks.ts";
+import { overlayBridge } from "../../host/devices/bridge.ts";
+import { explainingWait } from "../containers/address-wait.ts";
+import { note, type OutputOptions, print } from "../output.ts";
+import { routesText } from "./routes-text.ts";
+
+export async function add(network: string, { json = false, twoWay = false }: OutputOptions & { twoWay?: boolean }) {
+  const route = await explainingWait(new WeaveClient().call("PUT /v1/routes", { network, twoWay }), json);
+  print({ json }, route, () => `${route.network}: ${route.state}`);
+  if (!json) noteIfPublic(route.network);
+  if (route.state !== "unapproved" || json) return;
+  note("weave: other hosts use the route after an admin has approved it. Run this on an admin:");
+  const { members } = await new WeaveClient().call("GET /v1/members");
+  note(`  weave route approve ${route.network} ${hostArgument(route.host, members)}`);
+  if (route.network !== "default") note("To name a machine of that network too, add --name NAME=ADDRESS");
+}
+
+export async function remove(network: string, { json = false }: OutputOptions): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/routes", { network }), ({ changed }) =>
+    changed ? "" : `this host does not announce ${network}; weave route ls lists the routes`,
+  );
+}
+
+type ApprovalOptions = OutputOptions & { readonly use?: boolean };
+
+export async function approve(
+  network: string,
+  host: string,
+  { json = false, use = false, name: texts = [] }: ApprovalOptions & { readonly name?: readonly string[] },
+): Promise<void> {
+  const client = new WeaveClient();
+  const names = texts.filter((text) => text !== "none").map((text) => machineIn(network, text));
+  const answer = await client.call("PUT /v1/routes/approvals", {
+    network,
+    host,
+    use,
+    ...(texts.length > 0 && { names }),
+  });
+  print({ json }, answer, () =>
+    [
+      `${host} may ${use ? "use the route" : "be the gateway"} to ${network}`,
+      ...answer.names.map(({ name, address }) => `${name} is ${address}`),
+      ...answer.removedNames.map((name) => `removed the name ${name}`),
+    ].join("\n"),
+  );
+  if (json) return;
+  for (const warning of answer.warnings) note(`weave: warning: ${warning}`);
+  await noteAcceptance(client, network, use ? host : undefined);
+}
+
+/**
+ * Tells the user on which hosts root must still run `weave route accept`.
+ * @param user with `--use`, the confined host that may now use the route
+ */
+async function noteAcceptance(client: WeaveClient, network: string, user: string | undefined): Promise<void> {
+  if (network === "default") return;
+  const members = user === undefined ? [] : (await client.call("GET /v1/members")).members;
+  const member = findHost(user ?? "", members, ({ state }) => state !== "ejected");
+  if (!member?.limit) return noteIfPublic(network);
+  const cidr = parseCidr(network);
+  const { routes } = await client.call("GET /v1/routes");
+  // Find the enclosing route, because an approval may name a part of a route, but a host accepts only whole routes.
+  const whole = routes.find((route) => {
+    const outer = parseCidr(route.network);
+    return outer && cidr && outer.prefixLength <= cidr.prefixLength && cidrContains(outer, cidr.address);
+  });
+  note(
+    `weave: ${user} joined for some networks only. Its own programs use the route after its root has run there: weave route accept ${whole?.network ?? network}`,
+  );
+}
+
+function noteIfPublic(network: string): void {
+  const cidr = parseCidr(network);
+  if (cidr === undefined || cidr.prefixLength === 0 || isPrivateNetwork(cidr)) return;
+  note(
+    `weave: ${network} has public addresses. Another host's own programs use the route after its root has run there: weave route accept ${network}`,
+  );
+}
+
+export async function accept(network: string, { json = false, undo = false }: OutputOptions & { undo?: boolean }) {
+  const answer = await new WeaveClient().call(undo ? "DELETE /v1/routes/accepted" : "PUT /v1/routes/accepted", {
+    network,
+  });
+  const takenBack = `no acceptance within ${network} remains. Routes that need none stay in use; weave route ls shows them`;
+  print({ json }, answer, () => (undo ? takenBack : `this host accepts the routes within ${network}`));
+}
+
+/**
+ * Parses a value of `--name`, such as `printer=192.168.5.50`, whose address must be in `network`.
+ * @throws API_REQUEST_INVALID
+ */
+function machineIn(network: string, text: string): { readonly name: string; readonly address: string } {
+  const [name = "", address = ""] = text.split("=");
+  const prefix = parsePrefix(network);
+  if (prefix === undefined) throw invalidField("name", `--name needs a network such as 192.168.5.0/24, not ${network}`);
+  if (name !== "" && isIp(address) && prefixContains(prefix, address)) return { name, address };
+  throw invalidField("name", `--name ${text} is not valid. Use NAME=ADDRESS, with an address of ${network}`);
+}
+
+export async function revoke(
+  network: string,
+  host: string,
+  { json = false, use = false }: ApprovalOptions,
+): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/routes/approvals", { network, host, use }), () => "");
+}
+
+export async function list({ json = false, bird = false }: OutputOptions & { bird?: boolean }): Promise<void> {
+  const client = new WeaveClient();
+  const view = await client.call("GET /v1/routes");
+  if (bird) return print({ json }, view, birdText);
+  const datapath = view.mode === "routed" ? (await client.call("GET /v1/status")).datapath : undefined;
+  print({ json }, view, () => routesText(view, datapath));
+}
+
+/**
+ * Formats this host's routes as a static protocol for the BGP daemon BIRD 2. The routes lead to weave's bridge, so BIRD
+ * withdraws them when the bridge is gone.
+ */
+function birdText({ exported }: RoutesView): string {
+  const routes = exported.map((block) => `  route ${block} via "${overlayBridge}";`);
+  const hint = "  # No routes: this host owns no addresses, or has no route of weave route add --two-way.";
+  return ["protocol static weave {", "  ipv4;", ...(routes.length > 0 ? routes : [hint]), "}"].join("\n");
+}

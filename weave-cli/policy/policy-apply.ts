@@ -1,0 +1,183 @@
+/** `weave policy apply` and `weave policy rm`: manage Kubernetes policy manifests in a mesh without Kubernetes. */
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { text as textOf } from "node:stream/consumers";
+import { isDeepStrictEqual } from "node:util";
+import { type Document, parseAllDocuments, type Tags } from "yaml";
+import { WeaveClient } from "../../api/client.ts";
+import type { PolicyAppliedView } from "../../api/policy.ts";
+import { type PolicyName, policyIdOf } from "../../api/policy-types.ts";
+import { WeaveError } from "../../base/error.ts";
+import { cliError } from "../error.ts";
+import { note, print } from "../output.ts";
+import { lineOf } from "./manifest-line.ts";
+import { applyAndReport, printDryRun } from "./policy-dry-run.ts";
+
+interface Manifest {
+  readonly file: string;
+  /** The parsed manifest, not yet validated. The router validates it. */
+  readonly value: unknown;
+  /** Returns the line of a field in the file. `path` is the field's path, as the router's errors give it. */
+  readonly lineOf: (path: string) => number;
+}
+
+const manifestNames = /\.(ya?ml|json)$/;
+/**
+ * Options that make the YAML parser read files as kubectl does: as YAML 1.1, where 0120 is octal for 80 and `<<` merges
+ * mappings. Dates, times of day and words such as `e2` stay strings.
+ */
+export const asKubectl = {
+  version: "1.1",
+  stringKeys: true,
+  customTags: (tags: Tags) =>
+    tags.flatMap((definition): Tags => {
+      if (typeof definition === "string") return [definition];
+      if (definition.format === "TIME" || definition.tag.endsWith(":timestamp")) return [];
+      if (!definition.tag.endsWith(":float") || definition.collection !== undefined) return [definition];
+      // The library's patterns for floats require no leading digit, so they would read `e2` and `.` as numbers.
+      return [{ ...definition, test: new RegExp(`(?![-+]?\\.?(?:[eE]|$))${definition.test?.source}`) }];
+    }),
+} as const;
+
+/**
+ * Applies the manifests at `paths`, each of which is a file, a folder of manifests, or `-` for standard input.
+ * Nothing is applied unless all of them can be read.
+ */
+export async function apply(
+  paths: readonly string[],
+  { json = false, dryRun = false }: { readonly json?: boolean; readonly dryRun?: boolean },
+): Promise<void> {
+  const manifests = (await Promise.all(paths.map(filesAt))).flat().flatMap(([file, text]) => manifestsIn(file, text));
+  if (manifests.length === 0) throw unusable(paths.join(" "), "has no manifest");
+  const client = new WeaveClient();
+  const hasPods = (await client.call("GET /v1/members")).members.some(({ cluster }) => cluster !== null);
+  try {
+    const request = { manifests: manifests.map(({ value }) => value) };
+    if (dryRun) await printDryRun(client, request, json);
+    else await applyAndReport(client, request, json, appliedText);
+    if (hasPods && !json) note("These policies do not protect pods. For pods, use kubectl apply");
+  } catch (error) {
+    const { code, message, facts } = error as WeaveError;
+    const manifest = code === "POLICY_INVALID" ? manifests[Number(facts["manifest"])] : undefined;
+    throw manifest === undefined
+      ? error
+      : unusable(manifest.file, message, manifest.lineOf(String(facts["field"] ?? "")));
+  }
+}
+
+/**
+ * @example
+ * applied shop/db
+ *   ! it selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:
+ *     weave attach --namespace shop --label app=db CONTAINER
+ */
+export function appliedText({ applied }: PolicyAppliedView): string {
+  return applied
+    .flatMap((policy) => [
+      `applied ${policyIdOf(policy)}`,
+      ...(policy.selected > 0
+        ? []
+        : [
+            "  ! it selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:",
+            `    weave attach --namespace ${policy.namespace || "NAMESPACE"} --label ${policy.labels.join(" --label ") || "KEY=VALUE"} CONTAINER`,
+          ]),
+    ])
+    .join("\n");
+}
+
+/**
+ * Removes a policy. With `cluster`, `text` names a ClusterNetworkPolicy. That also removes a policy which the router
+ * cannot read, and therefore does not list.
+ */
+export async function withdraw(
+  text: string,
+  { json = false, cluster = false }: { readonly json?: boolean; readonly cluster?: boolean },
+): Promise<void> {
+  const client = new WeaveClient();
+  const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
+  const policy: PolicyName = cluster ? { name: text } : policyToDelete([...policies, ...meshPolicies], text);
+  const remove = ({ namespace, name }: PolicyName) =>
+    namespace === undefined
+      ? client.call("DELETE /v1/policy/cluster-policies/{name}", { name })
+      : client.call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
+  const answer = await remove(policy).catch((error: WeaveError) => {
+    // The name may mean a ClusterNetworkPolicy that was removed before, and so is not listed. Try it as one, so that a
+    // repeated removal succeeds.
+    if (error.code === "POLICY_UNKNOWN" && !text.includes("/")) return remove({ name: text });
+    throw error;
+  });
+  print({ json }, answer, ({ changed }) => (changed ? `deleted ${policyIdOf(policy)}` : `${text} is deleted already`));
+}
+
+/**
+ * A name without a namespace means a ClusterNetworkPolicy or a policy in `default`.
+ * @throws POLICY_AMBIGUOUS when both exist
+ */
+export function policyToDelete(policies: readonly PolicyName[], text: string): PolicyName {
+  const slash = text.indexOf("/");
+  if (slash !== -1) return { namespace: text.slice(0, slash), name: text.slice(slash + 1) };
+  const ids = new Set(policies.map(policyIdOf));
+  if (!ids.has(text)) return { namespace: "default", name: text };
+  if (!ids.has(`default/${text}`)) return { name: text };
+  throw cliError(
+    "POLICY_AMBIGUOUS",
+    `two policies have the name ${text}. Run weave policy rm default/${text}, or weave policy rm --cluster ${text}`,
+    { policy: text },
+  );
+}
+
+async function filesAt(path: string): Promise<readonly (readonly [file: string, text: string])[]> {
+  try {
+    if (path === "-") return [["standard input", await textOf(process.stdin)]];
+    const isFolder = statSync(path).isDirectory();
+    const names = isFolder ? readdirSync(path).filter((name) => manifestNames.test(name)) : [];
+    const files = isFolder ? names.sort().map((name) => join(path, name)) : [path];
+    return files.map((file) => [file, readFileSync(file, "utf8")]);
+  } catch (error) {
+    throw unusable(path, (error as Error).message);
+  }
+}
+
+/**
+ * Parses the manifests of a file, including the items of a List as `kubectl get -o yaml` prints it.
+ * @throws POLICY_INVALID
+ */
+export function manifestsIn(file: string, text: string): readonly Manifest[] {
+  return parseAllDocuments(text, asKubectl).flatMap((document) => {
+    const [error] = [...document.errors, ...document.warnings];
+    if (error !== undefined) throw unusable(file, error.message);
+    const value = contentOf(file, document) as { readonly kind?: unknown; readonly items?: unknown } | null;
+    // The router gets JSON, in which `.inf` would become null, and a YAML set would become `{}`. In a policy, both
+    // would allow everything.
+    if (!survivesJson(value))
+      throw unusable(file, "has a value that JSON cannot hold, such as .inf, a set, or an alias inside its own anchor");
+    if (value === null) return [];
+    const isList = String(value.kind).endsWith("List") && Array.isArray(value.items);
+    return (isList ? (value.items as readonly unknown[]) : [value]).map((item, at) => ({
+      file,
+      value: item,
+      lineOf: (path: string) => lineOf(text, document.contents, isList ? `items[${at}].${path}` : path),
+    }));
+  });
+}
+
+function contentOf(file: string, document: Document): unknown {
+  try {
+    return document.toJS();
+  } catch (error) {
+    throw unusable(file, (error as Error).message);
+  }
+}
+
+export function survivesJson(value: unknown): boolean {
+  try {
+    return isDeepStrictEqual(value, JSON.parse(JSON.stringify(value)));
+  } catch {
+    return false;
+  }
+}
+
+function unusable(file: string, reason: string, line?: number): WeaveError {
+  if (line === undefined) return new WeaveError("POLICY_INVALID", `${file}: ${reason}`, { file });
+  return new WeaveError("POLICY_INVALID", `${file}:${line}: ${reason}`, { file, line });
+}

@@ -1,0 +1,142 @@
+/** `weave policy suggest`: policies from the recorded connections, as a file that `weave policy apply` reads. */
+import { WeaveClient } from "../../api/client.ts";
+import type { OmittedConnectionView, PolicySuggestionView, SuggestedServiceView } from "../../api/policy-suggestion.ts";
+import { abridged, abridgedLines } from "../../base/lists.ts";
+import { gapLines, serviceText, watchedLines } from "../diagnosis/flow-records-text.ts";
+import { exitStatuses } from "../exit-code.ts";
+import { note, type OutputOptions, print, withProgress } from "../output.ts";
+import { plural } from "../render.ts";
+import { commentOf, manifestText } from "./manifest-text.ts";
+import { askingHosts, recordsTimeoutMs } from "./policy-dry-run.ts";
+
+/** The most items of a list that a comment in the output shows. `--json` has all items. */
+const itemsShown = 10;
+
+/**
+ * Why a flow gets no rule. The reasons that break a working connection come first, so that the flows of a port scan
+ * cannot push such connections out of the shortened list.
+ */
+const reasons: Readonly<Record<OmittedConnectionView["reason"], string>> = {
+  "no-label": "that container has no label to select it by",
+  "no-identity": "policies cannot tell which container has that address",
+  "too-many": "this policy has no room for more peers and ports",
+  "no-port": "only a rule without ports permits this protocol, and it would open all ports",
+  unanswered: "the server never accepted or answered it",
+  denied: "a policy refused it",
+};
+
+/** Prints the suggested policies. The output is a valid file even if the exit status says that records are missing. */
+export async function suggest(namespace: string | undefined, options: OutputOptions): Promise<void> {
+  const request = namespace === undefined ? {} : { namespace };
+  const asking = new WeaveClient().call("GET /v1/policy/suggestion", request, recordsTimeoutMs);
+  const view = await withProgress(askingHosts, asking);
+  print(options, view, suggestionText);
+  if (!options.json) for (const warning of warningsOf(view)) note(`! ${warning}`);
+  if (gapLines(view.hosts).length > 0) process.exitCode = exitStatuses.timeout.status;
+}
+
+/** Repeats the main warnings for standard error, because users usually redirect the output and miss its comments. */
+function warningsOf({ hosts, services, unlabelled }: PolicySuggestionView): readonly string[] {
+  const breaking = services.filter(({ omitted }) => omitted.some(mayBeNeeded)).map(({ name }) => name);
+  return [
+    ...gapLines(hosts).map((line) => `the policies may refuse connections that you need: ${line}`),
+    ...(breaking.length === 0
+      ? []
+      : [`some flows of ${abridged(breaking, itemsShown)} are not permitted. The file's comments say why`]),
+    ...(unlabelled.length === 0
+      ? []
+      : [`no policy for containers without labels: ${abridged(unlabelled, itemsShown)}`]),
+  ];
+}
+
+function mayBeNeeded({ reason, protocol }: OmittedConnectionView): boolean {
+  return reason !== "denied" && !(reason === "unanswered" && protocol === "tcp");
+}
+
+export function suggestionText(view: PolicySuggestionView): string {
+  const missing = new Map(view.hosts.filter(({ state }) => state !== "answered").map(({ id, name }) => [id, name]));
+  const documents = view.services.flatMap((service) =>
+    service.manifests.map((manifest, at) => {
+      const comments =
+        at === 0
+          ? serviceComments(service, view.cluster, missing)
+          : [`The DNS names that ${service.namespace}/${service.name} used.`];
+      return ["---", ...comments.map(commentOf), manifestText(manifest, service.blocks)].join("\n");
+    }),
+  );
+  return [...headComments(view).map(commentOf), ...documents].join("\n");
+}
+
+function headComments(view: PolicySuggestionView): readonly string[] {
+  const { hosts, cluster, services, unlabelled, otherClusters, otherPolicies } = view;
+  const about = (items: readonly string[], ...lines: string[]) => (items.length === 0 ? [] : lines);
+  const listed = (items: readonly string[]) => abridged(items, itemsShown);
+  const clusterName = (name: string) => (name === "" ? "the cluster" : `the cluster ${name}`);
+  return [
+    services.length === 0
+      ? "No container with labels is running or was recorded, so there is no policy to suggest."
+      : `Policies for ${plural(services.length, "service")}. They permit the recorded connections, and refuse all others.`,
+    ...watchedLines(hosts).map((line) => `${line}.`),
+    ...gapLines(hosts).map((line) => `INCOMPLETE: ${line}`),
+    ...(cluster === null
+      ? []
+      : [`These policies are for the pods of ${clusterName(cluster)}. Apply them with kubectl.`]),
+    ...about(
+      unlabelled,
+      `No policy selects these containers, because they have no label: ${listed(unlabelled)}.`,
+      "Give each one a label, such as --label app=NAME, and run this command again.",
+    ),
+    ...otherClusters.map(
+      (name) => `The pods of ${clusterName(name)} get no policy here. Ask for a namespace that has only these pods.`,
+    ),
+    ...about(
+      otherPolicies,
+      `Other policies select these services too and stay in force, so they may permit or refuse more: ${listed(otherPolicies)}.`,
+    ),
+  ];
+}
+
+/**
+ * Returns the comments above a service's policy. `missing` maps the ids of the hosts without a flow record to their
+ * names.
+ */
+function serviceComments(
+  { namespace, name, hosts, names, egressLabel, omitted, manifests }: SuggestedServiceView,
+  cluster: string | null,
+  missing: ReadonlyMap<string, string>,
+): readonly string[] {
+  const { spec } = manifests[0] as { readonly spec: object };
+  const closed = [
+    ...("ingress" in spec ? [] : ["accepts"]),
+    ...("egress" in spec || names.length > 0 ? [] : ["opens"]),
+  ];
+  const unknown = hosts.flatMap((id) => missing.get(id) ?? []);
+  const lines = [`${namespace}/${name}${closed.length === 0 ? "" : ` ${closed.join(" and ")} no connections`}`];
+  if (unknown.length > 0)
+    lines.push(`INCOMPLETE: it runs on ${abridged(unknown, itemsShown)}, whose record is missing.`);
+  if (egressLabel !== null)
+    lines.push("To stop its DNS queries for other names too, give it this label:", `  weave.egress=${egressLabel}`);
+  else if (names.length > 0 && cluster === null)
+    lines.push(
+      "The label weave.egress is not suggested, because the service has too many peers, or one without a name in the mesh's DNS.",
+    );
+  return [...lines, ...abridgedLines(omittedLines(omitted), itemsShown, "that are not permitted. --json lists them")];
+}
+
+/** @example ["Not permitted: udp/514 to logs, because the server never accepted or answered it."] */
+function omittedLines(omitted: readonly OmittedConnectionView[]): readonly string[] {
+  const order = Object.keys(reasons);
+  const sorted = omitted.toSorted(
+    (a, b) => Number(mayBeNeeded(b)) - Number(mayBeNeeded(a)) || order.indexOf(a.reason) - order.indexOf(b.reason),
+  );
+  const groups = Map.groupBy(sorted, (flow) =>
+    JSON.stringify([flow.direction, flow.peer, flow.reason, mayBeNeeded(flow)]),
+  );
+  return Array.from(groups.values(), (same) => {
+    const { direction, peer, reason, protocol } = same[0] as OmittedConnectionView;
+    const services = abridged(same.map(serviceText), itemsShown);
+    const advice =
+      reason === "unanswered" && protocol === "udp" ? " If it never does, as with syslog, add a rule." : "";
+    return `Not permitted: ${services} ${direction === "ingress" ? "from" : "to"} ${peer}, because ${reasons[reason]}.${advice}`;
+  });
+}

@@ -1,0 +1,87 @@
+/** `weave policy ls`, `show` and `explain`. */
+
+import { WeaveClient } from "../../api/client.ts";
+import { apiError, invalidField } from "../../api/error.ts";
+import type { PolicyRelationView, PolicyView } from "../../api/policy.ts";
+import { type Protocol, policyIdOf, undecidedBy } from "../../api/policy-types.ts";
+import { isIp } from "../../base/ip.ts";
+import { cliError } from "../error.ts";
+import { exitStatuses } from "../exit-code.ts";
+import { isServiceName, resolveOutside, unknownServiceText } from "../networks/service-name.ts";
+import { type OutputOptions, print } from "../output.ts";
+import { openingsText, verdictText } from "./policy-explain-text.ts";
+import { policiesText, policyText } from "./policy-text.ts";
+
+export async function list({ json = false }: OutputOptions): Promise<void> {
+  print({ json }, await new WeaveClient().call("GET /v1/policy"), policiesText);
+}
+
+export async function show(name: string, { json = false }: OutputOptions): Promise<void> {
+  const { policies, meshPolicies = [] } = await new WeaveClient().call("GET /v1/policy");
+  const others = meshPolicies.filter(
+    (meshPolicy) => !policies.some((policy) => policyIdOf(policy) === policyIdOf(meshPolicy)),
+  );
+  const policy = policyNamed([...policies, ...others], name);
+  // If a node's cluster and the mesh each have a policy with this name, show both, because the node enforces both.
+  const named = [...policies, ...meshPolicies].filter((candidate) => policyIdOf(candidate) === policyIdOf(policy));
+  print({ json }, policy, () => named.map((shown) => policyText(shown, meshPolicies.includes(shown))).join("\n\n"));
+}
+
+/**
+ * Runs `weave policy explain`. The exit status is 0 if the connection is allowed or, without a port, if any port is
+ * open. It is 1 if the connection is refused, and 4 if the policies of another cluster must also allow it.
+ */
+export async function explain(
+  from: string,
+  target: string,
+  { json = false, protocol: given }: OutputOptions & { readonly protocol?: string },
+): Promise<void> {
+  const { to: name, port } = parseTarget(target);
+  const [to] = isServiceName(name) ? await resolveOutside(name) : [name];
+  if (to === undefined) throw apiError("POLICY_POD_NOT_FOUND", unknownServiceText(name), { pod: name });
+  const protocol = given?.toUpperCase() as Protocol | undefined;
+  const client = new WeaveClient();
+  const exit = (view: PolicyRelationView, isRefused: boolean) => {
+    if (isRefused) process.exitCode = exitStatuses.failed.status;
+    else if (undecidedBy(view).length > 0) process.exitCode = exitStatuses.unknown.status;
+  };
+  if (port === undefined) {
+    const answer = await client.call("GET /v1/policy/openings", { from, to });
+    const openings = answer.openings.filter((opening) => protocol === undefined || opening.protocol === protocol);
+    print({ json }, { ...answer, openings }, openingsText);
+    exit(answer, openings.length === 0);
+  } else {
+    const answer = await client.call("GET /v1/policy/verdict", { from, to, port, protocol });
+    print({ json }, answer, verdictText);
+    exit(answer, answer.allowed === false);
+  }
+}
+
+/**
+ * Finds a policy by `namespace/name`, or by a name that only one namespace has.
+ * @throws POLICY_UNKNOWN, POLICY_AMBIGUOUS
+ */
+export function policyNamed(policies: readonly PolicyView[], text: string): PolicyView {
+  const exact = policies.filter((policy) => policyIdOf(policy) === text);
+  const named = exact.length > 0 ? exact : policies.filter(({ name }) => name === text);
+  const [found] = named;
+  if (found === undefined)
+    throw cliError("POLICY_UNKNOWN", `unknown policy ${text}; weave policy ls shows all`, { policy: text });
+  if (named.length === 1) return found;
+  const ids = named.map(policyIdOf);
+  throw cliError("POLICY_AMBIGUOUS", `several policies have the name ${text}: ${ids.join(", ")}`, { policy: text });
+}
+
+/**
+ * @example parseTarget("shop/db:5432") // { to: "shop/db", port: 5432 }
+ * @example parseTarget("[fd00::1]:80") // { to: "fd00::1", port: 80 }
+ * @example parseTarget("fd00::1") // { to: "fd00::1", port: undefined }
+ * @throws API_REQUEST_INVALID
+ */
+export function parseTarget(text: string): { readonly to: string; readonly port: number | undefined } {
+  if (isIp(text)) return { to: text, port: undefined };
+  const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? [];
+  const to = bracketed ?? plain;
+  if (to !== undefined) return { to, port: port === undefined ? undefined : Number(port) };
+  throw invalidField("to", `${text} is not a valid target. Use NAME, ADDRESS, NAME:PORT or [ADDRESS]:PORT`);
+}
