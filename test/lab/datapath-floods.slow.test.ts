@@ -254,8 +254,11 @@ for burst in range(300):
 describe("a triangle in which every host forwards every broadcast", () => {
   const { hosts, h1, h2, h3, link } = testbed(3);
 
-  beforeAll(() => {
+  beforeAll(async () => {
     joinAll(hosts, "nacl");
+    // The relays come later, because a host rightly asks them while its peer has not answered yet.
+    for (const peer of [h2, h3]) await until("pings", () => h1.pings(peer.overlay));
+    await until("the direct paths", async () => (await h1.counters()).peers.every(({ path }) => path === "alive"));
     for (const host of hosts) {
       const others = hosts.filter((peer) => peer !== host);
       for (const peer of others) {
