@@ -5,7 +5,6 @@
 import { readFileSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
 import { containerLab, type Member, soon } from "./container-lab.ts";
-import { until } from "./mesh-lab.ts";
 import { machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
 import { unpacked } from "./unpacked.ts";
 
@@ -24,10 +23,10 @@ async function dial(host: string): Promise<readonly [Member, string]> {
   // wireguard-go names its control socket after the interface, in a folder that other tests may share.
   const [own, theirs] = [`wg${host}s${process.pid}`, `wg${host}l${process.pid}`];
   const inLaptop = `nsenter --net=${pod.path}`;
-  lab.start(host, `${unpacked}/usr/bin/wireguard-go`, "-f", own);
-  lab.start(pod, `${unpacked}/usr/bin/wireguard-go`, "-f", theirs);
-  const isUp = async () => (await lab.attempt(host, `${wg} show ${own}; ${wg} show ${theirs}`)).status === 0;
-  await until(isUp, { what: "wireguard-go" });
+  // Polling with `wg show` could end the daemon: `wg` deletes a socket that is bound but does not listen yet.
+  const daemon = ["env", "LOG_LEVEL=verbose", `${unpacked}/usr/bin/wireguard-go`, "-f"];
+  await lab.start(host, ...daemon, own).printed("UAPI listener started");
+  await lab.start(pod, ...daemon, theirs).printed("UAPI listener started");
   await sh(
     host,
     `cd ${lab.folder}; umask 077; ${wg} genkey >server.key; ${wg} genkey >laptop.key
