@@ -21,7 +21,10 @@ mount -t overlay -o "lowerdir=/etc,upperdir=$2/etc,workdir=$2/etc.work" overlay 
 for name in $mounted; do mount --bind "old/$name" "/etc/$name"; done
 mount -t overlay -o "lowerdir=$1/usr:/usr,upperdir=$2/usr,workdir=$2/usr.work" overlay /usr`;
 
-/** Afterwards the host has the command `ufw`, which is not enabled. */
+/**
+ * Afterwards the host has the command `ufw`, which is not enabled. Do not call this while `startDocker` or `giveOwnRun`
+ * runs for the same host: they copy the mounts below /run, and their copy would hide a mount that is made meanwhile.
+ */
 export async function placeUfw(lab: Pick<MeshLab, "name" | "ok">, host: string): Promise<void> {
   await lab.ok(host, "sh", "-c", placing, "sh", unpacked, join(labFolder(lab.name), host, "firewalls"));
 }

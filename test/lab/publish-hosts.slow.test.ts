@@ -69,7 +69,8 @@ function flow(target: string, port: number, { bytes = 10, sourcePort = 0 } = {})
 
 beforeAll(async () => {
   await lab.file("server.cjs", serverScript);
-  await Promise.all([lab.startDocker(home), lab.startDocker(vps), placeUfw(lab, vps)]);
+  await Promise.all([lab.startDocker(home), lab.startDocker(vps)]);
+  await placeUfw(lab, vps);
   for (const [host, address] of [
     [vps, server],
     [second, secondServer],
