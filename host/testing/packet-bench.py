@@ -100,7 +100,7 @@ def ipv6_packets(packet, protocol, addresses, data, identification):
     if packet.get("isFragmented"):
         parts = [struct.pack("!BxHI", protocol, offset, identification) + part for offset, part in [(1, data[:8]), (8, data[8:])]]
         protocol = FRAGMENT
-    return [struct.pack("!IHBB", 0x60000000, len(part), protocol, 255) + addresses + part for part in parts]
+    return [struct.pack("!IHBB", 0x60000000, len(part), protocol, packet.get("hopLimit", 255)) + addresses + part for part in parts]
 
 
 def arp_request(packet):

@@ -44,6 +44,8 @@ export interface Packet {
   readonly isFragmented?: boolean;
   /** Only this one of its two fragments is sent. Such fragments of one trial have the same identification. */
   readonly fragment?: "first" | "last";
+  /** The hop limit of an IPv6 packet; 255 if absent. */
+  readonly hopLimit?: number;
   /** Extension headers of IPv6. The bench sees a packet with these, or IPv6 fragments, only where a bridge has passed it on. */
   readonly hasHopByHop?: boolean;
   readonly isAuthenticated?: boolean;

@@ -113,9 +113,18 @@ const meshChains: readonly (readonly [string, Chain])[] = [
   ["reversed", reversed],
 ];
 
+/**
+ * Accepts neighbour discovery and MLD only if the host has not routed the packet. Linux routes these ICMPv6 types like
+ * any others, so they could carry data to or from the internet. Routing lowers the hop limit (RFC 4861, 7.1).
+ */
+const onLink: Chain = [
+  [match("ip6 hoplimit", "==", 255), accept],
+  [match("ip6 daddr", "==", "ff00::/8"), accept],
+];
+
 const alwaysAccepted: Chain = [
   [match("ct state", "==", ["established", "related"]), accept],
-  [match("icmpv6 type", "==", neighbourDiscovery), accept],
+  [match("icmpv6 type", "==", neighbourDiscovery), jump("on_link")],
   // Accept IGMP. Without its membership reports a pod would not receive even the multicast that a policy allows.
   [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
 ];
@@ -210,6 +219,7 @@ export function frameOf(judgesHost: boolean): RuleGroup {
         [match("ip6 daddr", "==", set("ingress_subjects6")), goto("denied_ingress")],
       ],
     ],
+    ["on_link", onLink],
     subjects("egress", "client"),
     subjects("ingress", "server"),
     // In Kubernetes, an unmatched packet to the node itself is not denied. It is recognized by having no outgoing

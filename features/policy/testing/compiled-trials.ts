@@ -263,6 +263,28 @@ function hostTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
           inMesh("dropped", "host"),
         ])
       : []),
+    ...(family === 1 ? routedDiscoveryTrials(isMesh) : []),
+  ];
+}
+
+/** The ICMPv6 types of neighbour discovery and MLD pass policies only on their link. */
+function routedDiscoveryTrials(isMesh: boolean): readonly Trial[] {
+  const { at, visit, sent } = packetsIn(1, isMesh);
+  const leak: Packet = { from: "pods", source: at("jailed"), target: at("other", "lan"), protocol: "icmp" };
+  return [
+    ...[131, 133, 135, 143].flatMap((type) => [
+      ...trials(`a pod sends type ${type} to the LAN`, { ...leak, type }, "dropped", [{ source: at("open") }, "eth0"]),
+      ...trials(`the LAN sends type ${type}`, { ...visit, protocol: "icmp", type }, "pods", [
+        { target: at("sealed") },
+        "dropped",
+      ]),
+    ]),
+    ...trials(
+      "a pod reports an IPv6 group",
+      { ...sent, protocol: "icmp", type: 143, target: "ff02::16", hopLimit: 1 },
+      "tap",
+      ...droppedWith({ target: at("web") }),
+    ),
   ];
 }
 
