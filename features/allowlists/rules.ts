@@ -171,6 +171,9 @@ const packetChains: readonly ChainSpec[] = [
       // Accept DNS queries only from weave's bridges, because the DNS server identifies a container by its mesh
       // addresses. The rules of spoof-rules.ts let nothing but queries reach this link-local address.
       [match("iifname", "==", anyBridge), match("ct original ip daddr", "==", linkLocalAddress), accept],
+      // Drop the queries that NAT has redirected here from Docker's bridge (docker/docker-dns.ts). Their original
+      // destination may be permitted, but the DNS server would not recognize the container, and answer for any name.
+      [match("iifname", "==", egressBridge), match("ip daddr", "==", linkLocalAddress), refuse],
       [goto("judged")],
     ],
   },

@@ -38,7 +38,9 @@ const layout: Layout = {
     [egressBridge]: hostIn("egress"),
     eth0: [...hostIn("outside"), ...hostIn("lan")],
   },
-  script: "sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=1",
+  script: `sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=1
+    nft 'table ip docker_dns { chain redirected { type nat hook prerouting priority -100
+      ip daddr 192.168.5.7 udp dport 53 dnat to ${linkLocalAddress}; }; }'`,
 };
 
 const job = ownRules("job", {
@@ -118,6 +120,7 @@ function trialsIn({ mesh, egress, outside, lan, bits }: Family) {
 }
 
 const query: Packet = { from: "job", source: "10.32.0.2", target: linkLocalAddress, port: 53 };
+const ofHost: Packet = { from: "host", source: "172.18.0.1", target: "172.18.0.2" };
 const solicitation: Packet = {
   from: "job",
   nextHop: "free",
@@ -140,6 +143,13 @@ const igmp: Packet = {
 const onLink = [
   ...trials("job asks the DNS server", query, "host"),
   ...trials("job asks it from Docker's bridge", { ...query, from: "gateway", source: "172.18.0.2" }, "dropped"),
+  ...trials(
+    "the host redirects job's query for a permitted address",
+    { ...query, from: "gateway", source: "172.18.0.2", target: "192.168.5.7" },
+    "dropped",
+  ),
+  ...trials("job answers its host on Docker's bridge", { ...replyTo(ofHost, "gateway"), after: [ofHost] }, "host"),
+  ...trials("it does so on weave's bridge", { ...query, target: "192.168.5.7" }, `host to ${linkLocalAddress}`),
   ...trials(
     "job asks for a MAC",
     { from: "job", nextHop: "all", source: "10.32.0.2", target: "10.32.0.5", protocol: "arp" },
