@@ -141,6 +141,9 @@ const table = {
   /** The destination address of the packet that an ICMP error quotes. The next selector is the same for ICMPv6. */
   "@th,192,32": payload("ipv4_addr", undefined, "transport", 24, 4),
   "@th,256,128": payload("ipv6_addr", undefined, "transport", 32, 16),
+  /** The source address of the packet that an ICMP or ICMPv6 error quotes. */
+  "@th,160,32": payload("ipv4_addr", undefined, "transport", 20, 4),
+  "@th,128,128": payload("ipv6_addr", undefined, "transport", 16, 16),
   /** The session index in a datagram of the sleeve, weave's UDP tunnel. */
   "@th,96,32": payload("session_index", undefined, "transport", 12, 4),
   "@ll,112,32": payload("mark", undefined, "link", 14, 4),

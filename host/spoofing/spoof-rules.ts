@@ -27,6 +27,7 @@ import {
   drop,
   type Element,
   goto,
+  jump,
   limitPerSecond,
   match,
   type NamedSet,
@@ -134,6 +135,16 @@ const acceptOrdinary = (receiver: "host" | "other"): Rule => [
   match("th dport", "!=", dhcpClient),
   match("meta l4proto", ">", "igmp"),
   accept,
+];
+
+/**
+ * Drops an ICMP error unless the packet that it quotes has a source address of the receiving port. Linux applies an
+ * error to the quoted connection on whichever interface it arrives. So a host in one of a container's networks could
+ * otherwise lower the path MTU of connections in the container's other networks, or end them.
+ */
+const aboutOwnPacket = (quotedSource: Selector, own: readonly NamedSet[]): readonly Rule[] => [
+  ...own.map((addresses): Rule => [isAt(quotedSource, "==", addresses), { verdict: "return" }]),
+  [drop("misaddressed")],
 ];
 
 const chains = {
@@ -260,6 +271,7 @@ const chains = {
    * so a sender must not be able to reach a different container by choosing the destination MAC.
    */
   received: [
+    [match("icmp type", "==", errors4), jump("received_error4")],
     [isAt("ip daddr", "==", addresses4), accept],
     ...containerCopyRules,
     // Drop the container's own flooded frames, which a port in hairpin mode would return to it.
@@ -277,7 +289,10 @@ const chains = {
     [match("meta pkttype", "==", "broadcast"), match("oifname", "==", set(floating4.name)), accept],
     [drop("misaddressed")],
   ],
+  received_error4: aboutOwnPacket("@th,160,32", [addresses4, networks4]),
+  received_error6: aboutOwnPacket("@th,128,128", [addresses6, networks6]),
   received6: [
+    [match("icmpv6 type", "==", errors6), jump("received_error6")],
     // Drop router advertisements unless `routers6` allows them. Docker's containers accept advertisements, so any
     // member of the mesh could otherwise become their IPv6 router.
     [match("icmpv6 type", "==", "nd-router-advert"), isAt("ip6 saddr", "!=", routers6), drop("forged_source")],

@@ -215,6 +215,18 @@ function sent6Trials(sender: Sender) {
   ];
 }
 
+function receivedErrorTrials({ from, source, others }: Sender, member: string, errorTypes: readonly number[]) {
+  const sentBy = (address: string): Packet => ({ from, source: address, target: member });
+  return errorTypes.flatMap((type) =>
+    trials(
+      `${source} receives the error ${type}`,
+      { from: tap, nextHop: from, source: member, target: source, protocol: "icmp", type, quotes: sentBy(source) },
+      from,
+      ...droppedWith(...others.map((other) => ({ quotes: sentBy(other) }))),
+    ),
+  );
+}
+
 function receivedTrials() {
   const toWeb: Packet = { from: tap, nextHop: web, source: "10.32.0.9", target: "10.32.0.2" };
   const toWeb6: Packet = { ...toWeb, source: "fd00::9", target: "fd00::2" };
@@ -405,6 +417,8 @@ export const spoofSetUps: readonly SetUp[] = [true, false].map((filtersBridges) 
       ...droppedWith({ source: "10.32.0.3" }, { sourcePort: 69 }, { port: 68 }, { protocol: "tcp" }, { mac: stranger }),
     ),
     ...receivedTrials(),
+    ...senders4.flatMap((sender) => receivedErrorTrials(sender, "10.32.0.9", [3, 4, 5, 11, 12])),
+    ...senders6.flatMap((sender) => receivedErrorTrials(sender, "fd00::9", [1, 2, 3, 4])),
     ...hostTrials(filtersBridges),
   ],
   open: () => benchWith(filtersBridges),
