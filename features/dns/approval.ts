@@ -14,6 +14,8 @@ import { exposedOwner, hostsPrefix } from "../containers/owners.ts";
 import { SharedValue } from "../shared-value.ts";
 import type { Level, NameRecord } from "./name-index.ts";
 
+const reservedOwner = `${hostsPrefix}reserved`;
+
 /** Facts about the host that publishes a name. */
 export interface Publisher {
   readonly isAdmin: boolean;
@@ -69,6 +71,16 @@ export function countedNames(
     const level: Level = isChosen ? "approved" : unapprovedLevel;
     return { ...common, ...published, addresses, level };
   });
+}
+
+/**
+ * Returns the record that reserves an approved name for its host while that host has no container of the name. Like a
+ * stopped container's record it has no addresses. It covers only the default network, because an approval names no
+ * network, and must not hide the `db` of every project's own network. Wildcards and public names need no reservation.
+ */
+export function reservationOf(host: PeerKey, name: string, domain: string): NameRecord | undefined {
+  if (isWildcard(name) || !name.endsWith(`.${domain}`)) return undefined;
+  return { host, name, owner: reservedOwner, network: defaultNetwork, addresses: [], level: "approved", isAway: false };
 }
 
 /**

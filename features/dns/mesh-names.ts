@@ -37,6 +37,7 @@ import {
   needsAdmin,
   type Publisher,
   refusalOf,
+  reservationOf,
 } from "./approval.ts";
 import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
 import { HeldSockets } from "./held-sockets.ts";
@@ -108,6 +109,8 @@ export class MeshNames {
   readonly #held: HeldSockets;
   readonly #hosts = new Map<PeerKey, Indexed>();
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
+  /** The records in the index that reserve approved names, by host and name. */
+  #reservations = new Map<string, NameRecord>();
   /** The cached table of DNS clients, with the endpoint rows from which it was computed. */
   #clients: { readonly rows: readonly Attachment[]; readonly clients: Clients } | undefined;
   readonly #networkName = (number: number) =>
@@ -136,6 +139,7 @@ export class MeshNames {
       isVisible: () => grantsNetwork(deps.confinement(), defaultNetwork),
     });
     for (const host of new Set(deps.directory.all().map((entry) => entry.host))) this.#readHost(host);
+    this.#reserveNames();
     deps.directory.watch((change) => this.#take(change));
   }
 
@@ -171,7 +175,9 @@ export class MeshNames {
 
   update(changed: Iterable<string>): void {
     const names = [...changed];
-    for (const { host } of this.#approvals.update(names)) this.#readHost(host);
+    const approvals = this.#approvals.update(names);
+    for (const { host } of approvals) this.#readHost(host);
+    if (approvals.length > 0) this.#reserveNames();
     this.routeNames.update(names);
   }
 
@@ -191,6 +197,7 @@ export class MeshNames {
   /** Reads a host's names again if its reachability, its admin role or its confinement to networks has changed. */
   hostsChanged(): void {
     this.routeNames.membersChanged();
+    this.#reserveNames();
     // Iterate over a copy, because `#readHost` deletes the host from the map and adds it again.
     for (const [host, { isAway, isAdmin, isConfined }] of new Map(this.#hosts))
       if (
@@ -437,6 +444,22 @@ export class MeshNames {
     for (const record of [...(this.#hosts.get(host)?.records.values() ?? [])].flat()) this.server.index.delete(record);
     this.#hosts.delete(host);
     this.#take({ host, added: this.#deps.directory.of(host), removed: [] });
+  }
+
+  /** Reserves the approved names of the members that may use the default network. O(approvals). */
+  #reserveNames(): void {
+    const former = this.#reservations;
+    this.#reservations = new Map();
+    for (const [{ host, id }] of this.#approvals.all()) {
+      const name = approvedName(id);
+      if (name === undefined || !this.#deps.mayUseNetwork(host, defaultNetwork)) continue;
+      const key = `${host} ${name}`;
+      const record = former.get(key) ?? reservationOf(host, name, this.#options.domain);
+      if (record === undefined) continue;
+      if (!former.has(key)) this.server.index.add(record);
+      this.#reservations.set(key, record);
+    }
+    for (const [key, record] of former) if (!this.#reservations.has(key)) this.server.index.delete(record);
   }
 
   #recordsOf(entry: DirectoryEntry): readonly NameRecord[] {

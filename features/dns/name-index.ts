@@ -157,10 +157,11 @@ export class NameIndex {
           const suffix = `.${this.#deps.networkName(network)?.toLowerCase() ?? ""}`;
           return name.endsWith(suffix) ? keyOf(`${name.slice(0, -suffix.length)}.${domain}`, network) : [];
         });
-        const key = [...networks.map((network) => keyOf(name, network)), ...qualified].find((candidate) =>
-          this.#byName.has(candidate),
-        );
-        return key === undefined ? [] : noted(this.#byName.find(key));
+        const found = [
+          ...networks.map((network) => this.#byName.find(keyOf(name, network))),
+          ...qualified.map((key) => this.#byName.find(key).filter(mayHidePublicName)),
+        ];
+        return noted(found.find((records) => records.length > 0) ?? []);
       },
       isOwn: (address) => this.#deps.isOwn(address),
       at: (address) => {
@@ -223,6 +224,14 @@ export class NameIndex {
       else this.#below.delete(parent);
     }
   }
+}
+
+/**
+ * Whether a record may answer for `NAME.NETWORK`. With a network such as `dev` or `app` that is also a public name,
+ * which a confined host may take only with an admin's approval.
+ */
+function mayHidePublicName({ isConfined, level }: NameRecord): boolean {
+  return !isConfined || level === "approved";
 }
 
 /** Builds an index key. The network comes last, so that removing leading labels gives a parent in the same network. */

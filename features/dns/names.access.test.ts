@@ -117,6 +117,36 @@ testVariants(
   ],
 );
 
+const reserved: Published = { ...published, network: 0, approved: published.name, approvedFor: a };
+const addressesIn = ({ server }: MeshNames, network: number) =>
+  server.index
+    .seenFrom([network])
+    .named(published.name)
+    ?.flatMap(({ addresses }) => addresses);
+
+testVariants(
+  "an approval reserves a name also while its host has no such container",
+  (facts: Published) => addressesIn(server(facts).dns, facts.network),
+  reserved,
+  [],
+  [
+    ["approvedFor", b, [inside, outside]],
+    ["approved", `db.${domain}`, [inside]],
+    ["network", 7, [inside]],
+  ],
+);
+
+test("a reservation ends with its approval, and with its host's membership", async () => {
+  let isMember = true;
+  const { dns } = server(reserved, { mayUseNetwork: (host: string) => host !== a || isMember });
+  for (isMember of [false, true]) {
+    dns.hostsChanged();
+    expect(addressesIn(dns, 0)).toEqual(isMember ? [] : [inside]);
+  }
+  await dns.revoke(a, published.name);
+  expect(addressesIn(dns, 0)).toEqual([inside]);
+});
+
 const publicName = { ...published, name: "example.com" };
 testVariants("a public name needs no approval on a separate network", counted, publicName, asContainer, [
   ["network", 0, ""],
@@ -252,6 +282,8 @@ testVariants(
     ["name", "web.bank", []],
     ["name", "webxback", []],
     ["name", "db.back", []],
+    ["records", [{ ...web, isConfined: true }], []],
+    ["records", [{ ...web, isConfined: true, level: "approved" }], [inside]],
   ],
 );
 testVariants(

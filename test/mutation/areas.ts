@@ -165,7 +165,7 @@ export const areas: Readonly<Record<string, Area>> = {
     code: {
       "features/dns/approval.ts": ["countedNames"],
       "features/dns/clients.ts": all,
-      "features/dns/name-index.ts": ["seenFrom", "keyOf"],
+      "features/dns/name-index.ts": ["seenFrom", "mayHidePublicName", "keyOf"],
       "features/dns/responder.ts": ["respond", "#find"],
       "features/dns/mesh-names.ts": ["hostsChanged", "#publisher", "#currentClients"],
     },

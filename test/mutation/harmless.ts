@@ -119,9 +119,6 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "#index: others.length === 0 -> false": memory,
     "isCheckedAlike: known === checked -> false": shortcut,
   },
-  "features/dns/name-index.ts": {
-    "seenFrom: key === undefined -> false": "The index has nothing under an undefined key.",
-  },
   "features/dns/mesh-names.ts": {
     "hostsChanged: isAway !== this.#isAway(host) || isAdmin !== this.#deps.isAdmin(host) … -> true": shortcut,
     "#currentClients: this.#clients?.rows === rows -> false": shortcut,

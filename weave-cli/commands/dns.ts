@@ -52,9 +52,9 @@ export function addCommands(program: Command): void {
 
   command(dns, {
     usage: "approve <name> <host>",
-    summary: "Allow a member to add a wildcard or an outside address",
+    summary: "Reserve a name for a member, or allow it a wildcard",
     details:
-      "Run it on an admin. The host can then add NAME with addresses of its own, and with any address outside the mesh. weave dns ls lists the approvals.",
+      "Run it on an admin. The host can then add NAME with addresses of its own, and with any address outside the mesh. On the network weave, NAME no longer leads to containers of other hosts. weave dns ls lists the approvals.",
     examples: [
       ["dns approve '*.apps' server", ""],
       ["dns approve xmpp.meet.jitsi server", "a container's alias outside the mesh's domain"],
