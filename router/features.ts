@@ -200,6 +200,7 @@ export function featuresOf(
     lanFeature(context, { networks, directory }),
     flows,
     suggestFeature({
+      members: context.members,
       directory,
       policy,
       routeNames: () => names.routeNames.all(),

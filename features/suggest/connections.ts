@@ -17,6 +17,11 @@ export interface End extends FlowEndView {
    * container's own policies apply there, but other containers' rules cannot match that address with a selector.
    */
   readonly isFloating: boolean;
+  /**
+   * Whether a confined host has reported this end, which is not on that host. The end may then be the peer in a rule
+   * for the confined host's containers, but gets no rule of its own.
+   */
+  readonly isUnverified: boolean;
 }
 
 export interface Connection extends Pick<RecordedFlowView, "protocol" | "port" | "lastMs"> {
@@ -39,6 +44,8 @@ export interface Mesh {
   /** The CIDRs from which containers get their addresses. */
   readonly ranges: readonly string[];
   readonly running: readonly RunningContainer[];
+  /** The names of the hosts that an admin has confined to some networks, by id. */
+  readonly confinedHosts: ReadonlyMap<string, string>;
   /** For each address, the DNS names that `weave dns add` or a route's approval has given it, without the domain. */
   readonly givenNames: ReadonlyMap<string, readonly string[]>;
 }
@@ -52,12 +59,24 @@ const protocolsWithPorts: ReadonlyMap<string, Protocol> = new Map([
 /**
  * Merges the hosts' records into distinct connections, because the hosts of both ends record the same connection. DNS
  * queries that `weave.egress` has refused are skipped. O(flows).
+ * A confined host's record is not merged with others, because it counts only for that host's own containers.
  */
 export function connectionsIn(
   records: readonly FlowRecordView[],
-  mesh: Pick<Mesh, "ranges" | "running">,
+  mesh: Pick<Mesh, "ranges" | "running" | "confinedHosts">,
 ): readonly Connection[] {
-  const endOf = endReader(mesh);
+  const isConfined = (host: string | null) => host !== null && mesh.confinedHosts.has(host);
+  const byReporter = Map.groupBy(records, ({ id }) => (isConfined(id) ? id : undefined));
+  return [...byReporter].flatMap(([confinedReporter, reported]) => {
+    // A confined host can claim any floating address, so its claims must not change the ends in other records.
+    const running = mesh.running.map((container) =>
+      isConfined(container.host) && container.host !== confinedReporter ? { ...container, floating: [] } : container,
+    );
+    return merge(reported, endReader({ ranges: mesh.ranges, running }, confinedReporter));
+  });
+}
+
+function merge(records: readonly FlowRecordView[], endOf: (end: FlowEndView) => End): readonly Connection[] {
   // Most flows share a few ends, so each end is converted once and given a number. Ends that differ only in the field
   // `ended` get the same number.
   const ends = new Map<string, readonly [End, number]>();
@@ -106,7 +125,10 @@ export function isIdentified({ namespace, isInRange, isFloating }: End): boolean
  * gets the labels of the running container with the same name on the same host. Otherwise a user who adds the missing
  * label would have to wait a week for the old flows to expire.
  */
-function endReader({ ranges, running }: Pick<Mesh, "ranges" | "running">): (end: FlowEndView) => End {
+function endReader(
+  { ranges, running }: Pick<Mesh, "ranges" | "running">,
+  confinedReporter: string | undefined,
+): (end: FlowEndView) => End {
   const prefixes = prefixesOf(ranges);
   const byName = new Map(running.map((container) => [`${container.host} ${container.name}`, container]));
   const byFloating = new Map(running.flatMap((container) => container.floating.map((text) => [text, container])));
@@ -117,7 +139,8 @@ function endReader({ ranges, running }: Pick<Mesh, "ranges" | "running">): (end:
     const isUnlabelled = end.namespace !== undefined && Object.keys(identityOf(end)).length === 0;
     const namesake = isUnlabelled ? byName.get(`${end.host} ${end.name}`) : undefined;
     const current = end.namespace === undefined ? floating : namesake;
-    return { ...end, ...current, address, isInRange, isFloating: floating !== undefined };
+    const isUnverified = confinedReporter !== undefined && (current ?? end).host !== confinedReporter;
+    return { ...end, ...current, address, isInRange, isFloating: floating !== undefined, isUnverified };
   };
 }
 

@@ -8,14 +8,14 @@ import { shown } from "../../base/json/values.ts";
 import { abridged } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
-import type { Feature } from "../feature.ts";
+import type { Feature, FeatureContext } from "../feature.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
 import { isContainer, podOf, uidOf } from "../policy/mesh-objects.ts";
-import { connectionsIn, type RunningContainer } from "./connections.ts";
+import { connectionsIn, type Mesh, type RunningContainer } from "./connections.ts";
 import { dryRunOf, isAtStake } from "./dry-run.ts";
 import { suggestionOf } from "./suggestion.ts";
 
-interface Deps {
+interface Deps extends Pick<FeatureContext, "members"> {
   readonly directory: Pick<DirectoryView, "all">;
   readonly policy: Pick<HostPolicy, "preview">;
   /** Returns the fully qualified DNS names that admins have given to machines behind subnet routes. */
@@ -43,7 +43,7 @@ export function suggestFeature(deps: Deps): Feature {
 /** @throws POLICY_NAMESPACE_UNKNOWN */
 async function suggest(deps: Deps, namespace: string | undefined): Promise<PolicySuggestionView> {
   const inForce = deps.policy.preview([]).objects;
-  const recorded = await readRecords(deps, inForce.podRanges);
+  const recorded = await readRecords(deps, inForce.podRanges, confinedHostsOf(deps));
   const { hosts, running, connections } = recorded;
   const ends = [...running, ...connections.flatMap(({ from, to }) => [from, to])];
   const known = new Set(ends.flatMap((end) => end.namespace ?? []));
@@ -61,7 +61,8 @@ async function dryRun(deps: Deps, manifests: readonly unknown[]): Promise<Policy
   // apply the manifests while this function still waits for the other hosts' flow records.
   const { objects: before } = deps.policy.preview([]);
   const { objects: after, applied } = deps.policy.preview(manifests);
-  const { hosts, connections } = await readRecords(deps, after.podRanges);
+  // A dry run permits nothing, so it need not distrust confined hosts, and merges all records.
+  const { hosts, connections } = await readRecords(deps, after.podRanges, new Map());
   const atStake = connections.filter(isAtStake);
   const refusalOf = dryRunOf({ before, after });
   const refused: RefusedConnectionView[] = [];
@@ -73,10 +74,21 @@ async function dryRun(deps: Deps, manifests: readonly unknown[]): Promise<Policy
   return { hosts, policies: applied.map(policyIdOf), judged: atStake.length, refused };
 }
 
-async function readRecords(deps: Deps, ranges: readonly string[]) {
+async function readRecords(deps: Deps, ranges: readonly string[], confinedHosts: Mesh["confinedHosts"]) {
   const { hosts } = await deps.records();
-  const mesh = { domain: deps.domain, ranges, running: runningContainers(deps), givenNames: givenNamesOf(deps) };
+  const mesh = {
+    domain: deps.domain,
+    ranges,
+    running: runningContainers(deps),
+    givenNames: givenNamesOf(deps),
+    confinedHosts,
+  };
   return { ...mesh, hosts: hosts.map(({ flows: _flows, ...host }) => host), connections: connectionsIn(hosts, mesh) };
+}
+
+function confinedHostsOf({ members }: Deps): Mesh["confinedHosts"] {
+  const confined = members().hosts.filter(({ terms }) => terms.networks !== undefined && terms.cluster === undefined);
+  return new Map(confined.map(({ id, name }) => [id, name]));
 }
 
 /** Lists the running containers and pods of all hosts, with the labels that policies see. */

@@ -6,8 +6,10 @@ import type { FlowEndView } from "../../api/mesh-map.ts";
 import type { LabelSelector, Labels } from "../../api/policy-types.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { compare } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { composeProject, composeService, weavePrefix } from "../../host/runtimes/container-labels.ts";
+import { hostLabel } from "../policy/objects/owner-labels.ts";
 
 /** The containers of one policy domain and namespace that have the same identifying labels. */
 export interface Workload {
@@ -25,6 +27,8 @@ export interface Workload {
 }
 
 interface Group extends Pick<Workload, "cluster" | "namespace"> {
+  /** The name of the containers' host, if that host is confined. */
+  readonly confinedHost: string | undefined;
   readonly identity: Labels;
   readonly members: FlowEndView[];
 }
@@ -63,28 +67,66 @@ export function clusterOf({ cluster, namespaceLabels }: FlowEndView): string | u
   return cluster ?? (namespaceLabels === undefined ? undefined : "");
 }
 
-/** Maps each end to its service. An end is left out if it is not a container, or has no identifying label. */
-export function workloadsOf(ends: Iterable<FlowEndView>): ReadonlyMap<FlowEndView, Workload> {
+/**
+ * Maps each end to its service. An end is left out if it is not a container, or has no identifying label.
+ * @param ends an unverified end is mapped only to a service that other ends have formed, and does not change it
+ * @param confinedHosts the names of confined hosts, by id. Their containers form services of their own, because a
+ *   confined host could otherwise copy the labels of a service in another network, and add to that service's rules
+ */
+export function workloadsOf(
+  ends: ReadonlySet<FlowEndView & { readonly isUnverified?: boolean }>,
+  confinedHosts: ReadonlyMap<string, string>,
+): ReadonlyMap<FlowEndView, Workload> {
   const groups = new Map<string, Group>();
+  const groupOf = new Map<FlowEndView, Group>();
   for (const end of ends) {
     const { namespace } = end;
+    const confinedHost = confinedHosts.get(end.host ?? "");
     const cluster = clusterOf(end);
     const identity = identityOf(end);
     if (namespace === undefined || !isNamespace(namespace) || Object.keys(identity).length === 0) continue;
-    if (cluster !== undefined && !isLabelValue(cluster)) continue;
-    const key = JSON.stringify([cluster, namespace, identity]);
-    getOrCreate(groups, key, () => ({ cluster, namespace, identity, members: [] })).members.push(end);
+    if (cluster !== undefined && (confinedHost !== undefined || !isLabelValue(cluster))) continue;
+    // No selector can name a host that has no name.
+    if (confinedHost === "") continue;
+    const key = JSON.stringify([cluster, confinedHost, namespace, identity]);
+    const group = getOrCreate(groups, key, () => ({ cluster, confinedHost, namespace, identity, members: [] }));
+    if (!end.isUnverified) group.members.push(end);
+    groupOf.set(end, group);
   }
+  const verified = [...groups.values()].filter(({ members }) => members.length > 0);
   // The mesh's containers and the pods of an unnamed cluster share a scope, because the mesh's selectors match both.
-  const scopes = Map.groupBy(groups.values(), ({ cluster = "", namespace }) => `${cluster}/${namespace}`);
-  const workloads = [...scopes.values()].flatMap(workloadsIn);
-  return new Map(workloads.flatMap((workload) => workload.members.map((member) => [member, workload])));
+  const scopes = Map.groupBy(verified, ({ cluster = "", namespace }) => `${cluster}/${namespace}`);
+  const workloads = new Map([...scopes.values()].flatMap(workloadsIn));
+  return new Map(
+    [...groupOf].flatMap(([end, group]) => {
+      const workload = workloads.get(group);
+      return workload === undefined ? [] : [[end, workload]];
+    }),
+  );
 }
 
 /**
  * Gives each group a name and a selector. `groups` must be all groups that one selector could match: a whole namespace.
  */
-function workloadsIn(groups: readonly Group[]): readonly Workload[] {
+function workloadsIn(groups: readonly Group[]): readonly (readonly [Group, Workload])[] {
+  // The groups of confined hosts come last, so that they cannot take the name of another service's policy.
+  const byHost = Map.groupBy(groups, ({ confinedHost = "" }) => confinedHost);
+  const hosts = [...byHost].toSorted(([a], [b]) => compare(a, b));
+  const taken = new Set<string>();
+  return hosts.flatMap(([host, own]) =>
+    describe(own).map(([group, workload]) => {
+      const wanted = host === "" ? workload.name : `${workload.name}-on-${nameOf({ host })}`;
+      let name = wanted;
+      for (let number = 2; taken.has(name); number++) name = `${wanted}-${number}`;
+      taken.add(name);
+      const matchLabels = { ...workload.selector.matchLabels, ...(host !== "" && { [hostLabel]: host }) };
+      return [group, { ...workload, name, selector: { ...workload.selector, matchLabels } }] as const;
+    }),
+  );
+}
+
+/** Finds the names and selectors that tell these groups apart by their labels. */
+function describe(groups: readonly Group[]): readonly (readonly [Group, Workload])[] {
   const byLabel = new Map<string, Set<Group>>();
   for (const group of groups)
     for (const { labels = {} } of group.members)
@@ -98,7 +140,7 @@ function workloadsIn(groups: readonly Group[]): readonly Workload[] {
     const { cluster, namespace, identity, members } = group;
     const name = nameOf(identity);
     const suffix = namesakes.get(name)?.length === 1 ? "" : `-${hashOf(JSON.stringify(identity)).toString(16)}`;
-    return { cluster, namespace, name: name + suffix, selector: selectorFor(group, matchedBy), members };
+    return [group, { cluster, namespace, name: name + suffix, selector: selectorFor(group, matchedBy), members }];
   });
 }
 

@@ -44,7 +44,10 @@ const bytesMax = 60_000;
 /** Suggests policies for all services in the input. It takes O(connections), unless many services share labels. */
 export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView, "hosts"> {
   const { connections, running, namespace } = input;
-  const workloads = workloadsOf(new Set([...running, ...connections.flatMap(({ from, to }) => [from, to])]));
+  const workloads = workloadsOf(
+    new Set([...running, ...connections.flatMap(({ from, to }) => [from, to])]),
+    input.confinedHosts,
+  );
   const isAskedFor = (end: { readonly namespace?: string | undefined }) =>
     end.namespace !== undefined && (namespace === undefined || end.namespace === namespace);
   const candidates = [...new Set(workloads.values())].filter(isAskedFor);
@@ -60,7 +63,7 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
   for (const connection of connections) {
     const { from, to } = connection;
     for (const [direction, own, remote] of [["egress", from, to] as const, ["ingress", to, from] as const]) {
-      const subject = workloads.get(own);
+      const subject = own.isUnverified ? undefined : workloads.get(own);
       if (subject === undefined || (direction === "egress" && isResolverQuery(connection))) continue;
       const peer = peerOf({ subject, own, remote, workload: workloads.get(remote), mesh: input });
       uses.get(subject)?.push({ direction, connection, peer });

@@ -23,6 +23,7 @@ import { isAllowed } from "./judge.ts";
 import { podRanges } from "./judge-tiers.ts";
 
 const ranges = ["10.32.0.0/12"];
+const confinedHosts = new Map([["2", "friend"]]);
 const composeService = "com.docker.compose.service";
 
 function container(name: string, number: number, labels: Labels, more: Partial<FlowEndView> = {}): FlowEndView {
@@ -69,9 +70,20 @@ function inForce(objects: Partial<PolicyObjects>, meshRanges: readonly string[] 
   return all;
 }
 
-function suggest(flows: readonly RecordedFlowView[], now: readonly RunningContainer[] = [], namespace?: string) {
-  const mesh = { domain: "weave.internal", ranges, running: now, givenNames: new Map([["192.168.5.50", ["printer"]]]) };
-  const connections = connectionsIn([recordOf(flows)], mesh);
+function suggest(
+  flows: readonly RecordedFlowView[],
+  now: readonly RunningContainer[] = [],
+  namespace?: string,
+  ofFriend: readonly RecordedFlowView[] = [],
+) {
+  const mesh = {
+    domain: "weave.internal",
+    ranges,
+    confinedHosts,
+    running: now,
+    givenNames: new Map([["192.168.5.50", ["printer"]]]),
+  };
+  const connections = connectionsIn([{ ...recordOf(ofFriend), id: "2" }, recordOf(flows)], mesh);
   const view = { hosts: [recordOf([])], ...suggestionOf({ ...mesh, connections, namespace, inForce: inForce({}) }) };
   const text = suggestionText(view);
   // The text says what the API's answer says.
@@ -81,12 +93,50 @@ function suggest(flows: readonly RecordedFlowView[], now: readonly RunningContai
 }
 
 function refusedBy(after: Objects, flows: readonly RecordedFlowView[], before = inForce({})) {
-  const connections = connectionsIn([recordOf(flows)], { ranges: after.podRanges, running: [] });
+  const connections = connectionsIn([recordOf(flows)], { ranges: after.podRanges, running: [], confinedHosts });
   return connections.filter(isAtStake).flatMap((connection) => dryRunOf({ before, after })(connection) ?? []);
 }
 
 const [web, db] = [container("web", 1, { app: "web" }), container("db", 2, { app: "db" })];
 const visitors = outside("internet", null);
+
+describe("a confined host", () => {
+  const [site, drop] = [outside("name", "192.0.2.7", "api.example.com"), outside("name", "192.0.2.9", "example.net")];
+  const honest = [flow(web, db, "tcp/5432"), flow(web, site, "tcp/443"), flow(db, web, "tcp/22", { answered: false })];
+  const ofFriend = (labels: Labels) => container("twin", 9, labels, { host: "2" });
+  const twin = ofFriend({ app: "db" });
+  const claimed = { host: "2", namespace: "shop", labels: { app: "x" } };
+
+  test.for<[string, RecordedFlowView[], RunningContainer[]?]>([
+    ["copying their labels", [flow(twin, drop, "tcp/80"), flow(ofFriend({ app: "web" }), twin, "tcp/22")]],
+    ["inventing their connections", [flow(twin, web, "tcp/22"), flow(db, { ...drop, ...claimed }, "tcp/80")]],
+    ["inventing an answer", [flow({ ...db, host: "2" }, web, "tcp/22")]],
+    ["inventing a service", [flow(twin, container("ghost", 8, { app: "db", tier: "x" }), "tcp/80")]],
+    ["claiming the address of their peer", [], [running(twin, { floating: ["192.0.2.7"] })]],
+  ])("cannot change the policies of other hosts' services by %s", ([, reported, now]) => {
+    const { services } = suggest(honest, now, undefined, reported).view;
+    expect(services.filter(({ name }) => !name.endsWith("-on-friend"))).toEqual(suggest(honest).view.services);
+  });
+
+  test("gets rules for a real connection, which name the host", () => {
+    const call = [flow(twin, web, "tcp/80")];
+    const [onFriend, ofWeb] = [{ app: "db", "weave.host": "friend" }, { app: "web" }].map((matchLabels) => ({
+      podSelector: { matchLabels },
+    }));
+    expect(suggest(call, [], undefined, call).view.services.flatMap(({ manifests }) => manifests)).toMatchObject([
+      { spec: { ...onFriend, egress: [{ to: [ofWeb] }] } },
+      { spec: { ...ofWeb, ingress: [{ from: [onFriend] }] } },
+    ]);
+  });
+
+  test("cannot give two policies one name", () => {
+    const now = [twin, container("odd", 3, { app: "db-on-friend" })].map((end) => running(end));
+    expect(suggest([], now).view.services).toMatchObject([
+      { name: "db-on-friend", hosts: ["1"] },
+      { name: "db-on-friend-2", hosts: ["2"] },
+    ]);
+  });
+});
 
 describe("a suggestion", () => {
   // The values include words that YAML takes for a boolean or a number, and two that give the same policy name.
