@@ -21,10 +21,14 @@ test("each row ends at the last address of its range, and names its own hosts", 
     blocks: [{ start: 10, end: 20, hosts: [b, a] }],
     behindRoutes: [{ start: 30, end: 40 }],
     permitted: [{ start: 50, end: 51, host: a }],
-    clients: [{ start: 60, end: 2 ** 32, host: b }],
+    clients: [{ start: 60, end: 2 ** 32, host: b, network: 7 }],
   });
   expect(table).toMatchObject({ first: range.address, size: 256, hosts: [b, a], blocks: [[10, 19, 0, 1]] });
-  expect(table).toMatchObject({ behindRoutes: [[30, 39]], permitted: [[50, 50, 1]], clients: [[60, 2 ** 32 - 1, 0]] });
+  expect(table).toMatchObject({
+    behindRoutes: [[30, 39]],
+    permitted: [[50, 50, 1]],
+    clients: [[60, 2 ** 32 - 1, 0, 7]],
+  });
 });
 
 test("an approved network of any size counts to its last address, and only if it is within the range", () => {

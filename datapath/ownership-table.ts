@@ -20,17 +20,17 @@ export interface AddressOwnership {
   readonly behindRoutes: readonly { readonly start: Ipv4; readonly end: Ipv4 }[];
   readonly permitted: readonly { readonly start: Ipv4; readonly end: Ipv4; readonly host: PeerKey }[];
   /**
-   * The sources of packets that a host may bring into the mesh's range, because it publishes ports
+   * The sources of packets that a host may bring into the mesh's range, because it publishes ports on `network`
    * (features/publish/README.md#published-ports).
    */
-  readonly clients: AddressOwnership["permitted"];
+  readonly clients: readonly (AddressOwnership["permitted"][number] & { readonly network: number })[];
 }
 
 export type OwnershipMessage = ReturnType<typeof ownershipMessage>;
 
 /**
  * Encodes the whole ownership table for the datapath process. Each row has its first and last address as numbers,
- * followed by indexes into `hosts`. O(blocks).
+ * followed by indexes into `hosts`. A row of `clients` has one index, and then its network's number. O(blocks).
  */
 export function ownershipMessage(self: string, ownership: AddressOwnership) {
   const { range, ipv6Prefix } = ownership;
@@ -41,7 +41,7 @@ export function ownershipMessage(self: string, ownership: AddressOwnership) {
     .filter(({ network }) => network.prefixLength >= range.prefixLength && cidrContains(range, network.address))
     .map(({ host, network }) => [network.address, network.address + cidrSize(network.prefixLength) - 1, indexOf(host)]);
   const permitted = ownership.permitted.map(({ start, end, host }) => [start, end - 1, indexOf(host)]);
-  const clients = ownership.clients.map(({ start, end, host }) => [start, end - 1, indexOf(host)]);
+  const clients = ownership.clients.map(({ start, end, host, network }) => [start, end - 1, indexOf(host), network]);
   return {
     kind: "ownership" as const,
     first: range.address,

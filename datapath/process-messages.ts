@@ -16,7 +16,7 @@ import type { DataSuite } from "./suite.ts";
  * The version of the messages in this file, which must equal the number in native/process/reports.h. Raise it when they change.
  * The router replaces a datapath process that has another version.
  */
-export const processProtocol = 6;
+export const processProtocol = 7;
 
 /** A batch of datagrams. Each datagram is preceded by its length in two bytes. */
 export type DatagramBatch = Uint8Array;

@@ -6,8 +6,9 @@ import { parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { isIp } from "../../base/ip.ts";
 import { wholeNumber } from "../../base/json/schema.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
-import { defaultNetworkName } from "../networks/network.ts";
+import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { SharedValue } from "../shared-value.ts";
 
 export const protocolNumbers = { tcp: 6, udp: 17 } as const;
@@ -95,14 +96,20 @@ export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): 
 }
 
 /**
- * Returns the hosts that are approved to publish a port on the default network, once for each approval. Takes
- * O(shared values).
+ * Returns the hosts that are approved to publish a port, once for each network in which they may. `network` is that
+ * network's number. Takes O(shared values).
  */
-export function publishersIn(values: SharedValuesView): readonly PeerKey[] {
-  return [...values.all()].flatMap(([name, value]) => {
+export function publishersIn(
+  values: SharedValuesView,
+): readonly { readonly host: PeerKey; readonly network: number }[] {
+  const networks = new Map<PeerKey, Set<number>>();
+  for (const [name, value] of values.all()) {
     const key = publishApprovals.keyOf(name);
-    return key?.id.startsWith(`${defaultNetworkName}/`) && publishApprovals.read(value) ? key.host : [];
-  });
+    if (key === undefined || publishApprovals.read(value) === undefined) continue;
+    const [network = ""] = key.id.split("/");
+    getOrCreate(networks, key.host, () => new Set()).add(numberOf(network));
+  }
+  return [...networks].flatMap(([host, numbers]) => Array.from(numbers, (network) => ({ host, network })));
 }
 
 /** Parses a port mapping such as `25`, `2222:22` or `27015-27020/udp`. Returns undefined if the text is not valid. */

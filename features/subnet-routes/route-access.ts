@@ -24,7 +24,13 @@ export interface RouteAccess {
    * The public source addresses that `host` may use in packets to the mesh. A host that publishes a port forwards
    * packets that keep their clients' addresses (features/publish/README.md#published-ports).
    */
-  readonly clients: RouteAccess["permitted"];
+  readonly clients: readonly (Range & Publisher)[];
+}
+
+/** A host that may publish a port of a container on the network with this number. */
+interface Publisher {
+  readonly host: PeerKey;
+  readonly network: number;
 }
 
 /**
@@ -47,7 +53,7 @@ export function routeAccessOf(
   values: SharedValuesView,
   self: PeerKey,
   range: Cidr,
-  publishers: readonly PeerKey[],
+  publishers: readonly Publisher[],
 ): RouteAccess {
   const gateways = approvalsIn(values, routeApprovals);
   const own = announcements.read(values.get(announcements.nameOf({ host: self })))?.routes ?? [];
@@ -65,6 +71,8 @@ export function routeAccessOf(
   return {
     behindRoutes: addressesBehind(networks, [range]),
     permitted: [...gateways, ...approvalsIn(values, useApprovals)].flatMap(addressesOf),
-    clients: [...new Set(publishers)].flatMap((host) => addressesOf({ host, network: everywhere })),
+    clients: publishers.flatMap(({ host, network }) =>
+      addressesOf({ host, network: everywhere }).map((addresses) => ({ ...addresses, network })),
+    ),
   };
 }

@@ -51,7 +51,11 @@ function rowsWith({ networks, first, second, address }: typeof mesh): readonly s
   return (["blocks", "routed", "behindRoutes", "permitted", "clients"] as const).flatMap((kind) =>
     table[kind]
       .filter(([from = 0, to = 0]) => from <= wanted && wanted <= to)
-      .map((row) => [kind, ...row.slice(2).map(nameOf)].join(" ")),
+      .map((row) =>
+        kind === "clients"
+          ? `clients ${nameOf(row[2] ?? -1)} in ${row[3]}`
+          : [kind, ...row.slice(2).map(nameOf)].join(" "),
+      ),
   );
 }
 
@@ -87,11 +91,11 @@ testVariants(
   "a host that publishes a port brings in public clients",
   rowsWith,
   { ...toInternet, first: ["publish/ROBOT/weave/web/80/tcp", {}] },
-  ["clients robot"],
+  ["clients robot in 0"],
   [
-    ["first", ["publish/ROBOT/weave2/web/80/tcp", {}], []],
+    ["first", ["publish/ROBOT/weave2/web/80/tcp", {}], [`clients robot in ${numberOf("weave2")}`]],
     ["first", ["publish/ROBOT/weave/web/80/tcp", null], []],
-    ["first", ["publish/GATEWAY/weave/web/80/tcp", {}], ["clients gateway"]],
+    ["first", ["publish/GATEWAY/weave/web/80/tcp", {}], ["clients gateway in 0"]],
     ["address", "192.168.1.1", []],
   ],
 );

@@ -337,9 +337,9 @@ describe("a hostile neighbour", () => {
       await h1.counters();
     };
     h1.send({ kind: "peers", set: [{ ...entryOf(hostile), networks: [0] }], remove: [] });
-    await allow([[source, source + 1, 1]]);
+    await allow([[source, source + 1, 1, 0]]);
     await dropped("dropConfined", 1, () => send("02:00:00:00:00:01", inside));
-    await allow([[source, source + 1, 0]]);
+    await allow([[source, source + 1, 0, 0]]);
     await until("the client's packet", send("02:00:00:00:00:01", inside));
     await dropped("dropConfined", 2, () => {
       send("02:00:00:00:00:01", outside);
@@ -396,8 +396,12 @@ describe("a hostile neighbour", () => {
       false,
       { ...closed, permitted: [...beside(source, 0), ...just(source, 1)] },
     ],
-    ["from its client", true, { ...closed, clients: just(source, 0) }],
-    ["from beside its clients", false, { ...closed, clients: [...beside(source, 0), ...just(source, 1)] }],
+    ["from its client", true, { ...closed, clients: just(source, 0, 0) }],
+    [
+      "from beside its clients",
+      false,
+      { ...closed, clients: [...beside(source, 0, 0), ...just(source, 1, 0), ...just(source, 0, 1)] },
+    ],
     ["to a route that it may not use", false, { first: 0x0a400000, behindRoutes: just(target) }],
   ])("a confined host's frame %s passes in all forms, or in none: %s", async (_, passes, rows, fromMac) => {
     const mesh = {

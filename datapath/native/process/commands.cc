@@ -149,7 +149,11 @@ Ownership parseOwnership(const Json &from) {
   table.routed = list(from, "routed", ownedBlocksMax, readBlock);
   table.behindRoutes = list(from, "behindRoutes", ownedBlocksMax, readBlock);
   table.permitted = list(from, "permitted", ownedBlocksMax, readBlock);
-  table.clients = list(from, "clients", ownedBlocksMax, readBlock);
+  table.clients = list(from, "clients", ownedBlocksMax, [&](const Json &item) {
+    OwnedBlock block = readBlock(Json::array({item.at(0), item.at(1), item.at(2)}));
+    block.network = static_cast<uint16_t>(toNumber(item.at(3), "network", 0, UINT16_MAX));
+    return block;
+  });
   const auto isNotBefore = [](const OwnedBlock &a, const OwnedBlock &b) { return a.last >= b.first; };
   if (std::adjacent_find(table.blocks.begin(), table.blocks.end(), isNotBefore) != table.blocks.end()) {
     refuse("blocks", "not sorted, or overlapping");

@@ -21,7 +21,7 @@ struct Peer;
 
 // The version of the messages in datapath/process-messages.ts; it changes when they do. A router replaces a datapath
 // process that has another version.
-constexpr unsigned processProtocol = 6;
+constexpr unsigned processProtocol = 7;
 
 class Reports {
  public:

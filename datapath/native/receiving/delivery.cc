@@ -134,11 +134,14 @@ bool Delivery::isOwnData(const Peer &source, uint16_t network, const uint8_t *fr
 }
 
 // Whether a confined host, which an admin has limited to some networks, sent a frame that it must not: in a network
-// that it may not join, or over a subnet route that it may not use. Only the default network has routes. receiver.cc
-// has checked the network already, but the host may have lost access while the frame was held.
+// that it may not join, or over a subnet route that it may not use. receiver.cc has checked the network already, but
+// the host may have lost access while the frame was held.
 bool Delivery::exceedsConfinement(const Peer &source, uint16_t network, const FrameAddresses &addresses) const {
   if (!source.mayJoin(network)) return true;
-  return source.networks.has_value() && network == defaultNetwork && ownership_.usesClosedRoute(addresses, source.key);
+  // Only the default network has routes. But a container's policies trust an address behind a route on all of its
+  // networks, so the host must not pose as such an address in any frame for a container.
+  const bool areRoutesChecked = network == defaultNetwork || addresses.destination != 0;
+  return source.networks.has_value() && areRoutesChecked && ownership_.usesClosedRoute(addresses, source.key, network);
 }
 
 // Whether a flooded frame is addressed to a machine behind a subnet route. Such floods are dropped, because a host that

@@ -38,7 +38,7 @@ import {
 const [own, here, others] = [addressOf(2), addressOf(1), addressOf(3)];
 const passes = "network 0";
 const none: readonly Step[] = [];
-/** Host 2 routes for 10.32.9.10 to 10.32.9.19. Routes lead to 192.168.0.10 to 99, and host 2 may use 20 to 29 and publish to 40 to 49. */
+/** Host 2 routes for 10.32.9.10 to 10.32.9.19. Routes lead to 192.168.0.10 to 99, and host 2 may use 20 to 29 and publish to 40 to 49, and in network 1 to 60 to 69. */
 const table = {
   routed: [[addressOf(9, 10), addressOf(9, 19), 2]],
   behindRoutes: [
@@ -49,7 +49,10 @@ const table = {
     [outside(20), outside(29), 2],
     [outside(30), outside(39), 3],
   ],
-  clients: [[outside(40), outside(49), 2]],
+  clients: [
+    [outside(40), outside(49), 2, 0],
+    [outside(60), outside(69), 2, 1],
+  ],
 };
 const setUp = [...mesh, ownership(table)];
 /** A shorter frame with a forged address is held for a second, and then counted. */
@@ -243,7 +246,20 @@ testVariants(
   ofConfined,
   { ...confined, source: outside(40), target: here },
   passes,
-  [["source", outside(50), "dropConfined"]],
+  [50, 60].map((last) => ["source", outside(last), "dropConfined"] as const),
+);
+
+testVariants(
+  "a confined host does not pose as a routed machine in a separate network either",
+  ofConfined,
+  { ...confined, network: 1, source: outside(50), target: here },
+  "dropConfined",
+  [
+    ["source", outside(40), "dropConfined"],
+    ...[20, 60, 100].map((last) => ["source", outside(last), "network 1"] as const),
+    ["target", outside(51), "network 1"],
+    ["networks", undefined, "network 1"],
+  ],
 );
 
 testVariants(

@@ -16,9 +16,10 @@ bool Ownership::mayUse(const HostKey &host, uint32_t address) const {
   return std::any_of(users.begin(), users.end(), [&](uint32_t user) { return hosts[user] == host; });
 }
 
-bool Ownership::lists(const std::vector<OwnedBlock> &unordered, const HostKey &host, uint32_t address) const {
+bool Ownership::lists(const std::vector<OwnedBlock> &unordered, const HostKey &host, uint32_t address, uint16_t network) const {
   const auto isHost = [&](uint32_t index) { return hosts[index] == host; };
   return std::any_of(unordered.begin(), unordered.end(), [&](const OwnedBlock &block) {
+    if (block.network != network) return false;
     return block.first <= address && address <= block.last && std::any_of(block.hosts.begin(), block.hosts.end(), isHost);
   });
 }
@@ -34,9 +35,9 @@ const OwnedBlock *Ownership::routeTo(uint32_t address) const {
   return found == behindRoutes.end() ? nullptr : &*found;
 }
 
-bool Ownership::usesClosedRoute(const FrameAddresses &frame, const HostKey &host) const {
+bool Ownership::usesClosedRoute(const FrameAddresses &frame, const HostKey &host, uint16_t network) const {
   const auto isClosed = [&](uint32_t address) { return routeTo(address) != nullptr && !lists(permitted, host, address); };
-  const bool isFromClient = frame.destination != 0 && lists(clients, host, frame.outsideSource);
+  const bool isFromClient = frame.destination != 0 && lists(clients, host, frame.outsideSource, network);
   return (isClosed(frame.outsideSource) && !isFromClient) || isClosed(frame.outsideDestination);
 }
 

@@ -13,6 +13,8 @@ struct OwnedBlock {
   uint32_t first;
   uint32_t last;
   std::vector<uint32_t> hosts;
+  // In `Ownership::clients`, the number of the network in which the block holds. Otherwise 0.
+  uint16_t network = 0;
 };
 
 struct Ownership {
@@ -30,7 +32,7 @@ struct Ownership {
   const OwnedBlock *routeTo(uint32_t address) const;
   // Whether the frame is from or to an address behind a subnet route that no admin has permitted `host` to use. It
   // applies to confined hosts, which an admin has limited to some networks.
-  bool usesClosedRoute(const FrameAddresses &frame, const HostKey &host) const;
+  bool usesClosedRoute(const FrameAddresses &frame, const HostKey &host, uint16_t network) const;
 
   AddressRange range;
   HostKey self = {};
@@ -48,7 +50,7 @@ struct Ownership {
   std::vector<OwnedBlock> clients;
 
  private:
-  bool lists(const std::vector<OwnedBlock> &unordered, const HostKey &host, uint32_t address) const;
+  bool lists(const std::vector<OwnedBlock> &unordered, const HostKey &host, uint32_t address, uint16_t network = 0) const;
 };
 
 }  // namespace weave

@@ -204,7 +204,7 @@ napi_value judgeFrame(napi_env env, const Values &values) {
   frame.outsideSource = fields.at(6);
   frame.outsideDestination = fields.at(7);
   const HostKey &host = table.hosts.at(fields.at(0));
-  return toNumbers(env, {table.forgedIn(frame, host), table.usesClosedRoute(frame, host) ? 1UL : 0UL});
+  return toNumbers(env, {table.forgedIn(frame, host), table.usesClosedRoute(frame, host, 0) ? 1UL : 0UL});
 }
 
 // learnMacs([mac, owner, milliseconds] ...): feeds a fresh table. Returns each `Learned`, plus 10 if the MAC began to flap.
