@@ -65,15 +65,8 @@ export function connectionsIn(
   records: readonly FlowRecordView[],
   mesh: Pick<Mesh, "ranges" | "running" | "confinedHosts">,
 ): readonly Connection[] {
-  const isConfined = (host: string | null) => host !== null && mesh.confinedHosts.has(host);
-  const byReporter = Map.groupBy(records, ({ id }) => (isConfined(id) ? id : undefined));
-  return [...byReporter].flatMap(([confinedReporter, reported]) => {
-    // A confined host can claim any floating address, so its claims must not change the ends in other records.
-    const running = mesh.running.map((container) =>
-      isConfined(container.host) && container.host !== confinedReporter ? { ...container, floating: [] } : container,
-    );
-    return merge(reported, endReader({ ranges: mesh.ranges, running }, confinedReporter));
-  });
+  const byReporter = Map.groupBy(records, ({ id }) => (mesh.confinedHosts.has(id) ? id : undefined));
+  return [...byReporter].flatMap(([confinedReporter, reported]) => merge(reported, endReader(mesh, confinedReporter)));
 }
 
 function merge(records: readonly FlowRecordView[], endOf: (end: FlowEndView) => End): readonly Connection[] {
@@ -126,16 +119,26 @@ export function isIdentified({ namespace, isInRange, isFloating }: End): boolean
  * label would have to wait a week for the old flows to expire.
  */
 function endReader(
-  { ranges, running }: Pick<Mesh, "ranges" | "running">,
+  { ranges, running, confinedHosts }: Pick<Mesh, "ranges" | "running" | "confinedHosts">,
   confinedReporter: string | undefined,
 ): (end: FlowEndView) => End {
   const prefixes = prefixesOf(ranges);
   const byName = new Map(running.map((container) => [`${container.host} ${container.name}`, container]));
-  const byFloating = new Map(running.flatMap((container) => container.floating.map((text) => [text, container])));
+  const claims = running.flatMap((container) => container.floating.map((address) => ({ address, container })));
+  const claimsByAddress = Map.groupBy(claims, ({ address }) => address);
+  // A confined host can claim any floating address, so its claim must not replace what another host knows of an end.
+  const floatingHolderOf = (end: FlowEndView, isInRange: boolean) => {
+    const claimants = (claimsByAddress.get(end.address ?? "") ?? []).map(({ container }) => container);
+    const isUnknown = isInRange && end.host === null;
+    return (
+      claimants.findLast(({ host }) => !confinedHosts.has(host ?? "")) ??
+      claimants.findLast(({ host }) => isUnknown || host === end.host)
+    );
+  };
   return (end) => {
     const { address } = end;
     const isInRange = address !== null && prefixes.some((prefix) => prefixContains(prefix, address));
-    const floating = address === null ? undefined : byFloating.get(address);
+    const floating = floatingHolderOf(end, isInRange);
     const isUnlabelled = end.namespace !== undefined && Object.keys(identityOf(end)).length === 0;
     const namesake = isUnlabelled ? byName.get(`${end.host} ${end.name}`) : undefined;
     const current = end.namespace === undefined ? floating : namesake;

@@ -80,7 +80,7 @@ async function readRecords(deps: Deps, ranges: readonly string[], confinedHosts:
     domain: deps.domain,
     ranges,
     running: runningContainers(deps),
-    givenNames: givenNamesOf(deps),
+    givenNames: givenNamesOf(deps, confinedHosts),
     confinedHosts,
   };
   return { ...mesh, hosts: hosts.map(({ flows: _flows, ...host }) => host), connections: connectionsIn(hosts, mesh) };
@@ -113,11 +113,17 @@ function runningContainers({ directory, domain }: Deps): readonly RunningContain
   });
 }
 
-function givenNamesOf({ directory, domain, routeNames }: Deps): ReadonlyMap<string, readonly string[]> {
+function givenNamesOf(
+  { directory, domain, routeNames }: Deps,
+  confinedHosts: Mesh["confinedHosts"],
+): ReadonlyMap<string, readonly string[]> {
   const names = new Map<string, string[]>();
-  for (const entry of directory.all())
-    for (const address of entry.kind === "name" ? [...entry.addresses, ...entry.outside] : [])
+  for (const entry of directory.all().filter(({ kind }) => kind === "name")) {
+    // By naming an outside address, a confined host could add any name to the label that another service is offered.
+    const outside = confinedHosts.has(entry.hostId) ? [] : entry.outside;
+    for (const address of [...entry.addresses, ...outside])
       getOrCreate(names, address, () => []).push(...shortNamesOf(entry, domain));
+  }
   for (const record of routeNames())
     for (const address of record.addresses)
       getOrCreate(names, address, () => []).push(...shortNamesOf({ names: [record] }, domain));

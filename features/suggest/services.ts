@@ -112,6 +112,7 @@ function workloadsIn(groups: readonly Group[]): readonly (readonly [Group, Workl
   // The groups of confined hosts come last, so that they cannot take the name of another service's policy.
   const byHost = Map.groupBy(groups, ({ confinedHost = "" }) => confinedHost);
   const hosts = [...byHost].toSorted(([a], [b]) => compare(a, b));
+  const confined = groups.filter(({ confinedHost }) => confinedHost !== undefined);
   const taken = new Set<string>();
   return hosts.flatMap(([host, own]) =>
     describe(own).map(([group, workload]) => {
@@ -119,10 +120,25 @@ function workloadsIn(groups: readonly Group[]): readonly (readonly [Group, Workl
       let name = wanted;
       for (let number = 2; taken.has(name); number++) name = `${wanted}-${number}`;
       taken.add(name);
-      const matchLabels = { ...workload.selector.matchLabels, ...(host !== "" && { [hostLabel]: host }) };
-      return [group, { ...workload, name, selector: { ...workload.selector, matchLabels } }] as const;
+      return [group, { ...workload, name, selector: withHosts(workload.selector, group, confined) }] as const;
     }),
   );
+}
+
+/**
+ * Limits the selector of a confined host's group to that host. Any other selector excludes the confined hosts whose
+ * containers it would match.
+ */
+function withHosts(selector: LabelSelector, group: Group, confined: readonly Group[]): LabelSelector {
+  const { matchLabels = {}, matchExpressions = [] } = selector;
+  if (group.confinedHost !== undefined)
+    return { ...selector, matchLabels: { ...matchLabels, [hostLabel]: group.confinedHost } };
+  const isMatched = ({ labels = {} }: FlowEndView) =>
+    Object.entries(matchLabels).every(([key, value]) => labels[key] === value);
+  const matched = confined.filter(({ members }) => members.some(isMatched));
+  if (matched.length === 0) return selector;
+  const values = [...new Set(matched.flatMap(({ confinedHost }) => confinedHost ?? []))].toSorted();
+  return { ...selector, matchExpressions: [...matchExpressions, { key: hostLabel, operator: "NotIn", values }] };
 }
 
 /** Finds the names and selectors that tell these groups apart by their labels. */

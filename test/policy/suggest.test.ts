@@ -114,8 +114,24 @@ describe("a confined host", () => {
     ["inventing a service", [flow(twin, container("ghost", 8, { app: "db", tier: "x" }), "tcp/80")]],
     ["claiming the address of their peer", [], [running(twin, { floating: ["192.0.2.7"] })]],
   ])("cannot change the policies of other hosts' services by %s", ([, reported, now]) => {
-    const { services } = suggest(honest, now, undefined, reported).view;
-    expect(services.filter(({ name }) => !name.endsWith("-on-friend"))).toEqual(suggest(honest).view.services);
+    const twins = [twin, ofFriend({ app: "web" })].map((end) => running(end));
+    const ofOthers = ({ view }: ReturnType<typeof suggest>) =>
+      view.services.filter(({ hosts }) => !hosts.includes("2"));
+    const attacked = suggest(honest, [...twins, ...(now ?? [])], undefined, reported);
+    expect(ofOthers(attacked)).toEqual(ofOthers(suggest(honest, twins)));
+  });
+
+  test("gets no permission of the service whose labels it has", () => {
+    const copy = { ...twin, labels: { app: "web", "weave.host": "friend" } };
+    const { policies, clusterPolicies } = suggest(honest, [running(copy)]);
+    const calls = [web, copy].map((from) => flow(from, db, "tcp/5432"));
+    const objects = inForce({ policies, clusterPolicies });
+    expect(calls.map((call) => refusedBy(objects, [call]).length)).toEqual([0, 1]);
+  });
+
+  test("keeps the clients of its floating address", () => {
+    const call = flow(web, outside("container", "10.32.9.9"), "tcp/80");
+    expect(suggest([call], [running(twin, { floating: ["10.32.9.9"] })]).text).toContain("10.32.9.9/32");
   });
 
   test("gets rules for a real connection, which name the host", () => {
