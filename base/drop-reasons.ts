@@ -9,7 +9,8 @@ export const dropReasons = {
   labels_unknown: "the container is cut off until its labels are known",
   spoofed: "a container used a source address or a role that it was not given",
   forged_source: "its source address cannot come from that interface or that program",
-  misaddressed: "it is not for the container or the host that it reached",
+  misaddressed:
+    "it is not for the container or the host that it reached, or is an ICMP error about a packet from another address",
   isolated: "networks are separate",
   not_exposed: "only weave expose and routes connect the mesh with a host and its other networks",
   no_gateway: "no announced route allows it, or a published port has no container",

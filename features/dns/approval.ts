@@ -108,15 +108,19 @@ export function refusalOf(
 }
 
 /**
- * Builds the warning for a host whose name record `loser` is overridden by the record in the second parameter.
+ * Builds the warning for a host whose name record `loser` is overridden by `winner`.
  * @param host the name of the host that published the overriding record
  */
-export function lossOf(loser: NameRecord, { level, addresses }: NameRecord, host: string): string {
+export function lossOf(loser: NameRecord, winner: NameRecord, host: string): string {
+  const { level, addresses } = winner;
+  const loss = `the name ${loser.name} does not lead to ${loser.addresses.join(" and ")}`;
+  if (winner.owner === reservedOwner)
+    return `${loss}, because an admin has reserved it for ${host}. Choose another name, or run this on an admin: weave dns revoke ${loser.name} ${host}`;
   const container = addresses.length === 0 ? "a stopped container" : "a container";
   let owner = `${container} on ${host}`;
   if (level === "host") owner = `the host ${host}`;
   else if (level === "approved") owner = `an entry on ${host} that an admin has approved`;
-  return `the name ${loser.name} does not lead to ${loser.addresses.join(" and ")}, because it belongs to ${owner}. Choose another name`;
+  return `${loss}, because it belongs to ${owner}. Choose another name`;
 }
 
 /** Whether a name in the mesh's domain needs an admin's approval. `outside` lists its addresses outside the mesh. */

@@ -136,6 +136,20 @@ testVariants(
   ],
 );
 
+test.each([wildcard, "example.com"])("the approval of %s reserves nothing", (approved) => {
+  expect(
+    server({ ...reserved, approved })
+      .dns.server.index.seenFrom([0])
+      .named(approved),
+  ).toBeUndefined();
+});
+
+test("a host learns how to release a name that is reserved for another", async () => {
+  const { dns, table } = server({ ...reserved, name: `db.${domain}`, approvedFor: b });
+  table.put(rowOf("web", "10.32.0.1"));
+  await expect.poll(() => dns.warnings().join()).toContain(`weave dns revoke ${published.name}`);
+});
+
 test("a reservation ends with its approval, and with its host's membership", async () => {
   let isMember = true;
   const { dns } = server(reserved, { mayUseNetwork: (host: string) => host !== a || isMember });

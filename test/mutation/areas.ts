@@ -163,7 +163,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   dns: {
     code: {
-      "features/dns/approval.ts": ["countedNames"],
+      "features/dns/approval.ts": ["countedNames", "reservationOf"],
       "features/dns/clients.ts": all,
       "features/dns/name-index.ts": ["seenFrom", "mayHidePublicName", "keyOf"],
       "features/dns/responder.ts": ["respond", "#find"],

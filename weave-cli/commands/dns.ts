@@ -52,9 +52,9 @@ export function addCommands(program: Command): void {
 
   command(dns, {
     usage: "approve <name> <host>",
-    summary: "Reserve a name for a member, or allow it a wildcard",
+    summary: "Reserve a name for a host, and let the host add it",
     details:
-      "Run it on an admin. The host can then add NAME with addresses of its own, and with any address outside the mesh. On the network weave, NAME no longer leads to containers of other hosts. weave dns ls lists the approvals.",
+      "Run it on an admin. The host can then add NAME, also a wildcard, with addresses of its own, and with any address outside the mesh. If the host may use the network weave, NAME no longer leads to other hosts' containers there. weave dns ls lists the approvals.",
     examples: [
       ["dns approve '*.apps' server", ""],
       ["dns approve xmpp.meet.jitsi server", "a container's alias outside the mesh's domain"],

@@ -149,7 +149,11 @@ const onLink = [
     "dropped",
   ),
   ...trials("job answers its host on Docker's bridge", { ...replyTo(ofHost, "gateway"), after: [ofHost] }, "host"),
-  ...trials("it does so on weave's bridge", { ...query, target: "192.168.5.7" }, `host to ${linkLocalAddress}`),
+  ...trials(
+    "the host redirects job's query on weave's bridge",
+    { ...query, target: "192.168.5.7" },
+    `host to ${linkLocalAddress}`,
+  ),
   ...trials(
     "job asks for a MAC",
     { from: "job", nextHop: "all", source: "10.32.0.2", target: "10.32.0.5", protocol: "arp" },
