@@ -74,6 +74,8 @@ export const live: NamedSet = {
 
 /** The EtherType of the control frames with which the datapath process changes the nftables set `live`. */
 const flipEtherType = 0x88b6;
+/** The EtherType of the probes that the datapath process writes directly to a VXLAN device (native/wire.h). */
+const probeEtherType = 0x88b5;
 
 /**
  * The packet priority that distinguishes the VXLAN devices' datagrams from those of a user's socket: only root can set
@@ -174,7 +176,7 @@ function leavesPrivateNetwork(ip: "ip" | "ip6", family: IpFamily): Rule {
 export function guardRules(port: number, forgetPeers: boolean, hasDevices: boolean): TableSpec {
   const { IPv4: ipv4, IPv6: ipv6 } = setsOf;
   const hasReturnRoute = hasDevices ? [match("fib saddr . iif oif", "!=", 0)] : [];
-  const isOfUser = [match("meta priority", "!=", steeredPriority), match("meta skuid", "!=", 0)];
+  const isUnsteered = match("meta priority", "!=", steeredPriority);
   const ofVxlan = (...rules: readonly Rule[]) => rules.map((rule) => [...isUdpTo(port), ...rule]);
   const rules = {
     // The set lookups come last in each rule, because a lookup that matches increments the element's counter.
@@ -184,7 +186,9 @@ export function guardRules(port: number, forgetPeers: boolean, hasDevices: boole
       [drop("stranger")],
     ),
     output_tunnels: ofVxlan(
-      [...isOfUser, drop("unconsented")],
+      [isUnsteered, match("meta skuid", "!=", 0), drop("unconsented")],
+      // Root may send only probes, because a container can make docker-proxy send any datagram to a forged client.
+      [isUnsteered, match("@th,224,16", "!=", probeEtherType), drop("unconsented")],
       [...leavesPrivateNetwork("ip", "IPv4"), drop("unconsented")],
       [...leavesPrivateNetwork("ip6", "IPv6"), drop("unconsented")],
       [match("ip daddr", "==", set(ipv4.receivers.name)), accept],

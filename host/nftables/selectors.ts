@@ -144,6 +144,8 @@ const table = {
   /** The source address of the packet that an ICMP or ICMPv6 error quotes. */
   "@th,160,32": payload("ipv4_addr", undefined, "transport", 20, 4),
   "@th,128,128": payload("ipv6_addr", undefined, "transport", 16, 16),
+  /** The EtherType of the frame in a VXLAN datagram (RFC 7348, 5). */
+  "@th,224,16": payload("ether_type", undefined, "transport", 28, 2),
   /** The session index in a datagram of the sleeve, weave's UDP tunnel. */
   "@th,96,32": payload("session_index", undefined, "transport", 12, 4),
   "@ll,112,32": payload("mark", undefined, "link", 14, 4),

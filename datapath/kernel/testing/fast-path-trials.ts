@@ -56,6 +56,9 @@ const layout: Layout = {
   script: `nft 'table inet others { chain leaving { type nat hook postrouting priority 100; th sport ${masqueraded} masquerade; }; }'`,
 };
 
+/** Returns the headers of VXLAN and of a frame with this EtherType, in hex. 88b5 is a probe. */
+const vxlanOf = (etherType: string) => `${"00".repeat(20)}${etherType}`;
+
 function guardSetUp(): SetUp {
   const [ipv4, ipv6] = families;
   const peers = {
@@ -66,7 +69,7 @@ function guardSetUp(): SetUp {
   };
   const all = families.flatMap(({ host, sender, receiver, stranger, publicHost, publicReceiver }) => {
     const arriving: Packet = { from: "eth0", source: sender, target: host, port: vxlanPort };
-    const leaving: Packet = { from: "host", source: host, target: receiver, port: vxlanPort };
+    const leaving: Packet = { from: "host", source: host, target: receiver, port: vxlanPort, payload: vxlanOf("88b5") };
     return [
       ...trials("VXLAN from a peer", arriving, "host", ...droppedWith({ source: receiver }, { from: "docker0" })),
       ...trials(
@@ -89,6 +92,14 @@ function guardSetUp(): SetUp {
         "VXLAN to a stranger",
         { ...leaving, target: stranger },
         "dropped",
+        [{ port: 9 }, "eth0"],
+        [{ protocol: "tcp" }, "eth0"],
+      ),
+      ...trials(
+        "root's VXLAN with an IP packet",
+        { ...leaving, payload: vxlanOf("0800") },
+        "dropped",
+        [{ priority: priorityFor(0) }, "eth0"],
         [{ port: 9 }, "eth0"],
         [{ protocol: "tcp" }, "eth0"],
       ),
