@@ -15,6 +15,7 @@ import {
   drop,
   hairpin,
   type Interval,
+  keepSource,
   masquerade,
   match,
   type Rule,
@@ -99,7 +100,9 @@ export function bridgedGuard(
     // Masquerade connections to Docker's published ports. The server's container may be on the mesh too, and would
     // otherwise reply directly.
     [fromMesh, toOutside, ...isPublishedAt("forwarded"), translate],
-    [fromMesh, toOutside, isIn("ip daddr", "twoWay"), accept],
+    // Both ends of a two-way route see each other's addresses. Accepting the packet would not be enough, because on an
+    // exposed host a later stage masquerades it (containers/gateway.ts).
+    [fromMesh, toOutside, isIn("ip daddr", "twoWay"), keepSource("IPv4")],
     [fromMesh, toOutside, isIn("ip daddr", "forwarded"), translate],
     // Masquerade packets that this host passes on to another gateway, so that the replies return through this host too.
     // A stateful firewall drops connections of which it sees only one direction.
@@ -107,6 +110,14 @@ export function bridgedGuard(
     // Masquerade the machines behind the interfaces of `weave expose --from`. Other hosts then treat their packets as
     // this host's own, so if this host is confined, the same restrictions apply to those machines.
     ...origins.map((device) => [match("iifname", "==", device), toMesh, isIn("ip daddr", "usedByHost"), translate]),
+    // If a machine of a two-way network were masqueraded, it would pass the containers' policies as this host.
+    [
+      match("meta iif", "!=", 0),
+      toMesh,
+      isIn("ip saddr", "twoWay"),
+      match("ct status", "!=", "dnat"),
+      keepSource("IPv4"),
+    ],
   ];
   const translated = [
     ...(sets.twoWay.length > 0 ? [forgeryRule("twoWay", range)] : []),

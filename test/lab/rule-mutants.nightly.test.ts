@@ -106,7 +106,6 @@ const subjects: readonly Subject[] = [
       "a packet for the host's own address is forwarded only after a translation": [
         /^snat_routes: .* \[ct status dnat\] ct original ip daddr exitAddresses /,
       ],
-      "the later rules translate only packets from the mesh": [/^snat_routes: \[iifname weave\] .* twoWay accept$/],
     },
   },
   {

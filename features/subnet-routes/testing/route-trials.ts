@@ -12,6 +12,8 @@ import { podMark, serviceMark } from "../pod-routes.ts";
 import { bridgedGuard, probePort, routedGuard } from "../route-guard.ts";
 
 const [address, range] = ["10.32.255.1", "10.32.0.0/13"];
+/** Later rules masquerade the packets from this port, as they do all packets on an exposed host. */
+const exposed = 1_234;
 const network = (prefix: string) => ({ from: `${prefix}.0`, to: `${prefix}.255` });
 
 /**
@@ -41,7 +43,8 @@ const layout: Layout = {
     ip rule add fwmark ${podMark}/${podMark} sport 1000 table 8; ip route add default via 192.168.8.1 dev chosen onlink table 8
     ip rule add fwmark ${serviceMark}/${serviceMark} sport 1000 table 9; ip route add default via 192.168.8.2 dev service onlink table 9
     nft 'table ip others { chain translating { type nat hook prerouting priority -100
-      udp dport 8080 dnat to 172.17.0.2; udp dport 8081 dnat to 10.32.0.3; udp dport 8082 dnat to 203.0.113.9; }; }'`,
+      udp dport 8080 dnat to 172.17.0.2; udp dport 8081 dnat to 10.32.0.3; udp dport 8082 dnat to 203.0.113.9; }
+      chain exposed { type nat hook postrouting priority 200; udp sport ${exposed} masquerade; }; }'`,
 };
 
 const sets = {
@@ -70,6 +73,24 @@ const forgeryTrials = trials(
   ),
 );
 
+const exposedTrials = [
+  ...trials(
+    "an exposed gateway keeps a container's address on a two-way route",
+    { ...call, target: "192.168.2.9", sourcePort: exposed },
+    "lan",
+    [{ from: "docker0" }, "lan from 192.168.2.1"],
+  ),
+  ...trials(
+    "an exposed gateway keeps the address of a two-way network's machine",
+    { from: "lan", source: "192.168.2.9", target: "10.32.0.2", sourcePort: exposed },
+    "weave",
+    [{ source: "192.168.1.9" }, `weave from ${address}`],
+    [{ from: "host" }, `weave from ${address}`],
+    [{ target: "172.17.0.2" }, "docker0 from 172.17.0.1"],
+    [{ port: 8081 }, `weave from ${address} to 10.32.0.3`],
+  ),
+];
+
 function gatewayTrials() {
   const published: Packet = { ...call, target: "192.168.1.1", port: 8080 };
   const ofHost: Packet = { from: "host", source: address, target: "10.32.0.2", protocol: "icmp", type: 5 };
@@ -77,6 +98,7 @@ function gatewayTrials() {
   const fromOutside = { from: "eth0" };
   return [
     ...forgeryTrials,
+    ...exposedTrials,
     ...trials(
       "a container uses a route",
       call,
