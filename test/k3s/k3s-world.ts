@@ -54,17 +54,17 @@ export class K3sWorld {
   readonly on = (host: string, line: string): Promise<string> => this.world.computer(host).ok(line);
 
   /** Waits until all nodes take pods, and the pods of weave and k3s are ready. A failure shows the cluster's state. */
-  async awaitHealthy(): Promise<void> {
+  async awaitHealthy(names: readonly string[] = k3sNodes): Promise<void> {
     const states = "kubectl get pods --all-namespaces --no-headers --field-selector=status.phase!=Succeeded";
     await soon(async () => {
       const nodes = await this.on(
         "server",
         "kubectl get nodes -o 'jsonpath={range .items[*]}{.metadata.name}{.spec.taints} {end}'",
       );
-      expect(nodes.trim().split(" ").toSorted()).toEqual(k3sNodes.toSorted());
+      expect(nodes.trim().split(" ").toSorted()).toEqual(names.toSorted());
       const pods = (await this.on("server", states)).trim().split("\n");
       expect(pods.filter((line) => !/ (\d+)\/\1 +Running /.test(line))).toEqual([]);
-      expect(pods.filter((line) => line.includes(" weave-coredns-"))).toHaveLength(k3sNodes.length);
+      expect(pods.filter((line) => line.includes(" weave-coredns-"))).toHaveLength(names.length);
     }, 8 * minute);
   }
 

@@ -22,6 +22,8 @@ export interface Place {
   readonly site: Site;
   /** The last byte of the address; 10 to 99. */
   readonly number: number;
+  /** The site of a second uplink, `eth1`, whose default route has a higher metric. */
+  readonly backup?: Site;
 }
 
 /** Arguments: the disk's folder, the tree, and optionally a disk to copy. Docker's overlays cannot lie on an overlay. */
@@ -42,6 +44,8 @@ const firstBoot = "ufw allow ssh && ufw --force enable && sh /packages/import-im
 export class Computer {
   readonly name: string;
   readonly #place: Place;
+  /** The sites of `eth0` and, if it exists, `eth1`. */
+  readonly #sites: readonly Site[];
   readonly #ground: Ground;
   readonly #disk: string;
   #machine: Machine | undefined;
@@ -49,6 +53,7 @@ export class Computer {
   constructor(ground: Ground, name: string, place: Place) {
     this.name = name;
     this.#place = place;
+    this.#sites = place.backup === undefined ? [place.site] : [place.site, place.backup];
     this.#ground = ground;
     this.#disk = `${ground.folder}/${name}`;
   }
@@ -68,10 +73,13 @@ export class Computer {
   async installWith(setUp: string, original?: Computer): Promise<void> {
     const { tree, packages } = this.#ground;
     await script(createDisk, this.#disk, tree, original === undefined ? "" : original.#disk);
-    const subnet = subnets[this.#place.site];
-    const network = `[Match]\nName=eth0\n[Network]\nAddress=${subnet}.${this.#place.number}/24\nGateway=${subnet}.1\nDNS=${nameServer}`;
     const inRoot = `cd "${this.#disk}/root"`;
-    await script(`${inRoot}; echo "$1" >etc/systemd/network/eth0.network; echo $2 >etc/hostname`, network, this.name);
+    for (const [at, site] of this.#sites.entries()) {
+      const network = `[Match]\nName=eth${at}\n[Network]\nAddress=${subnets[site]}.${this.#place.number}/24\nDNS=${nameServer}`;
+      const route = `[Route]\nGateway=${subnets[site]}.1\nMetric=${700 * at}`;
+      await script(`${inRoot}; echo "$1" >etc/systemd/network/eth${at}.network`, `${network}\n${route}`);
+    }
+    await script(`${inRoot}; echo $1 >etc/hostname`, this.name);
     await script(`${inRoot}; ${setUp}`, packages);
     await this.boot();
   }
@@ -82,7 +90,10 @@ export class Computer {
     this.#machine ??= await Machine.boot(netns, `${this.#disk}/root`, packages, {
       persistent: true,
       hostname: this.name,
-      plugIn: () => internet.plugIn(netns, this.#place.site, this.#place.number),
+      plugIn: async () => {
+        for (const [at, site] of this.#sites.entries())
+          await internet.plugIn(netns, site, this.#place.number, `eth${at}`);
+      },
     });
   }
 
@@ -92,7 +103,7 @@ export class Computer {
     if (machine === undefined) return;
     this.#machine = undefined;
     try {
-      await this.#ground.internet.unplug(this.#place.site, this.#place.number);
+      for (const site of this.#sites) await this.#ground.internet.unplug(site, this.#place.number);
     } finally {
       await machine.end();
     }
