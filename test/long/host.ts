@@ -9,6 +9,8 @@ import { until } from "../lab/mesh-lab.ts";
 import { Machine } from "../package/machine.ts";
 import type { EventKind } from "./plan.ts";
 import type { Usage } from "./records.ts";
+import { gateway } from "./underlay.ts";
+import { usageOf } from "./usage.ts";
 
 export interface Site {
   /** In memory. */
@@ -25,17 +27,14 @@ export const patienceMs = 300_000;
 /** Has room for the six files of the router's log. */
 const diskSize = "80m";
 
-const measure = `router=$(cat /run/weave/router.pid)
-datapath=$(grep -lsx weave-datapath /proc/[0-9]*/comm | cut -d/ -f3)
-echo $router $datapath
-for pid in $router $datapath; do awk '/^RssAnon/ { print $2 }' /proc/$pid/status; done
-find /proc/$router/fd /proc/$datapath/fd -mindepth 1 | wc -l
-du -sk --exclude=weave.db-wal /var/lib/weave | cut -f1
-du -sk /var/lib/weave/weave.db-wal /var/log/weave | cut -f1
-{ ip -o link; ip route show table all; nft list ruleset | sed '/set flood.sessions {/,/^.}/d; /set flood.peers {/,/^.}/d'; } | grep -vc expires`;
+const importImage = `mkdir -p /tmp/image/bin; cd /tmp/image; cp /bin/busybox bin; chroot . /bin/busybox --install -s /bin
+tar -c . | docker import - busybox`;
 
 export class Host {
   readonly name: string;
+  readonly underlayAddress: string;
+  /** Its id in the mesh, which changes when it joins again. */
+  id = "";
   /** Its container's address. */
   address = "";
   /** From the start of an event until the mesh has recovered. */
@@ -48,6 +47,7 @@ export class Host {
   /** `number` is from 1, and is never used again. */
   constructor(site: Site, number: number) {
     this.name = `h${number}`;
+    this.underlayAddress = `198.18.${number >> 8}.${number & 255}`;
     this.#number = number;
     this.#site = site;
     this.#folder = join(site.folder, this.name);
@@ -58,9 +58,20 @@ export class Host {
     return this.#machine;
   }
 
-  async createDisks(): Promise<void> {
-    const script = `mkdir -p "$1" && mount -t tmpfs tmpfs "$1" && cd "$1" && mkdir upper work root disk
+  /** Creates the disks, boots, and installs the package and an image. */
+  async install(): Promise<void> {
+    await this.#createDisks();
+    await this.boot();
+    await this.machine.ok("dpkg", "--install", "/packages/weave.deb");
+    await this.machine.ok("sh", "-ec", importImage);
+  }
+
+  /** Docker gets a plain file system, because its overlays cannot lie on an overlay. */
+  async #createDisks(): Promise<void> {
+    const script = `mkdir -p "$1" && mount -t tmpfs tmpfs "$1" && cd "$1" && mkdir upper work root disk docker
       mount -t overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" overlay root
+      mkdir -p root/var/lib/docker; mount --bind docker root/var/lib/docker
+      rm -f root/etc/resolv.conf; echo nameserver ${gateway} >root/etc/resolv.conf
       mount -t tmpfs -o size=${diskSize} tmpfs disk
       for part in lib log; do mkdir disk/$part root/var/$part/weave && mount --bind disk/$part root/var/$part/weave; done`;
     await run("sh", ["-euc", script, "sh", this.#folder, this.#site.files], { timeoutMs: patienceMs });
@@ -74,7 +85,9 @@ export class Host {
     const mac = `02:00:00:00:${high.toString(16)}:${low.toString(16)}`;
     const input = `link add ${this.name} up master switch type veth peer name eth0 address ${mac} netns ${name}`;
     await run("ip", ["-n", network, "-batch", "-"], { input, timeoutMs: patienceMs });
-    await this.machine.ok("sh", "-ec", `ip address add 198.18.${high}.${low}/16 dev eth0; ip link set eth0 up`);
+    const configure = `ip address add ${this.underlayAddress}/16 dev eth0; ip link set eth0 up
+      ip route add default via ${gateway}`;
+    await this.machine.ok("sh", "-ec", configure);
   }
 
   async shutDown(): Promise<void> {
@@ -128,12 +141,7 @@ export class Host {
   }
 
   /** Null if the host or one of weave's processes is down. */
-  async usage(): Promise<Usage | null> {
-    const printed = await this.#machine?.observe("sh", "-ec", measure).catch(() => undefined);
-    const numbers = printed?.trim().split(/\s+/).map(Number) ?? [];
-    if (numbers.length !== 9) return null;
-    const [routerPid = 0, datapathPid = 0, routerKb = 0, datapathKb = 0, ...rest] = numbers;
-    const [descriptors = 0, stateKb = 0, writeAheadKb = 0, logKb = 0, kernelEntries = 0] = rest;
-    return { routerPid, datapathPid, routerKb, datapathKb, descriptors, stateKb, writeAheadKb, logKb, kernelEntries };
+  async usage(formerHosts: ReadonlySet<string>): Promise<Usage | null> {
+    return this.#machine === undefined ? null : usageOf(this.#machine, formerHosts).catch(() => null);
   }
 }

@@ -15,9 +15,9 @@ import { playPlan } from "./run.ts";
 const usage = `usage: ./test/long-run --hours N [--seed S] [--out DIR] [--package FILE]
        ./test/long-run --report DIR
 
-Run ${hostCount} machines with the Debian package under traffic, and report lost packets, memory and disk.
+Run ${hostCount} machines with the Debian package and Docker under traffic, and report lost packets and resources that grow.
 Each hour has the events of a week: ${eventKinds.map((kind) => `${week[kind]} ${kind}s`).join(", ")}.
-Needs root, Debian and about 2 GB of memory.
+Needs root, Debian and about 3 GB of memory.
 
   --hours N        how long to run; every kind of event happens at least once
   --seed S         the order of events and their hosts (default: from the clock)
@@ -44,15 +44,17 @@ const say = (text: string) => console.error(`${new Date().toISOString().slice(11
 const folder = tmpdir();
 mkdirSync(join(folder, "packages"));
 mkdirSync(out, { recursive: true });
-if (!(await isInstalled("systemd-nspawn")) || !(await isInstalled("mmdebstrap"))) {
+const programs = ["systemd-nspawn", "mmdebstrap", "dnsmasq", "busybox", "nft", "curl"];
+if ((await Promise.all(programs.map((program) => isInstalled(program)))).includes(false)) {
   say("installing the programs that run machines");
-  const install = "apt-get update && apt-get install -y --no-install-recommends systemd-container mmdebstrap";
+  const packages = "systemd-container mmdebstrap dnsmasq-base busybox-static nftables curl";
+  const install = `apt-get update && apt-get install -y --no-install-recommends ${packages}`;
   await run("sh", ["-c", install], { timeoutMs: 900_000, environment: { DEBIAN_FRONTEND: "noninteractive" } });
 }
 if (options.package === undefined) say("building the package");
 const packageFile = options.package ?? (await buildPackage("debian", join(folder, "built")));
 say("preparing the machines' root file system");
-const files = await machineFiles(12);
+const files = await machineFiles(12, ["busybox-static", "curl", "docker.io"]);
 const mesh = new Mesh({ folder, files, packages: join(folder, "packages"), network: basename(folder) });
 await mesh.up(packageFile, say);
 

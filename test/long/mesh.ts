@@ -9,20 +9,29 @@ import { othersRemembered } from "../package/remembered.ts";
 import { Host, patienceMs, type Site } from "./host.ts";
 import { Pings } from "./pings.ts";
 import { adminPlace, type EventKind, hostCount, steadyPlace } from "./plan.ts";
+import { Underlay } from "./underlay.ts";
+import { Workload } from "./workload.ts";
 
-const fullDiskMs = 30_000;
+/** How long a disk stays full, or a path blocked. */
+const faultMs = 30_000;
 
 export class Mesh {
   /** By place. */
-  readonly hosts: Host[] = [];
+  readonly hosts: Host[];
+  /** The ids of the hosts that were ejected. */
+  readonly formerHosts = new Set<string>();
+  readonly workload: Workload;
   readonly pings = new Pings();
   readonly #site: Site;
+  readonly #underlay: Underlay;
   #hostsMade = 0;
   #releases = 0;
-  #containers = 0;
 
   constructor(site: Site) {
     this.#site = site;
+    this.#underlay = new Underlay(site.network);
+    this.hosts = Array.from({ length: hostCount }, () => new Host(site, ++this.#hostsMade));
+    this.workload = new Workload(this.at(adminPlace), this.at(steadyPlace), this.#underlay, site.packages);
   }
 
   at(place: number): Host {
@@ -30,13 +39,12 @@ export class Mesh {
   }
 
   async up(packageFile: string, say: (text: string) => void): Promise<void> {
-    const { folder, network } = this.#site;
+    const { folder } = this.#site;
     await run("dpkg-deb", ["--raw-extract", packageFile, join(folder, "release")], { timeoutMs: patienceMs });
     await this.#release();
-    await run("ip", ["netns", "add", network]);
-    await run("ip", ["-n", network, "link", "add", "switch", "up", "type", "bridge"]);
+    await this.#underlay.build(folder);
     say(`installing ${hostCount} hosts`);
-    const installed = await Promise.allSettled([...Array(hostCount).keys()].map((place) => this.#install(place)));
+    const installed = await Promise.allSettled(this.hosts.map((host) => host.install()));
     for (const result of installed) if (result.status === "rejected") throw result.reason;
     for (const host of this.hosts) {
       say(`launching ${host.name}`);
@@ -49,6 +57,7 @@ export class Mesh {
       await from.machine.ok("ip", "netns", "exec", "app", "ping", "-c1", "-w100", to.address);
     for (const [from, to] of this.#pairs()) this.pings.start(from, to);
     await this.recovered();
+    await this.workload.start();
   }
 
   /** Resolves when the mesh has recovered from it. */
@@ -60,6 +69,7 @@ export class Mesh {
       replacement: () => this.#replace(place),
       ejection: () => this.#eject(host),
       "full disk": () => this.#fillDisk(host),
+      "blocked path": () => this.#blockPath(host),
     };
     host.touchedBy = kind;
     await events[kind]();
@@ -77,14 +87,6 @@ export class Mesh {
     } finally {
       this.at(place).touchedBy = undefined;
     }
-  }
-
-  /** A container with a new name starts, reaches another host, and ends. */
-  async runContainer(host: Host): Promise<void> {
-    const target = this.at(host === this.at(steadyPlace) ? adminPlace : steadyPlace);
-    const script = `ip netns add $1; trap 'ip netns delete $1' EXIT
-      weave attach $1; ip netns exec $1 ping -c1 -w60 $2 >&2; weave detach $1`;
-    await host.machine.ok("sh", "-ec", script, "sh", `job${++this.#containers}`, target.address);
   }
 
   /** Waits until every host is ready and connected to all others, all pings are answered, and all containers have their names. */
@@ -136,11 +138,15 @@ export class Mesh {
   async #replace(place: number): Promise<void> {
     const old = this.at(place);
     this.pings.stop((from) => from === old);
+    this.formerHosts.add(old.id);
     await old.destroy();
     // Status 4: after a failed event the host may not be a member.
     const { status, stderr } = await this.at(adminPlace).machine.exec("weave", "host", "rm", "--now", old.name);
     if (status !== 0 && status !== 4) throw new Error(`weave host rm --now ${old.name}: ${stderr}`);
-    const host = await this.#install(place);
+    const host = new Host(this.#site, ++this.#hostsMade);
+    host.touchedBy = old.touchedBy;
+    this.hosts[place] = host;
+    await host.install();
     await this.#join(host);
     await host.attachContainer();
     this.#movePings(host);
@@ -148,8 +154,8 @@ export class Mesh {
 
   /** The host runs while it is ejected. Then it is reset, and joins as a new member. */
   async #eject(host: Host): Promise<void> {
-    const { id } = (await statusOf(host)).router;
-    await this.at(adminPlace).weave("host", "rm", id);
+    this.formerHosts.add(host.id);
+    await this.at(adminPlace).weave("host", "rm", host.id);
     const isCutOff = async () => this.pings.silentSince(performance.now() - 5_000).length >= 2 * (hostCount - 1);
     await until(isCutOff, { what: `all hosts to refuse ${host.name}`, timeoutMs: patienceMs, everyMs: 500 });
     this.pings.stop((from) => from === host);
@@ -164,13 +170,31 @@ export class Mesh {
     try {
       // Makes the router write. The command may fail; the router must recover by itself.
       await host.machine.exec("sh", "-c", "ip netns add late && weave attach late");
-      await sleep(fullDiskMs);
+      await sleep(faultMs);
     } finally {
       free();
     }
     await host.ready();
     await host.machine.exec("sh", "-c", "weave detach late; ip netns delete late");
-    await this.runContainer(host);
+    await this.workload.runContainers(host);
+  }
+
+  /** The host's traffic with the steady host must move to a relay, and return to the direct path afterwards. */
+  async #blockPath(host: Host): Promise<void> {
+    const steady = this.at(steadyPlace);
+    const awaitPath = (path: string) => {
+      const isInUse = async () => new RegExp(`^${host.name} .* ${path} `, "m").test(await steady.weave("status"));
+      return until(isInUse, { what: `a ${path} path to ${host.name}`, timeoutMs: patienceMs, everyMs: 2_000 });
+    };
+    const unblock = await this.#underlay.blockUdp(host.name, steady.name);
+    try {
+      await awaitPath("relayed");
+      await this.workload.runContainers(host);
+      await sleep(faultMs);
+    } finally {
+      await unblock();
+    }
+    await awaitPath("direct");
   }
 
   /** The same files as a newer version, in `/packages/weave.deb`. */
@@ -183,19 +207,10 @@ export class Mesh {
     await run("dpkg-deb", ["--root-owner-group", "-Znone", "--build", tree, file], { timeoutMs: patienceMs });
   }
 
-  async #install(place: number): Promise<Host> {
-    const host = new Host(this.#site, ++this.#hostsMade);
-    host.touchedBy = this.hosts[place]?.touchedBy;
-    this.hosts[place] = host;
-    await host.createDisks();
-    await host.boot();
-    await host.machine.ok("dpkg", "--install", "/packages/weave.deb");
-    return host;
-  }
-
   async #join(host: Host): Promise<void> {
     const { token } = JSON.parse(await this.at(adminPlace).weave("invite", "--json")) as { token: string };
     await host.weave("join", `--name=${host.name}`, token);
+    host.id = (await statusOf(host)).router.id;
   }
 
   /** To the new container of this host, from the one that it replaces. */

@@ -16,8 +16,20 @@ export interface Usage {
   readonly writeAheadKb: number;
   /** `/var/log/weave`. */
   readonly logKb: number;
-  /** Interfaces, routes, and lines of the nftables rule set, without entries that expire by themselves. */
-  readonly kernelEntries: number;
+  /** Files and folders in `/run/weave`. */
+  readonly runFiles: number;
+  /** Interfaces, routes and routing rules. */
+  readonly routes: number;
+  /** All nftables objects but sets and maps: rules, chains, counters and tables. */
+  readonly rules: number;
+  /** Named sets and maps of nftables. */
+  readonly sets: number;
+  /** The elements of the sets without timeouts. */
+  readonly elements: number;
+  /** The elements of the sets with timeouts, such as the counters of flows. */
+  readonly expiringElements: number;
+  /** Rows in the week's record of flows. Those of former hosts do not count, because they rightly stay for a week. */
+  readonly flows: number;
 }
 
 /** The event that touched one of a ping's two hosts. */
@@ -39,7 +51,7 @@ export interface Sample {
 export interface Outcome {
   readonly type: "event";
   readonly atMs: number;
-  readonly kind: EventKind | "container" | "last check";
+  readonly kind: EventKind | "container" | "mesh file" | "last check";
   readonly host: string;
   /** Until the mesh had recovered. */
   readonly tookMs: number;

@@ -1,7 +1,7 @@
 /** The tables and the verdict of a long run. */
 import { summaryOf } from "../bench/statistics.ts";
 import { eventKinds, steadyPlace } from "./plan.ts";
-import type { Cause, Records, Sample, Usage } from "./records.ts";
+import type { Cause, Outcome, Records, Sample, Usage } from "./records.ts";
 
 interface Resource {
   readonly title: string;
@@ -21,7 +21,14 @@ const resources: readonly Resource[] = [
   // Logs grow until they are rotated: six files of 10 MB.
   { title: "logs on disk, MB", of: ({ logKb }) => logKb / 1_024, limit: 64, rise: 60 },
   { title: "open files", of: ({ descriptors }) => descriptors, limit: 500, rise: 4 },
-  { title: "interfaces, routes, nftables lines", of: ({ kernelEntries }) => kernelEntries, limit: 2_000, rise: 4 },
+  { title: "files in /run/weave", of: ({ runFiles }) => runFiles, limit: 100, rise: 4 },
+  { title: "interfaces and routes", of: ({ routes }) => routes, limit: 200, rise: 4 },
+  { title: "nftables rules and chains", of: ({ rules }) => rules, limit: 1_500, rise: 4 },
+  { title: "nftables sets", of: ({ sets }) => sets, limit: 300, rise: 4 },
+  { title: "permanent set elements", of: ({ elements }) => elements, limit: 1_000, rise: 4 },
+  // Their number follows the traffic of the last three minutes.
+  { title: "expiring set elements", of: ({ expiringElements }) => expiringElements, limit: 1_000, rise: 40 },
+  { title: "stored flows", of: ({ flows }) => flows, limit: 200, rise: 4 },
 ];
 
 /** In a shorter run the processes still warm up in the second quarter. */
@@ -51,9 +58,10 @@ export function tablesOf({ samples, outcomes }: Records): string {
   const pings = (cause: Cause) =>
     (["sent", "lost"] as const).map((what) => samples.reduce((sum, one) => sum + (one.pings[cause]?.[what] ?? 0), 0));
   const load = summaryOf(samples.map(({ loadAverage }) => loadAverage));
-  const containers = outcomes.filter(({ kind }) => kind === "container").length;
+  const count = (wanted: Outcome["kind"]) => outcomes.filter(({ kind }) => kind === wanted).length;
   return [
-    `${Math.round((samples.at(-1)?.atMs ?? 0) / 60_000)} minutes, ${containers} short-lived containers. ` +
+    `${Math.round((samples.at(-1)?.atMs ?? 0) / 60_000)} minutes, ${count("container")} pairs of short-lived containers, ` +
+      `${count("mesh file")} changes of the mesh file. ` +
       `Load average of the machine: median ${shown(load?.median)}, at most ${shown(load?.max)}.`,
     "",
     "| pings from and to | events | failed | median length, s | pings | lost |",

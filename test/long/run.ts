@@ -3,7 +3,7 @@ import { loadavg } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Mesh } from "./mesh.ts";
-import { hostCount, type PlannedEvent, steadyPlace } from "./plan.ts";
+import { adminPlace, hostCount, type PlannedEvent, steadyPlace } from "./plan.ts";
 import type { Outcome, RunRecord } from "./records.ts";
 
 export interface Run {
@@ -29,7 +29,7 @@ export async function playPlan({ mesh, plan, durationMs, out, record, say }: Run
     const [atMs, pings] = [now(), mesh.pings.take()];
     for (const count of Object.values(pings)) lost.all += count.lost;
     lost.untouched += pings.untouched?.lost ?? 0;
-    const hosts = await Promise.all(mesh.hosts.map((host) => host.usage()));
+    const hosts = await Promise.all(mesh.hosts.map((host) => host.usage(mesh.formerHosts)));
     record({ type: "sample", atMs, loadAverage: loadavg()[0] ?? 0, pings, hosts });
   }
 
@@ -57,7 +57,8 @@ export async function playPlan({ mesh, plan, durationMs, out, record, say }: Run
   async function runContainersUntil(atMs: number): Promise<void> {
     while (now() < atMs) {
       const place = containers++ % hostCount;
-      await attempt("container", place, () => mesh.runContainer(mesh.at(place)));
+      await attempt("container", place, () => mesh.workload.runContainers(mesh.at(place)));
+      if (place === adminPlace) await attempt("mesh file", place, () => mesh.workload.changeMeshFile());
       await sleep(Math.max(0, Math.min(containerEveryMs, atMs - now())));
     }
   }
@@ -72,7 +73,10 @@ export async function playPlan({ mesh, plan, durationMs, out, record, say }: Run
     else await mesh.repair(place).catch((error: unknown) => say(`the repair failed too: ${String(error)}`));
   }
   await runContainersUntil(durationMs);
-  await attempt("last check", steadyPlace, () => mesh.recovered());
+  await attempt("last check", steadyPlace, async () => {
+    await mesh.recovered();
+    await mesh.workload.checkWeb();
+  });
   clearInterval(sampling);
   await sample();
   saveLogs(join(out, "logs"));

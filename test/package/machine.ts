@@ -127,6 +127,8 @@ export class Machine {
       "--register=no",
       "--keep-unit",
       "--console=pipe",
+      // Otherwise each boot replaces the machine's DNS servers with ours, which it cannot reach.
+      "--resolv-conf=off",
       ...(persistent ? [] : inMemory),
       `--directory=${files}`,
       `--machine=${name}`,
