@@ -55,6 +55,18 @@ const toOutside = match("oifname", "!=", overlayBridge);
 const isIn = (field: "ip saddr" | "ip daddr", name: keyof RouteGuardSets) => match(field, "==", set(name));
 
 /**
+ * Keeps the address of a two-way network's machine that connects to a container. If an exposed host masqueraded the
+ * machine, it would pass the container's policies as that host.
+ */
+const keepsTwoWaySource: Rule = [
+  toMesh,
+  isIn("ip saddr", "twoWay"),
+  match("meta iif", "!=", 0),
+  match("ct status", "!=", "dnat"),
+  keepSource("IPv4"),
+];
+
+/**
  * Returns a reverse-path check (RFC 3704) that keeps machines in the host's other networks from forging a source
  * address of a two-way network. It must run in the hook `prerouting`, because before Linux 5.19 no other hook can check
  * the reverse path.
@@ -110,14 +122,7 @@ export function bridgedGuard(
     // Masquerade the machines behind the interfaces of `weave expose --from`. Other hosts then treat their packets as
     // this host's own, so if this host is confined, the same restrictions apply to those machines.
     ...origins.map((device) => [match("iifname", "==", device), toMesh, isIn("ip daddr", "usedByHost"), translate]),
-    // If a machine of a two-way network were masqueraded, it would pass the containers' policies as this host.
-    [
-      match("meta iif", "!=", 0),
-      toMesh,
-      isIn("ip saddr", "twoWay"),
-      match("ct status", "!=", "dnat"),
-      keepSource("IPv4"),
-    ],
+    ...(sets.twoWay.length > 0 ? [keepsTwoWaySource] : []),
   ];
   const translated = [
     ...(sets.twoWay.length > 0 ? [forgeryRule("twoWay", range)] : []),
