@@ -78,13 +78,16 @@ class Ranked {
 
   /**
    * Returns at most `recordsMax` name records for the key. Records are grouped by preference, such as healthy before
-   * unhealthy containers, and only the most preferred group that has the key is used.
+   * unhealthy containers, and only the most preferred group that has an eligible record is used.
    */
-  find(key: string): readonly NameRecord[] {
+  find(key: string, isEligible: (record: NameRecord) => boolean = () => true): readonly NameRecord[] {
     const found: NameRecord[] = [];
-    for (const record of this.#ranks.find((rank) => rank.has(key))?.get(key) ?? []) {
-      if (found.length === recordsMax) break;
-      found.push(record);
+    for (const rank of this.#ranks) {
+      for (const record of rank.get(key) ?? []) {
+        if (found.length === recordsMax) break;
+        if (isEligible(record)) found.push(record);
+      }
+      if (found.length > 0) break;
     }
     return found;
   }
@@ -159,7 +162,7 @@ export class NameIndex {
         });
         const found = [
           ...networks.map((network) => this.#byName.find(keyOf(name, network))),
-          ...qualified.map((key) => this.#byName.find(key).filter(mayHidePublicName)),
+          ...qualified.map((key) => this.#byName.find(key, mayHidePublicName)),
         ];
         return noted(found.find((records) => records.length > 0) ?? []);
       },

@@ -297,6 +297,14 @@ testVariants(
     ["name", "webxback", []],
     ["name", "db.back", []],
     ["records", [{ ...web, isConfined: true }], []],
+    [
+      "records",
+      [
+        { ...web, isConfined: true, addresses: [outside] },
+        { ...web, isUnhealthy: true },
+      ],
+      [inside],
+    ],
     ["records", [{ ...web, isConfined: true, level: "approved" }], [inside]],
   ],
 );
