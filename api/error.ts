@@ -58,7 +58,7 @@ export const apiErrors = {
    * to another host. Facts: name.
    */
   NAME_REFUSED: "refused",
-  /** The name has no address, or was never approved for the host. Facts: name. */
+  /** The name has no address, or is not approved for the host. Facts: name. */
   NAME_UNKNOWN: "unknown",
   /** Another router uses the state directory. Facts: directory, pid. */
   STATE_IN_USE: "running",

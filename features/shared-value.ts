@@ -149,16 +149,16 @@ export class SharedValueMap<Name extends string, Value> {
     return !isSame;
   }
 
-  wasEverSet(key: KeyOf<Name>): boolean {
-    return wasEverShared(this.#deps.values, this.#kind.nameOf(key));
+  hasRecord(key: KeyOf<Name>): boolean {
+    return hasRecordOf(this.#deps.values, this.#kind.nameOf(key));
   }
 }
 
 /**
- * Whether a value with this name exists or was withdrawn. This tells a repeated removal from a mistyped name.
- * O(values).
+ * Whether a value with this name exists or still has a tombstone (gossip/tombstones.ts). This tells a repeated removal
+ * from a mistyped name. O(values).
  */
-export function wasEverShared(values: SharedValuesView, name: string): boolean {
+export function hasRecordOf(values: SharedValuesView, name: string): boolean {
   return [...values.all()].some(([shared]) => shared === name);
 }
 

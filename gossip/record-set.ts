@@ -212,6 +212,11 @@ export class RecordSet<T> {
     return this.#limits.recordsOf(group);
   }
 
+  /** Returns the records for which `Covering.groupOf` gives `group`; none for undefined. */
+  inCoverGroup(group: string | undefined): readonly SignedRecord<T>[] {
+    return group === undefined ? [] : [...(this.#coverGroups.get(group)?.records ?? [])];
+  }
+
   /** The number and size of the records in a limit's group. */
   usage(group: string): { readonly records: number; readonly bytes: number } {
     return this.#limits.usage(group);

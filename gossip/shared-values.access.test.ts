@@ -20,6 +20,9 @@ const own = {
   value: "1" as string | undefined,
   epoch: 0,
   version: 1,
+  /** With a floor, the value takes over this slot. */
+  slot: "policy/web",
+  floor: 0,
   /** The kind of record for which it was signed. */
   signedAs: valuesDomain.kind,
 };
@@ -36,8 +39,9 @@ function mesh(hasAuthors = true) {
   const validate = (_name: string, value: Uint8Array) => expect(value).not.toEqual(utf8Encode("unreadable"));
   const deps = { crypto, validate, durable: { get: () => undefined, keys: () => [] } };
   const values = new SharedValues({ ...deps, authors: hasAuthors ? authors : undefined }, hosts.self);
-  const offer = ({ author, name, value, epoch, version, signedAs }: typeof own) => {
-    const content = contentOf({ name: withKeys(name), value: value === undefined ? value : utf8Encode(value) });
+  const offer = ({ author, name, value, epoch, version, slot, floor, signedAs }: typeof own) => {
+    const named = { name: withKeys(name), value: value === undefined ? value : utf8Encode(value) };
+    const content = contentOf(named, { id: slot, floor });
     const record = signRecord(crypto, hosts[author], { ...valuesDomain, kind: signedAs }, { epoch, version, content });
     return values.step(0, { kind: "merge", payload: encodeRecords([record]) });
   };
@@ -58,6 +62,7 @@ testVariants("a member writes a name that begins with its key", isRead, own, tru
   ["name", "policy/shop/web", false],
   ["name", "route/MEMBER/default", false],
   ["name", "MEMBER/a name", false],
+  ["name", "MEMBER/*", false],
   ["value", undefined, false],
   ["value", "1".repeat(131_073), false],
   ["value", "unreadable", false],
@@ -170,3 +175,30 @@ test("an admin's values with two names do not replace each other", () => {
   for (const name of names) offer({ ...own, author: "admin", name });
   expect(names.map(read)).toEqual([1, 1]);
 });
+
+const inSlot = { ...own, author: "admin" as HostName, name: "policy/db", floor: 5, version: 9 };
+
+testVariants("an admin's value takes over a slot", isRead, inSlot, true, [
+  ["name", "ADMIN/names", false],
+  ["slot", "policy/*", false],
+  ["floor", 9, false],
+  ["floor", 1.5, false],
+]);
+
+testVariants(
+  "a value that takes over a slot removes its author's older value there",
+  (facts: typeof own) => {
+    const { admins, offer, read } = mesh();
+    admins.add(hosts.member.key);
+    offer({ ...own, author: "admin", name: "policy/web", version: 5 });
+    offer(facts);
+    return read("policy/web") === undefined;
+  },
+  inSlot,
+  true,
+  [
+    ["author", "member", false],
+    ["slot", "policy/other", false],
+    ["floor", 4, false],
+  ],
+);

@@ -1,6 +1,6 @@
 /** All hosts end with the same values, and no member can write, block or corrupt the values of others. */
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import type { DurableState } from "../base/machine.ts";
 import { seededRandom } from "../base/random.ts";
@@ -15,6 +15,7 @@ import {
   valuesDomain,
 } from "./shared-values.ts";
 import { decodeRecords, encodeRecords, payloadsOf, signRecord } from "./signed-record.ts";
+import { tombstonesKept } from "./tombstones.ts";
 
 const identities = [1, 2, 3, 4].map((seed) => identityOf(crypto, seededRandom(seed).bytes(32)));
 const [first, second, third] = identities;
@@ -371,4 +372,139 @@ test("a successor keeps the values of a dismissed author, and a flood of them di
   for (const author of [second, third]) successor.barred.add(author!.key);
   successor.take({ kind: "authors-changed" });
   expect(["policy/n/own", "policy/n/kept"].map((name) => successor.read.get(name))).toEqual(["1", "2"]);
+});
+
+describe("tombstones", () => {
+  const one = Uint8Array.of(1);
+  const many = tombstonesKept + 20;
+  const create = (host: Host, name: string) => host.take({ kind: "share", name, value: one });
+  const remove = (host: Host, name: string) => host.take({ kind: "share", name, value: undefined });
+  /** Creates and removes `count` values with new names. Returns the published payloads. */
+  const churn = (host: Host, count: number, prefix = "job") =>
+    Array.from({ length: count }, (_, at) => `${prefix}/${at}`).flatMap((name) => [
+      create(host, name),
+      remove(host, name),
+    ]);
+  const send = (from: Host, to: Host) =>
+    to.take({ kind: "merge", payload: encodeRecords([...from.disk.values()].map((bytes) => ({ bytes }))) });
+  const backupOf = (host: Host) => {
+    const restored = new Host(0);
+    send(host, restored);
+    return restored;
+  };
+
+  test("an admin creates and removes more names than its limit, and keeps only the latest tombstones", () => {
+    const admin = new Host(0);
+    create(admin, "old");
+    churn(admin, 5_000);
+    remove(admin, "old");
+    churn(admin, tombstonesKept - 1, "later");
+    create(admin, "last");
+    expect(admin.shown()).toEqual({ last: "1" });
+    expect(admin.disk.size).toBe(tombstonesKept + 2);
+    expect([...admin.values.all()].map(([name]) => name)).toContain("old");
+  });
+
+  test("a host that was off cannot bring back a value whose tombstone was reused", () => {
+    const [admin, off] = [new Host(0), new Host(1)];
+    off.take({ kind: "merge", payload: create(admin, "old") });
+    remove(admin, "old");
+    churn(admin, many);
+    admin.restart();
+    expect([...admin.values.all()].map(([name]) => name)).not.toContain("old");
+    send(off, admin);
+    send(admin, off);
+    expect([admin.shown(), off.shown()]).toEqual([{}, {}]);
+  });
+
+  test("a tombstone stays while it hides another admin's value", () => {
+    const [admin, other] = [new Host(0), new Host(1)];
+    admin.take({ kind: "merge", payload: create(other, "theirs") });
+    remove(admin, "theirs");
+    churn(admin, many);
+    expect(admin.shown()).toEqual({});
+  });
+
+  test("one removal makes room on an admin that is at its limit", () => {
+    const admin = new Host(0);
+    for (let at = 0; at < 4_096; at++) create(admin, `policy/${at}`);
+    expect(admin.refusalOf("more", one)).toBe("SHARED_VALUES_FULL");
+    remove(admin, "policy/7");
+    expect(admin.refusalOf("more", one)).toBeUndefined();
+    expect(Object.keys(admin.shown())).toHaveLength(4_096);
+  });
+
+  test("a restored admin that takes a slot a second time loses neither value", () => {
+    const admin = new Host(0);
+    churn(admin, many);
+    const restored = backupOf(admin);
+    create(admin, "forgotten");
+    create(restored, "new");
+    send(admin, restored);
+    expect(restored.shown()).toEqual({ forgotten: "1", new: "1" });
+    remove(restored, "new");
+    churn(restored, 2 * many, "later");
+    expect(restored.shown()).toEqual({ forgotten: "1" });
+  });
+
+  test("a restored admin shares a value again that a forgotten record covers", () => {
+    const admin = new Host(0);
+    const restored = backupOf(admin);
+    churn(admin, many);
+    create(restored, "job/0");
+    send(admin, restored);
+    expect(restored.shown()).toEqual({ "job/0": "1" });
+  });
+
+  test("a restored admin's value wins over its forgotten value in another slot", () => {
+    const admin = new Host(0);
+    const restored = backupOf(admin);
+    churn(admin, many);
+    admin.take({ kind: "share", name: "web", value: Uint8Array.of(2) });
+    create(restored, "web");
+    send(admin, restored);
+    expect(restored.shown()).toEqual({ web: "1" });
+  });
+
+  test("a value that another admin signs again still yields to its author's removal", () => {
+    const [admin, successor] = [new Host(0), new Host(1)];
+    churn(successor, many);
+    successor.take({ kind: "merge", payload: create(admin, "web") });
+    successor.take({ kind: "sign-again" });
+    successor.take({ kind: "merge", payload: remove(admin, "web") });
+    expect(successor.shown()).toEqual({});
+  });
+
+  test("two admins' changes give the values of a plain map, in whatever order a third host gets them", () => {
+    const change = fc.record({
+      author: fc.constantFrom(0, 0, 0, 0, 1),
+      // Some of these names have lost their slots, some lose them next, and the others are new.
+      name: fc.nat(80).map((at) => (at < 40 ? `job/${at}` : `policy/${at}`)),
+      value: fc.option(fc.nat(9), { nil: undefined, freq: 2 }),
+      arrival: fc.nat(),
+    });
+    fc.assert(
+      fc.property(fc.array(change, { minLength: 100, maxLength: 200 }), (changes) => {
+        const [admins, late] = [[new Host(0), new Host(1)], new Host(2)] as const;
+        const expected = new Map<string, string>();
+        const history = churn(admins[0], many).map((payload, at) => ({ payload, arrival: changes[at]?.arrival ?? 0 }));
+        send(admins[0], admins[1]);
+        const published = changes.map(({ author, name, value, arrival }) => {
+          if (value === undefined) expected.delete(name);
+          else expected.set(name, `${value}`);
+          const bytes = value === undefined ? undefined : Uint8Array.of(value);
+          const payload = admins[author].take({ kind: "share", name, value: bytes });
+          admins[1 - author]!.take({ kind: "merge", payload });
+          return { payload, arrival };
+        });
+        for (const { payload } of [...history, ...published].toSorted((a, b) => a.arrival - b.arrival))
+          late.take({ kind: "merge", payload });
+        for (const host of [...admins, late]) {
+          expect(host.read).toEqual(expected);
+          expect([...host.disk.keys()].sort()).toEqual([...late.disk.keys()].sort());
+        }
+      }),
+      { numRuns: 20 },
+    );
+  });
 });

@@ -38,6 +38,7 @@ import {
   type SignedRecord,
 } from "./record-set.ts";
 import { authorOf, decodeRecords, type Envelope, encodeRecords, type SignatureDomain } from "./signed-record.ts";
+import { floorOf, oldestReusable, type Slot, slotCovering, tombstonesKept } from "./tombstones.ts";
 
 export type SharedValuesInput =
   | Wake
@@ -98,7 +99,7 @@ export type NamedValue = readonly [name: string, value: Uint8Array | undefined];
 export interface SharedValuesView {
   /** Returns the current value of `name`. Undefined if the name never had a value, or if the value was withdrawn. */
   get(name: string): Uint8Array | undefined;
-  /** Returns all names with their values, including the names whose value was withdrawn. */
+  /** Returns all names with their values, including the withdrawn names that still have a tombstone. */
   all(): Iterable<NamedValue>;
   /** Returns the host that wrote the current value of `name`. */
   authorOf?(name: string): PeerKey | undefined;
@@ -106,6 +107,9 @@ export interface SharedValuesView {
 
 /** A valid name: at most 512 letters, digits and the punctuation that the names of Kubernetes objects need. */
 const namePattern = /^[\w.:/-]{1,512}$/;
+const headPattern = /^([^ ]+)(?: ([^ ]+) ([1-9]\d{0,14}))?$/;
+/** Two names, two spaces and a floor of 15 digits. */
+const headBytesMax = 1_041;
 const ownedName = /^([0-9a-f]{64})(?:\/|$)/;
 const nameAboutHost = /^[\w-]+\/([0-9a-f]{64})\//;
 export const valueBytesMax = 131_072;
@@ -129,12 +133,16 @@ interface Named {
   readonly value: Uint8Array | undefined;
 }
 
+interface Stored extends Named {
+  readonly slot: Slot | undefined;
+}
+
 export class SharedValues implements SharedValuesView, Machine<SharedValuesInput, SharedValuesOutput, RecordSetStatus> {
   readonly #self: PeerKey;
   readonly #authors: Authors | undefined;
-  readonly #set: RecordSet<Named>;
+  readonly #set: RecordSet<Stored>;
   /** For each name, the record of each author that wrote it, newest last. */
-  readonly #byName = new Map<string, readonly SignedRecord<Named>[]>();
+  readonly #byName = new Map<string, readonly SignedRecord<Stored>[]>();
   /** Caches the confinement tests: each membership change reviews all values, and parsing them again would be slow. */
   readonly #verdicts = new WeakMap<Named, { readonly confinement: Confinement; readonly passes: boolean }>();
   /**
@@ -151,7 +159,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   constructor({ crypto, durable, validate, authors }: SharedValuesDeps, identity: Identity) {
     this.#self = identity.key;
     this.#authors = authors;
-    const kind: RecordKind<Named> = {
+    const kind: RecordKind<Stored> = {
       name: valuesDomain.kind,
       read: readNamed,
       isSound({ value: { name, value } }) {
@@ -162,6 +170,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       },
       mayWrite: ({ author, value }) => this.#mayWrite(author, value.name) && this.#isWithinConfinement(author, value),
       rivalsMax: 1,
+      covering: slotCovering(),
       limit: ({ author }) => ({ group: author, ...authorLimit }),
       // This host's own values are never evicted: without its labels, it could not enforce its containers' policies.
       total: { ...totalLimit, isProtected: (author) => author === this.#self || this.#isAdmin(author as PeerKey) },
@@ -181,7 +190,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
         return [];
       case "merge": {
         const changes = this.#set.merge(this.#isFenced ? this.#withoutOwn(input.payload) : input.payload);
-        const displaced = changes.removed.filter((record) => this.#isDisplacedByForgotten(record, changes.added));
+        const displaced = this.#displacedByForgotten(changes);
         const writes = changes.writes.map((write) => ({ ...write, mayWait: true }) as const);
         return [...this.#changed({ ...changes, writes }), ...displaced.flatMap(({ value }) => this.#shareAgain(value))];
       }
@@ -246,12 +255,21 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   }
 
   /**
-   * Whether a value that was shared since this launch has just been replaced by another record of this host. A store
-   * that was restored from a backup has forgotten some of this host's records, and their versions may be higher.
+   * Returns the values that were shared since this launch, and that other records of this host have just replaced or
+   * hidden. A store that was restored from a backup has forgotten some of this host's records, and their versions may
+   * be higher.
    */
-  #isDisplacedByForgotten(record: SignedRecord<Named>, added: readonly SignedRecord<Named>[]): boolean {
-    if (!this.#repeatsLeft.has(record.value) || this.#newest(record.value.name) !== record) return false;
-    return added.some(({ key }) => key === record.key);
+  #displacedByForgotten({ added, removed }: RecordChanges<Stored>): readonly SignedRecord<Stored>[] {
+    const forgotten = added.filter(({ author }) => author === this.#self);
+    if (forgotten.length === 0) return [];
+    // A forgotten record in another slot has another key, so it hides the current record without removing it.
+    const hidden = forgotten.flatMap((record) => {
+      const current = this.#newest(record.value.name);
+      return current !== undefined && compareRecords(record, current) > 0 ? current : [];
+    });
+    return [...new Set([...removed, ...hidden])].filter(
+      (record) => this.#repeatsLeft.has(record.value) && this.#newest(record.value.name) === record,
+    );
   }
 
   #shareAgain(named: Named): readonly SharedValuesOutput[] {
@@ -265,7 +283,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   #signAgain(): readonly SharedValuesOutput[] {
     const values = [...this.#byName]
       // A withdrawn value needs a new signature only while the withdrawal hides another author's older value.
-      .filter(([name, records]) => ownerOf(name) === undefined && records.some(({ value }) => value.value))
+      .filter(([name]) => ownerOf(name) === undefined && this.#hasAnyValue(name))
       .map(([name]) => ({ name, value: this.#newest(name)?.value.value }))
       .toSorted((a, b) => (a.value?.length ?? 0) - (b.value?.length ?? 0));
     // Do not raise the version. The original author may have chosen the highest valid one, and that author's next
@@ -277,11 +295,12 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     const { name } = named;
     if (!this.#mayWrite(this.#self, name)) return [notAdmin];
     if (!this.#isWithinConfinement(this.#self, named)) return [confined];
-    const key = keyOf(this.#self, name);
-    const content = contentOf(named);
+    const { slot, replaced } = this.#slotFor(name, versionsAhead);
+    const key = keyOf(this.#self, name, slot);
+    const content = contentOf(named, slot);
     const limit = { group: this.#self, ...authorLimit };
-    if (!this.#set.hasRoomFor(limit, key, content, this.#isAdmin(this.#self))) return [full];
-    const version = versionsAhead + (this.#newest(name)?.version ?? this.#lostVersions.get(name) ?? 0);
+    if (!this.#set.hasRoomFor(limit, replaced?.key ?? key, content, this.#isAdmin(this.#self))) return [full];
+    const version = this.#versionFor(named, slot, versionsAhead);
     const [own] = this.#set.at(key);
     if (own?.version === version && bytesEqual(own.content, content)) return [];
     const changes = this.#set.write(key, content, { version });
@@ -290,6 +309,42 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     const reason = changes.refused[0]?.reason ?? "version";
     const why = reason === "version" ? "its version is in the future. Check this host's clock" : "it is not valid";
     return [{ kind: "refused", code: "SHARED_VALUE_REFUSED", message: `cannot store ${name}: ${why}` }];
+  }
+
+  /** Returns the slot for this host's next record of `name`, and the tombstone that the record replaces, if any. */
+  #slotFor(
+    name: string,
+    versionsAhead: number,
+  ): { readonly slot: Slot | undefined; readonly replaced?: SignedRecord<Stored> } {
+    const own = this.#byName.get(name)?.findLast(({ author }) => author === this.#self);
+    if (own !== undefined || ownerOf(name) !== undefined) return { slot: own?.value.slot };
+    const records = this.#set.inGroup(this.#self);
+    // A tombstone is still needed while it hides an older value, such as that of another admin.
+    const tombstones = records.filter(({ value }) => value.slot && !value.value && !this.#hasAnyValue(value.name));
+    const surplus = tombstones.slice(records.length < authorLimit.records ? tombstonesKept : 0);
+    // A copy keeps the version of its original, so it fits only above a lower floor.
+    const versionMax = versionsAhead === 0 ? (this.#newest(name)?.version ?? 0) : Number.POSITIVE_INFINITY;
+    const replaced = oldestReusable(
+      this.#set,
+      surplus.filter(({ version }) => version < versionMax),
+    );
+    if (replaced?.value.slot === undefined) return { slot: firstSlotOf(name) };
+    return { slot: { id: replaced.value.slot.id, floor: replaced.version }, replaced };
+  }
+
+  #versionFor({ name, value }: Named, slot: Slot | undefined, versionsAhead: number): number {
+    const previous = this.#newest(name)?.version ?? this.#lostVersions.get(name) ?? 0;
+    // Tombstones are reused in the order of their versions, so a new one must exceed this host's other tombstones.
+    const isRemoval = slot !== undefined && value === undefined && versionsAhead > 0;
+    const latest = isRemoval
+      ? this.#set.inGroup(this.#self).find((own) => own.value.slot && !own.value.value)
+      : undefined;
+    return Math.max(previous + versionsAhead, (latest?.version ?? 0) + 1, floorOf(this.#set, this.#self, slot) + 1);
+  }
+
+  /** Whether any record of `name` has a value, also one that a newer record hides. */
+  #hasAnyValue(name: string): boolean {
+    return this.#byName.get(name)?.some(({ value }) => value.value !== undefined) === true;
   }
 
   #isWithinConfinement(author: PeerKey, named: Named): boolean {
@@ -325,17 +380,17 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return names.size > 0 ? [{ kind: "values-changed", names }] : [];
   }
 
-  #newest(name: string): SignedRecord<Named> | undefined {
+  #newest(name: string): SignedRecord<Stored> | undefined {
     return this.#byName.get(name)?.at(-1);
   }
 
-  #add(record: SignedRecord<Named>): void {
+  #add(record: SignedRecord<Stored>): void {
     const { name } = record.value;
     this.#byName.set(name, [...(this.#byName.get(name) ?? []), record].toSorted(compareRecords));
     if (this.#authors?.isVoid?.(name)) this.#void.add(name);
   }
 
-  #remove(record: SignedRecord<Named>): void {
+  #remove(record: SignedRecord<Stored>): void {
     const { name } = record.value;
     const left = (this.#byName.get(name) ?? []).filter((existing) => existing !== record);
     if (left.length > 0) this.#byName.set(name, left);
@@ -345,7 +400,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     }
   }
 
-  #changed({ added, removed, writes }: RecordChanges<Named>): readonly SharedValuesOutput[] {
+  #changed({ added, removed, writes }: RecordChanges<Stored>): readonly SharedValuesOutput[] {
     if (added.length + removed.length === 0) return [];
     for (const record of removed) this.#remove(record);
     for (const record of added) this.#add(record);
@@ -414,20 +469,33 @@ function ownerOf(name: string): string | undefined {
   return ownedName.exec(name)?.[1];
 }
 
-/** Returns a value's key in the record set. A name that several hosts may write has one record for each author. */
-function keyOf(author: PeerKey, name: string): string {
-  return ownerOf(name) === undefined ? `${name} ${author}` : name;
+/** Returns a value's key in the record set. A name that several hosts may write has a record for each author. */
+function keyOf(author: PeerKey, name: string, slot: Slot | undefined): string {
+  return slot === undefined ? name : `${headOf(name, slot)} ${author}`;
 }
 
-function readNamed({ author, epoch, version, content }: Envelope): ReturnType<RecordKind<Named>["read"]> {
+/** Returns the slot of a value that has not taken over a tombstone. */
+function firstSlotOf(name: string): Slot | undefined {
+  return ownerOf(name) === undefined ? { id: name, floor: 0 } : undefined;
+}
+
+/** Returns the text before a record's value: `NAME`, or `NAME SLOT FLOOR` if the value has taken over a tombstone. */
+function headOf(name: string, slot: Slot | undefined): string {
+  return slot?.floor ? `${name} ${slot.id} ${slot.floor}` : name;
+}
+
+function readNamed({ author, epoch, version, content }: Envelope): ReturnType<RecordKind<Stored>["read"]> {
   const end = content.indexOf(0);
-  const name = String.fromCharCode(...content.subarray(0, end === -1 ? content.length : end).subarray(0, 513));
+  const head = content.subarray(0, end === -1 ? content.length : end).subarray(0, headBytesMax + 1);
+  const [, name = "", id, floor] = headPattern.exec(String.fromCharCode(...head)) ?? [];
   const value = end === -1 ? undefined : content.subarray(end + 1);
   if (!namePattern.test(name) || (value?.length ?? 0) > valueBytesMax) return failed("name-or-length");
   const owner = ownerOf(name);
   if (owner !== undefined && owner !== author) return failed("name-of-another-host");
-  if (epoch !== 0 || version < 1) return failed("version");
-  return ok({ key: keyOf(author, name), value: { name, value } });
+  if (id !== undefined && (owner !== undefined || !namePattern.test(id))) return failed("slot");
+  const slot = id === undefined ? firstSlotOf(name) : { id, floor: Number(floor) };
+  if (epoch !== 0 || version <= (slot?.floor ?? 0)) return failed("version");
+  return ok({ key: keyOf(author, name, slot), value: { name, value, slot } });
 }
 
 /** Whether the name's form and the value's size and nesting are within the limits that other hosts enforce. */
@@ -435,9 +503,10 @@ export function isShareable(name: string, value: Uint8Array | undefined): boolea
   return namePattern.test(name) && (value === undefined || (value.length <= valueBytesMax && isShallow(value)));
 }
 
-/** Encodes a record's content: the name, a zero byte and the value. Exported for tests that write as another host. */
-export function contentOf({ name, value }: Named): Uint8Array {
-  return value === undefined ? utf8Encode(name) : concatBytes(utf8Encode(name), Uint8Array.of(0), value);
+/** Encodes a record's content: the head, a zero byte and the value. Exported for tests that write as another host. */
+export function contentOf({ name, value }: Named, slot?: Slot): Uint8Array {
+  const head = utf8Encode(headOf(name, slot));
+  return value === undefined ? head : concatBytes(head, Uint8Array.of(0), value);
 }
 
 /**

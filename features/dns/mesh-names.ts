@@ -370,8 +370,8 @@ export class MeshNames {
    * @throws NOT_AN_ADMIN, NAME_UNKNOWN
    */
   async revoke(host: PeerKey, name: string): Promise<boolean> {
-    if (!this.#approvals.wasEverSet(approvalKey(host, name)))
-      throw apiError("NAME_UNKNOWN", `${name} was never approved for this host. See weave dns ls`, { name });
+    if (!this.#approvals.hasRecord(approvalKey(host, name)))
+      throw apiError("NAME_UNKNOWN", `${name} is not approved for this host. See weave dns ls`, { name });
     return this.#approvals.change(approvalKey(host, name), undefined);
   }
 

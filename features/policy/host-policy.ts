@@ -292,7 +292,7 @@ export class HostPolicy {
     const id = policyIdOf(policy);
     if (this.#cluster.objects.policies.has(id))
       throw apiError("POLICY_OF_KUBERNETES", `${id} is a policy of Kubernetes. Delete it with kubectl`);
-    if (this.#mesh.shared.everHad(policy)) return false;
+    if (this.#mesh.shared.hasRecord(policy)) return false;
     throw apiError("POLICY_UNKNOWN", `unknown policy ${id}; weave policy ls shows all`, { ...policy });
   }
 

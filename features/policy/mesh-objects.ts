@@ -17,7 +17,7 @@ import { isShareable } from "../../gossip/shared-values.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
-import { wasEverShared } from "../shared-value.ts";
+import { hasRecordOf } from "../shared-value.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { readManifest } from "./objects/manifest.ts";
@@ -164,8 +164,8 @@ export class MeshObjects {
     return { applied: policies, objects };
   }
 
-  everHad(policy: PolicyName): boolean {
-    return wasEverShared(this.#deps.values, valueNameOf(policy));
+  hasRecord(policy: PolicyName): boolean {
+    return hasRecordOf(this.#deps.values, valueNameOf(policy));
   }
 
   /** Removes a policy from all hosts. Returns false if the policy does not exist. */

@@ -97,8 +97,8 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
   /** Writes an approval, or withdraws it if `value` is undefined. @throws NOT_AN_ADMIN, PUBLISH_UNKNOWN */
   async function approve(host: PeerKey, service: Service, value: object | undefined) {
     const key = { host, id: idOf(service) };
-    if (value || publisher.approved.wasEverSet(key)) return { changed: await publisher.approved.change(key, value) };
-    throw apiError("PUBLISH_UNKNOWN", "that host never had this approval. weave publish ls lists the approvals");
+    if (value || publisher.approved.hasRecord(key)) return { changed: await publisher.approved.change(key, value) };
+    throw apiError("PUBLISH_UNKNOWN", "that host has no such approval. weave publish ls lists the approvals");
   }
 
   /**

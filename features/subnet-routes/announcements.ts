@@ -219,12 +219,12 @@ export class Announcements {
 
   /**
    * Withdraws a route of this host, and also its approval if this host is an admin.
-   * @throws ROUTE_UNKNOWN if this host never had the route, and the user probably means another route or host
+   * @throws ROUTE_UNKNOWN if this host has no record of the route, and the user probably means another route or host
    */
   async remove(network: Cidr): Promise<boolean> {
     const { self } = this.#deps;
     const isKnown =
-      this.own().routes.some(isTo(network)) || this.#approvals.wasEverSet({ host: self, id: formatCidr(network) });
+      this.own().routes.some(isTo(network)) || this.#approvals.hasRecord({ host: self, id: formatCidr(network) });
     const hasSimilar = this.own().routes.length > 0 || this.#isAnnounced(network);
     if (!isKnown && hasSimilar) {
       const text = `this host does not announce ${destinationText(network)}. Run the command on the host that weave route ls shows`;
@@ -257,8 +257,8 @@ export class Announcements {
   async revoke(host: PeerKey, network: Cidr, isForUse = false): Promise<boolean> {
     const approvals = isForUse ? this.#uses : this.#approvals;
     const key = { host, id: formatCidr(network) };
-    if (approvals.wasEverSet(key)) return approvals.change(key, undefined);
-    const text = `${destinationText(network)} was never approved for this host. See weave route ls`;
+    if (approvals.hasRecord(key)) return approvals.change(key, undefined);
+    const text = `${destinationText(network)} is not approved for this host. See weave route ls`;
     throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
   }
 

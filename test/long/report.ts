@@ -1,4 +1,5 @@
 /** The tables and the verdict of a long run. */
+import { tombstonesKept } from "../../gossip/tombstones.ts";
 import { summaryOf } from "../bench/statistics.ts";
 import { eventKinds, steadyPlace } from "./plan.ts";
 import type { Cause, Outcome, Records, Sample, Usage } from "./records.ts";
@@ -21,7 +22,8 @@ const resources: readonly Resource[] = [
   // Logs grow until they are rotated: six files of 10 MB.
   { title: "logs on disk, MB", of: ({ logKb }) => logKb / 1_024, limit: 64, rise: 60 },
   { title: "open files", of: ({ descriptors }) => descriptors, limit: 500, rise: 4 },
-  { title: "files in /run/weave", of: ({ runFiles }) => runFiles, limit: 100, rise: 4 },
+  // Each shared value has a file. The workload creates all tombstones that an admin keeps before the first sample.
+  { title: "files in /run/weave", of: ({ runFiles }) => runFiles, limit: 100 + tombstonesKept, rise: 4 },
   { title: "interfaces and routes", of: ({ routes }) => routes, limit: 200, rise: 4 },
   { title: "nftables rules and chains", of: ({ rules }) => rules, limit: 1_500, rise: 4 },
   { title: "nftables sets", of: ({ sets }) => sets, limit: 300, rise: 4 },

@@ -5,11 +5,14 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { PolicyDryRunView } from "../../api/policy-suggestion.ts";
+import { tombstonesKept } from "../../gossip/tombstones.ts";
 import type { Host } from "./host.ts";
 import { siteAddress, type Underlay } from "./underlay.ts";
 
 /** Containers of one Compose service share their rows in the record of flows, so that record must stop growing. */
 const serviceLabel = "com.docker.compose.service";
+const selecting = (service: string) => ({ podSelector: { matchLabels: { [serviceLabel]: service } } });
+const networkPolicy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy" };
 
 export class Workload {
   readonly #admin: Host;
@@ -33,7 +36,22 @@ export class Workload {
       while sleep 5; do timeout 30 wget -qO /dev/null api.example.org || date; done`;
     const flags = `-d --name web -l ${serviceLabel}=web -l weave.egress=api.example.org`;
     await dockerRun(this.#steady, flags, script);
+    await this.#applyOldPolicies();
     await this.changeMeshFile();
+  }
+
+  /**
+   * Applies policies that the first mesh file removes. The admin then has as many tombstones as after months of use,
+   * and any further one is growth.
+   */
+  async #applyOldPolicies(): Promise<void> {
+    const policies = Array.from({ length: tombstonesKept }, (_, at) => ({
+      ...networkPolicy,
+      metadata: { name: `old-${at}` },
+      spec: selecting("old"),
+    }));
+    writeFileSync(join(this.#packages, "mesh.yaml"), JSON.stringify({ policies }));
+    await this.#admin.weave("apply", "/packages/mesh.yaml");
   }
 
   /** @throws if `web` has ever failed to reach its site */
@@ -63,11 +81,9 @@ export class Workload {
     const port = 10_000 + revision;
     const publishers = [this.#admin, this.#steady];
     const publish = [{ ports: `${port}:80`, container: "web", host: this.#steady.name }];
-    const selecting = (service: string) => ({ podSelector: { matchLabels: { [serviceLabel]: service } } });
     const from = [selecting("build"), selecting(`client${revision}`), { ipBlock: { cidr: `${siteAddress}/32` } }];
     const policy = {
-      apiVersion: "networking.k8s.io/v1",
-      kind: "NetworkPolicy",
+      ...networkPolicy,
       metadata: { name: `web-${revision}` },
       spec: { ...selecting("web"), ingress: [{ from, ports: [{ port: 80 }] }] },
     };

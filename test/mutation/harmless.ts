@@ -52,7 +52,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   "gossip/shared-values.ts": {
     "#isWithinConfinement: known?.confinement === confinement -> false": shortcut,
-    "keyOf: ownerOf(name) === undefined -> true":
+    "keyOf: slot === undefined -> false":
       "A host's own name has only one author, so the author adds nothing to its key.",
   },
   "kube/controller/admissions.ts": {
