@@ -156,3 +156,21 @@ for flags in (2,16):
   expect(await countersOf(443)).toHaveProperty("asked");
   expect([lost, excessive.map(({ client }) => client)]).toEqual([0, ["10.32.0.2"]]);
 });
+
+test("a stranger's answer to no connection is not counted as a container's connection", async () => {
+  await using stranger = await scratchNamespace("stranger");
+  const uplink = `ip link add uplink type veth peer name eth0 netns ${stranger.path}
+    ip address add 192.0.2.1/24 dev uplink; ip link set uplink up; sysctl -w net.ipv4.ip_forward=1`;
+  await host.run("sh", "-ec", uplink);
+  const route = "ip address add 192.0.2.2/24 dev eth0; ip link set eth0 up; ip route add default via 192.0.2.1";
+  await stranger.run("sh", "-ec", route);
+  await begin();
+  await python(
+    stranger,
+    `import struct
+raw=socket.socket(socket.AF_INET,socket.SOCK_RAW,socket.IPPROTO_TCP)
+raw.sendto(struct.pack("!HHIIBBHHH",4444,40000,0,0,0x50,0x12,1,0,0),("10.32.0.1",0))`,
+  );
+  await send(stranger, 40_000, "10.32.0.1", 5555);
+  expect([await countersOf(4444), await countersOf(5555)]).toEqual([{}, { opening: 1 }]);
+});

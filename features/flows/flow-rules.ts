@@ -146,7 +146,8 @@ const packetStages = stageChains({
   forward_accounting: [
     [match("iifname", "==", overlayBridge), isUnicast, count],
     ...onOurBridges("iifname", isUnicast, count),
-    ...onOurBridges("oifname", isUnicast, count),
+    // Skip invalid packets from outside. By its ports, a stranger's forged answer would count as the container's flow.
+    ...onOurBridges("oifname", isUnicast, match("ct state", "!=", "invalid"), count),
   ],
   // Count only the host's own packets here. Bridged packets have `acceptedMark` from the bridge's rules, and the chain
   // `own` skips forwarded packets, which have an incoming interface.
