@@ -76,8 +76,12 @@ export const lanSets = {
   /** `devices` has the source MACs of frames from the LAN, and `remotes` those of frames sent to the LAN. */
   devices: { name: "devices", ...seen },
   remotes: { name: "remotes", ...seen },
-  /** The source MACs of packets that were sent to the LAN from an address of the mesh. Devices must not use them. */
-  containers: { name: "containers", ...seen, size: 65_535, timeoutMs: 86_400_000 },
+  /**
+   * The source MACs of packets that were sent to the LAN from an address of the mesh. Devices must not use them. This
+   * covers the MACs that `meshMacs` lacks, such as those of VRRP. They expire soon, because a hostile member can put a
+   * device's MAC here, which must not block the device for long after that member's ejection.
+   */
+  containers: { name: "containers", ...seen, size: 65_535 },
 } as const satisfies Record<string, NamedSet>;
 
 const { open, leased, devices, remotes, containers } = lanSets;
@@ -122,9 +126,9 @@ function localRules({ sharesDhcp }: LanFilter): readonly Rule[] {
     [match("icmpv6 type", "==", "nd-router-advert"), drop("local_only")],
   ];
   return [
-    // A VLAN tag (0x8100, 0x88a8) would hide the packet from these rules and from policies. Frames of type 0x88b6
-    // control the fast path.
-    [match("ether type", "==", [0x8100, 0x88a8, 0x88b6]), drop("local_only")],
+    // A VLAN tag (0x8100, 0x88a8, 0x9100) would hide the packet from these rules and from policies. Frames of type
+    // 0x88b6 control the fast path.
+    [match("ether type", "==", [0x8100, 0x88a8, 0x9100, 0x88b6]), drop("local_only")],
     // Spanning tree, LACP, LLDP and 802.1X (IEEE 802.1Q, 8.6.3).
     [match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop("local_only")],
     ...(["ip saddr", "ip daddr", "arp saddr ip", "arp daddr ip"] as const).map((field) => [

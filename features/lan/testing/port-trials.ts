@@ -73,7 +73,7 @@ function localTrials(from: string, to: string, sharesDhcp: boolean) {
       frame,
       to,
       ...linkLocal,
-      ...droppedWith(...[0x8100, 0x88a8, 0x88b5, 0x88b6].map((etherType) => ({ etherType }))),
+      ...droppedWith(...[0x8100, 0x88a8, 0x9100, 0x88b5, 0x88b6].map((etherType) => ({ etherType }))),
       ...droppedWith({ hasVlanTag: true }, { nextHop: "01:80:c2:00:00:00" }),
       [{ etherType: 0x88b7 }, to],
       [{ nextHop: "01:80:c2:00:00:10" }, to],
