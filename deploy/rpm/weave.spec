@@ -54,3 +54,4 @@ set -- remove
 /usr/share/zsh/site-functions/*
 /usr/share/doc/weave
 /usr/share/man/man1/*
+/usr/share/weave
