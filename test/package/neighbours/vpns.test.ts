@@ -112,7 +112,8 @@ test("Tailscale does not tunnel through the mesh to an exit node that is a membe
   onTestFinished(() => mesh.onEach(["vps", "home"], service("tailscaled").stop));
   const counting = (name: string, priority: number) =>
     `chain ${name} { type filter hook output priority ${priority}; oifname weave udp sport 41641 counter; }`;
-  await mesh.on("home", `nft 'table inet watch { ${counting("tried", -100)}; ${counting("sent", 100)}; }'`);
+  // The two counters enclose all of weave's chains at this hook.
+  await mesh.on("home", `nft 'table inet watch { ${counting("tried", -1_000)}; ${counting("sent", 100)}; }'`);
   await mesh.on("vps", `${tailscaleUp} --advertise-exit-node`);
   await mesh.on("home", useExitNode(3));
   await mesh.eventually("home", "tailscale ping 100.64.0.3; nft list chain inet watch tried").toMatch(/packets [1-9]/);
