@@ -105,14 +105,15 @@ cat >user-data <<'END'\n${await computer("vps").ok("cat user-data")}END`;
   });
 
   test("a virtual machine cannot send from another address, unless its host allows it", async () => {
-    await inClient("iptables -t raw -A PREROUTING -s 192.0.2.9");
+    // A private address, because the receiving host drops a public source whatever the sending host allows.
+    await inClient("iptables -t raw -A PREROUTING -s 192.168.77.9");
     const arrived = async () => /\[(\d+):\d+\] -A/.exec(await inClient("iptables-save -c"))?.[1] ?? "";
     const forge = (device: string) =>
-      `ping -4 -c1 client >/dev/null; ip address add 192.0.2.9/32 dev ${device}; ping -4 -c1 -W3 -I 192.0.2.9 client`;
+      `ping -4 -c1 client >/dev/null; ip address add 192.168.77.9/32 dev ${device}; ping -4 -c1 -W3 -I 192.168.77.9 client`;
     expect(await inQemu(forge("eth0"))).toContain("1 packets transmitted");
     expect(await inLxc(forge("ethwe"))).toContain("1 packets transmitted");
     expect(await arrived()).toBe("0");
-    await computer("home").ok("weave attach --without-dns --allow-address 192.0.2.9/32 10.36.7.7/13 legacy");
+    await computer("home").ok("weave attach --without-dns --allow-address 192.168.77.9/32 10.36.7.7/13 legacy");
     await soon(() => inQemu(forge("eth0")).then(arrived)).toMatch(/^[1-9]/);
   });
 
