@@ -6,15 +6,15 @@ import { run } from "../../host/run.ts";
 
 const root = join(import.meta.dirname, "../..");
 
-/** The path of a `weave` with the files of a package, which takes less memory than a clone. */
-export async function installPackaged(): Promise<string> {
-  const folder = join(root, "build/bench/package");
+/** The path of a `weave` with the files of the package of `clone`, which takes less memory than the clone. */
+export async function installPackaged(clone: string = root): Promise<string> {
+  const folder = join(clone, "build/bench/package");
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(join(folder, "node_modules"), { recursive: true });
   const node = `node_modules/node-linux-${process.arch}`;
-  symlinkSync(join(root, node), join(folder, node));
+  symlinkSync(join(clone, node), join(folder, node));
   const architecture = process.arch === "x64" ? "amd64" : process.arch;
-  await run("sh", [join(root, "deploy/package/build.sh"), folder, architecture], { timeoutMs: 900_000 });
+  await run("sh", [join(clone, "deploy/package/build.sh"), folder, architecture], { timeoutMs: 900_000 });
   return join(folder, "weave");
 }
 

@@ -5,7 +5,7 @@
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { figuresText, situations } from "./bad-link/situations.ts";
 import { firstConnectionText, measureFirstConnection } from "./first-connection/measure.ts";
@@ -76,13 +76,11 @@ const listNamed = (all: readonly { readonly name: string; readonly what: string 
 const program = new Command("test/bench/run")
   .description("Measures ways from container to container side by side, in network namespaces of its own.")
   .addOption(
-    new Option("--table", "the table of docs/reference/performance.md: weave as packaged, beside its peers")
-      .conflicts("against")
-      .implies({
-        only: ["vxlan", "sleeve-aes", "fast-path", "wireguard-go", "tailscale", "nebula"],
-        figures: Object.keys(figures),
-        seconds: 1,
-      }),
+    new Option("--table", "the table of docs/reference/performance.md: weave as packaged, beside its peers").implies({
+      only: ["vxlan", "sleeve-aes", "fast-path", "wireguard-go", "tailscale", "nebula"],
+      figures: Object.keys(figures),
+      seconds: 1,
+    }),
   )
   .option(
     "--only <names>",
@@ -196,16 +194,20 @@ async function main(): Promise<number> {
 
 async function chooseRows({ only, against, table }: Options): Promise<readonly Row[]> {
   const chosen = rows.filter(({ name }) => only?.includes(name) ?? true);
+  let current = chosen;
+  let before = against === undefined ? undefined : await programOf(against);
   if (table === true) {
     say("building the package's files");
     const packaged = await installPackaged();
-    return chosen.map((row) => row.withProgram?.(packaged) ?? row);
+    current = chosen.map((row) => row.withProgram?.(packaged) ?? row);
+    before &&= await installPackaged(dirname(before));
   }
-  if (against === undefined) return chosen;
-  const before = await programOf(against);
-  return chosen.flatMap((row) =>
-    row.withProgram === undefined ? [row] : [row, { ...row.withProgram(before), name: nameBefore(row.name) }],
+  const older = chosen.flatMap((row) =>
+    before === undefined || row.withProgram === undefined
+      ? []
+      : { ...row.withProgram(before), name: nameBefore(row.name) },
   );
+  return [...current, ...older];
 }
 
 /** The `weave` of a clone or of a commit. */
