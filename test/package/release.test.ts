@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { parse } from "yaml";
 import { run } from "../../host/run.ts";
 import { bootHostWith } from "./apt-or-dnf.ts";
-import { buildPackage, buildRpm, copyClone, expectBoringSsl, hashOf, newSigningKey, version } from "./built.ts";
+import { buildRpm, copyClone, expectBoringSsl, hashOf, newSigningKey, version } from "./built.ts";
 import { type Forge, startForge } from "./forge.ts";
 import { type SigningServices, startSigningServices } from "./signing-services.ts";
 
@@ -165,7 +165,9 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
     "has the same %s package as a build in another folder",
     { timeout: 15 * minute },
     async (kind) => {
-      const own = await buildPackage(kind, join(folder, "own"));
+      // The chart in a release's packages names that release's image.
+      const named = { WEAVE_IMAGE: `${image()}:${version}` };
+      const own = (await shell(clone, `sh deploy/${kind}/build.sh ${join(folder, "own")}`, named)).trim();
       expect(hashOf(download(basename(own)))).toBe(hashOf(own));
       if (kind === "npm") return;
       // The signature changes the file, but not its header, which has the digest of the content.
