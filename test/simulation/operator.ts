@@ -160,9 +160,12 @@ export class Operator {
       }
       if (ejection.skippedMs < 1_000 * ejection.releaseSeconds) continue;
       ejection.isUndone = false;
-      ejection.owned = ownedOnDisk(this.#world, host, peer);
-      host.ejected = true;
-      this.#release(host);
+      // A new machine may have taken the ejected host's place since.
+      if (host.identity.key === peer) {
+        ejection.owned = ownedOnDisk(this.#world, host, peer);
+        host.ejected = true;
+        this.#release(host);
+      } else this.#world.takenOver.add(peer);
       // A dismissed admin that is cut off does not know of its successor, so both take the addresses
       // (mesh/members/README.md#demoting-a-server).
       const earlierAdmin = signers.find(({ identity }) => this.#dismissed.has(identity.key));

@@ -21,6 +21,7 @@ interface Owned {
 interface OwnershipDeps {
   readonly time: { readonly now: Millis };
   readonly excuses: Excuses;
+  excuseForgotten(host: Host): void;
   violate(rule: string): void;
 }
 
@@ -58,6 +59,8 @@ export class OwnershipChecker {
   #note(host: Host, owned: Owned): void {
     const { excuses, time } = this.#deps;
     this.#owned.set(host, owned);
+    // The event `store-unconfirmed` can come later than this state, because outputs wait for writes to the disk.
+    if (host.ipam?.state === "unconfirmed") this.#deps.excuseForgotten(host);
     const last = this.#last.get(host) ?? [];
     if (owned.mesh === undefined || owned.ranges === last) return;
     this.#last.set(host, owned.ranges);

@@ -364,3 +364,12 @@ it("a new host joins although every other host has more targets than its connect
   ]);
   expect(outcome.violations).toEqual([]);
 });
+
+it("the end of an ejected host's quarantine does not affect the machine that has replaced it", async () => {
+  const outcome = await outcomeOf({ hosts: [{}, {}, {}], healAt: 30_000 }, [
+    { at: 5_000, work: { kind: "eject", host: 2, releaseSeconds: 86_400 } },
+    { at: 6_000, fault: { kind: "remove", host: 2, by: 0, afterMs: 12_000, leaves: true } },
+    { at: 12_000, fault: { kind: "outage", hosts: [1], isOff: true, hours: 40 } },
+  ]);
+  expect(outcome).toMatchObject({ violations: [], faults: { remove: 1, outage: 1 } });
+});

@@ -130,7 +130,7 @@ export class World {
     if (!host.launch.membership) this.operator.invite(host);
     else host.start();
     // A store that knows no other host is not checked.
-    if (this.#catchingUp.has(host) && host.ipam?.state === "ready") this.#excuseForgotten(host);
+    if (this.#catchingUp.has(host) && host.ipam?.state === "ready") this.excuseForgotten(host);
   }
 
   run(forMs: Millis): void {
@@ -302,9 +302,9 @@ export class World {
     const others = this.hosts.filter((other) => other !== host && other.launches > 0 && !other.launch.spare);
     // Each may have been the other's witness, and may confirm its store by the other's old records.
     const alike = others.filter((other) => this.wasRestored(other) && other.ipam?.state !== "ready");
-    for (const other of alike) this.#excuseForgotten(other);
+    for (const other of alike) this.excuseForgotten(other);
     const isSound = this.network.isSound && this.#disturbedAt < takenAt && !others.some(isDown);
-    if (!isSound || alike.length > 0) this.#excuseForgotten(host);
+    if (!isSound || alike.length > 0) this.excuseForgotten(host);
   }
 
   wasCloned(host: Host): boolean {
@@ -315,7 +315,7 @@ export class World {
     return this.#forgotten.has(host);
   }
 
-  #excuseForgotten(host: Host): void {
+  excuseForgotten(host: Host): void {
     this.excuses.add("restore", host, this.#forgotten.get(host) ?? []);
   }
 
@@ -348,7 +348,7 @@ export class World {
     if (event.name === "store-outdated") this.#catchingUp.add(host);
     if ((event.name === "store-confirmed" || event.name === "store-unconfirmed") && this.#catchingUp.delete(host))
       this.ledger.doubt(host.ipam?.owned ?? []);
-    if (event.name === "store-unconfirmed") this.#excuseForgotten(host);
+    if (event.name === "store-unconfirmed") this.excuseForgotten(host);
     if (event.name === "space-donated") {
       const start = Number(event.facts["first"]);
       const given = { start, end: start + Number(event.facts["size"]) };
