@@ -5,7 +5,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { contentBytesMax } from "../../gossip/signed-record.ts";
-import { clusterNameRefusal } from "./clusters.ts";
+import { clusterNameRefusal, mayBecomeNode } from "./clusters.ts";
 import type { AdmissionRequest } from "./credentials.ts";
 import { adminForNotices, decidingAdmin } from "./deciding-admin.ts";
 import { isHostName } from "./host-name.ts";
@@ -152,7 +152,7 @@ export class Admin {
     // to admit the host while it is powered off.
     if (notice ? !this.#isNew(request.peer, notice) : this.#membership.hasLeft(request.peer)) return;
     const { cluster } = invitation.terms;
-    if (cluster !== undefined && !this.#mayBecomeNode(request.peer, cluster)) return;
+    if (cluster !== undefined && !mayBecomeNode(this.#membership, request.peer, cluster)) return;
     // The admission and the end of the invitation are one write. After a crash between two writes, the invitation would
     // admit a second host.
     const used = endsWithUse(invitation) ? [this.#invitationsWith(without(invitation.key))] : [];
@@ -296,21 +296,11 @@ export class Admin {
   }
 
   #admitNode({ peer, name, cluster }: Extract<AdminRequest, { readonly kind: "admit-node" }>): MembersReply {
-    if (peer !== this.#self && !this.#mayBecomeNode(peer, cluster)) return done;
+    if (peer !== this.#self && !mayBecomeNode(this.#membership, peer, cluster)) return done;
     if (this.#isFull()) return full;
     const before = this.#statementOf({ peer, name: this.#membership.freeNameFor(peer, name, cluster) });
     this.#sign([{ ...before, terms: { ...before.terms, cluster } }]);
     return done;
-  }
-
-  /**
-   * Whether the key may be admitted as a node of `cluster`. A cluster can ask for any key and can eject its nodes, so
-   * it could otherwise eject any host. Only new keys qualify, and the cluster's own former nodes that lost their
-   * admission when an admin was dismissed.
-   */
-  #mayBecomeNode(peer: PeerKey, cluster: string): boolean {
-    if (this.#membership.standingOf(peer).state !== "unknown") return false;
-    return !this.#membership.wasMember(peer) || this.#membership.originOf(peer).terms.cluster === cluster;
   }
 
   #admit({ peer, name, isNewKey = false }: Extract<AdminRequest, { readonly kind: "admit" }>): MembersReply {

@@ -79,6 +79,7 @@ const states = {
   member: (terms: Terms) => [["second", about({ terms })]],
   ejected: (terms: Terms) => [["second", about({ terms, ejected: true })]],
   orphan: (terms: Terms) => [["former", about({ terms })]],
+  "ejected by a former admin, and never admitted": () => [["former", about({ ejected: true, termsUnknown: true })]],
   admin: (terms: Terms) => [
     ["second", about({ terms })],
     ["recoveryKey", appointing("host")],
@@ -335,8 +336,23 @@ const notItsOwn = [
   ["state", "member", false],
   ["state", "ejected", false],
   ["state", "new", true],
+  ["state", "ejected by a former admin, and never admitted", true],
   ["isFull", true, false],
 ] as const;
+
+test.each([
+  ["shop", "admission-pending"],
+  ["bank", "not-a-member"],
+])("a former node of %s is told to wait only if the cluster's token can admit it", (nodeOf, code) => {
+  const open = invitationOf(1, { terms: inCluster("shop") });
+  const { mesh } = meshWith(["self", listing([open])], ...states.orphan(inCluster(nodeOf)));
+  const signature = signInvitation(crypto, { recoveryKey: recoveryKey.key, secret: secretOf(1) }, peer);
+  const credentials = encodeCredentials({
+    records: new Uint8Array(0),
+    invitation: { invitation: open.key, signature },
+  });
+  expect(whyRefuse(mesh, keys.self.key, peer, credentials, () => seconds)).toBe(code);
+});
 
 testVariants("a cluster's token admits its node that lost its admission", grants(false), orphanedNode, true, notItsOwn);
 

@@ -2,6 +2,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-record.ts";
+import { mayBecomeNode } from "./clusters.ts";
 import { decodeCredentials, encodeCredentials } from "./credentials.ts";
 import type { MemberRecords } from "./member-records.ts";
 
@@ -25,6 +26,8 @@ export function whyRefuse(
   const { records, invitation } = decodeCredentials(credentials);
   if (mesh.admitsDirectly(peer, records)) return undefined;
   const open = invitation && membership.invitation(invitation.invitation);
+  const cluster = open?.terms.cluster;
+  if (cluster !== undefined && !mayBecomeNode(membership, peer, cluster)) return "not-a-member";
   // The expiry is judged by the issuer's clock, because that clock has set it.
   if (open) return open.expires > secondsOn(open.issuer) ? "admission-pending" : "invitation-expired";
   if (invitation) return "invitation-invalid";
