@@ -1,7 +1,7 @@
-/** A power cut for a node. The lab's own does not know pods: they have namespaces and control groups of their own. */
+/** A power cut for a node. Unlike the lab's own, it also removes the control groups of pods. */
 import { readdir, readFile, rmdir, stat } from "node:fs/promises";
 import { netnsOfName } from "../../host/netns.ts";
-import { killAndWait, processesIn, recordOf } from "../../weave-cli/lab/process.ts";
+import { processesIn, withDescendants } from "../../weave-cli/lab/process.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { unplug } from "../../weave-cli/lab/underlay.ts";
 import { powerOff, powerOn } from "../../weave-cli/lab/virtual-host.ts";
@@ -16,9 +16,8 @@ export async function cutPower(labName: string, hostName: string): Promise<void>
   for (const { pid } of own) pause(pid);
   // Before the kill, so that no peer gets a reset from a closing socket.
   await unplug(lab, host);
-  const all = await withDescendants(own.map(({ pid }) => pid));
-  const groups = new Set((await Promise.all(all.map(controlGroupsOf))).flat());
-  await killAndWait((await Promise.all(all.map(recordOf))).filter((record) => record !== undefined));
+  const all = await withDescendants(own);
+  const groups = new Set((await Promise.all(all.map(({ pid }) => controlGroupsOf(pid)))).flat());
   await powerOff(lab, host);
   for (const group of groups) await rmdir(group).catch(() => {});
 }
@@ -29,25 +28,13 @@ export async function restorePower(labName: string, hostName: string): Promise<v
   await powerOn(lab, hostNamed(lab, hostName));
 }
 
-/** A process may have ended by now, as in the next two functions. */
+/** A process may have ended by now, as in the next function. */
 function pause(pid: number): void {
   try {
     process.kill(pid, "SIGSTOP");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
   }
-}
-
-async function withDescendants(pids: readonly number[]): Promise<readonly number[]> {
-  const parents = new Map<number, number>();
-  for (const pid of (await readdir("/proc")).map(Number).filter(Number.isInteger)) {
-    const status = await readFile(`/proc/${pid}/status`, "utf8").catch(() => "");
-    parents.set(pid, Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]));
-  }
-  const found = new Set(pids);
-  // The loop also visits the entries that it adds.
-  for (const pid of found) for (const [child, parent] of parents) if (parent === pid) found.add(child);
-  return [...found];
 }
 
 /** The folders that the runtime made for a container. They belong to the machine, and would outlive the node. */

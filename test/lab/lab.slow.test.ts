@@ -3,13 +3,13 @@
 import { spawn } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test } from "vitest";
 import { run } from "../../host/run.ts";
 import { buildLab } from "../../weave-cli/lab/build.ts";
 import { labDown } from "../../weave-cli/lab/down.ts";
 import { labExec, labRun } from "../../weave-cli/lab/exec.ts";
 import { labCut, labSetLine } from "../../weave-cli/lab/link.ts";
-import { commandLineOf, isAlive, recordOf } from "../../weave-cli/lab/process.ts";
+import { commandLineOf, isAlive, killAndWait, recordOf } from "../../weave-cli/lab/process.ts";
 import { hostNamed, isNetnsOf, labFolder, labNames, readHolder } from "../../weave-cli/lab/state.ts";
 import { labUp } from "../../weave-cli/lab/up.ts";
 import { programOf, until, weave } from "./mesh-lab.ts";
@@ -85,6 +85,17 @@ test("down ends all processes, also when files and holders were lost before, and
   const pids = readdirSync("/proc").filter((pid) => /^\d+$/.test(pid));
   const commandLines = await Promise.all(pids.map((pid) => commandLineOf(Number(pid))));
   expect(commandLines.filter((words) => words.join().includes(`${labFolder(name)}/`))).toEqual([]);
+});
+
+test("down ends a runtime's container, which has left the host's namespaces", async () => {
+  await buildLab(request);
+  const runtime = "unshare --net --mount sh -c 'echo $$; exec sleep 300' & wait";
+  const program = programOf(spawn(weave, ["lab", "exec", "--name", name, "h1", "--", "sh", "-c", runtime]), "exec");
+  await program.printed("\n");
+  const container = (await recordOf(Number(program.stdout())))!;
+  onTestFinished(() => killAndWait([container]));
+  await labDown(name);
+  expect(await isAlive(container)).toBe(false);
 });
 
 test.each([50, 200])("a lab that is given up after %i ms leaves nothing", async (afterMs) => {

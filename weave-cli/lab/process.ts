@@ -64,6 +64,27 @@ export async function processesIn(
   return found;
 }
 
+/**
+ * Returns the processes with all their descendants, except the calling process. This finds the containers of a runtime,
+ * which have namespaces of their own.
+ */
+export async function withDescendants(ancestors: readonly ProcessRecord[]): Promise<readonly ProcessRecord[]> {
+  const parents = new Map<number, number>();
+  for (const pid of (await readdir("/proc")).map(Number).filter(Number.isInteger)) {
+    const status = await readFile(`/proc/${pid}/status`, "utf8").catch(fallBackTo("", "process-is-unreadable"));
+    if (pid !== process.pid) parents.set(pid, Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]));
+  }
+  const found = new Map(ancestors.map((ancestor) => [ancestor.pid, ancestor]));
+  // The loop also visits the entries that it adds.
+  for (const pid of found.keys()) {
+    for (const [child, parent] of parents) {
+      const record = parent === pid && !found.has(child) ? await recordOf(child) : undefined;
+      if (record !== undefined) found.set(child, record);
+    }
+  }
+  return [...found.values()];
+}
+
 /** Returns the arguments of a process, starting with the program. The list is empty if the process is gone. */
 export async function commandLineOf(pid: number): Promise<readonly string[]> {
   const line = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(fallBackTo("", "process-is-unreadable"));

@@ -17,7 +17,15 @@ import { run, runInBackground } from "../../host/run.ts";
 import { atOnce } from "./at-once.ts";
 import { labError } from "./error.ts";
 import { connectNat } from "./nat-router.ts";
-import { commandLineOf, isAlive, killAndWait, type ProcessRecord, processesIn, recordOf } from "./process.ts";
+import {
+  commandLineOf,
+  isAlive,
+  killAndWait,
+  type ProcessRecord,
+  processesIn,
+  recordOf,
+  withDescendants,
+} from "./process.ts";
 import {
   type Lab,
   type LabHost,
@@ -74,8 +82,8 @@ export async function powerOff(lab: Lab, host: LabHost): Promise<number> {
 }
 
 /**
- * Kills whatever runs in these network namespaces, or in the mount namespaces of the holders, and removes them.
- * Returns how many processes were killed.
+ * Kills whatever runs in these network namespaces, or in the mount namespaces of the holders, with its descendants.
+ * Then removes the namespaces. Returns how many processes ran in them.
  */
 export async function clearNamespaces(names: readonly string[], holders: readonly ProcessRecord[]): Promise<number> {
   const killed = new Set<number>();
@@ -87,7 +95,7 @@ export async function clearNamespaces(names: readonly string[], holders: readonl
     // Kill the holder processes last, because the mount namespaces are found through them.
     const others = victims.filter((victim) => !holders.some((holder) => holder.pid === victim.pid));
     if (others.length === 0) break;
-    await killAndWait(others);
+    await killAndWait(await withDescendants(others));
   }
   await killAndWait(holders);
   for (const name of names) {
