@@ -18,7 +18,7 @@ udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 udp.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
 udp.bind(("${forged}", 0))
 while True:
-    for port in [${ports.join()}] * 500: udp.sendto(b"x" * 40, ("${victim}", port))
+    for port in [${ports.join()}] * 500: udp.sendto(bytes.fromhex("88b5") * 20, ("${victim}", port))
     time.sleep(0.1)`;
 
 describe.each([
@@ -59,7 +59,7 @@ describe.each([
 
   test("drops a flood, and a peer connects meanwhile", async () => {
     await connected();
-    // The guard of h2 lets VXLAN leave only on the fast path.
+    // The guard of h2 lets VXLAN leave only on the fast path, and from a socket only with the EtherType of a probe.
     const flood = lab.start("h2", "python3", "-Sc", flooder([6783, path === "fast" ? 6784 : 6783]));
     await until(async () => (await dropped()) > 0, { what: "dropped packets", everyMs: 500 });
     if (mode === "nftables") expect(await lab.ok("h1", "weave", "logs")).toContain("flood-began");
