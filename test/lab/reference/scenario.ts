@@ -11,7 +11,7 @@ export interface Scenario {
   /** The result on a bridge, if dockerd has no options. */
   readonly bridge: string;
   /** The result in a place of weave. Undefined: the same as on the bridge. */
-  differs?(place: Place): string | undefined;
+  differs?(place: Place): string | undefined | Promise<string | undefined>;
   /** False: this runtime or release lacks the feature on its bridge too. */
   needs?(engine: Engine): boolean;
   /** Weave keeps this protection also if an option of dockerd takes it from the bridge. */

@@ -234,8 +234,15 @@ const ports: readonly Scenario[] = [
     see: async (place) =>
       (await Promise.all(["far", "server"].map((role) => place.in(role, `get ${published(place)} 3`)))).join(" "),
     bridge: "server-host server-host",
-    differs: ({ ground: { flags } }) =>
-      flags.includes("nftables") && flags.includes("--userland-proxy=false") ? "failed failed" : undefined,
+    async differs(place) {
+      const { flags } = place.ground;
+      if (!flags.includes("nftables") || !flags.includes("--userland-proxy=false")) return undefined;
+      // Docker itself isolates this bridge's containers only if br_netfilter was on when weave created the bridge.
+      const option = '{{index .Options "com.docker.network.bridge.enable_icc"}}';
+      const isIsolated =
+        (await place.command("server", "network inspect docker_gwbridge --format", option)) === "false";
+      return isIsolated ? "failed failed" : undefined;
+    },
   },
   {
     name: "a published port, from the default bridge",

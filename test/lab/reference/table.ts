@@ -117,13 +117,13 @@ async function compare(scenario: Scenario, places: readonly Place[], { flags }: 
   else await Promise.all(places.map(see));
   // An option of dockerd may change the reference. Without options, a scenario that fails everywhere must not pass.
   const reference = flags.length === 0 ? scenario.bridge : seen["bridge"];
-  const wanted = places.map((place) => {
+  const wanted = places.map(async (place) => {
     if (place.kind === "bridge") return [place.kind, reference];
-    const difference = scenario.differs?.(place);
+    const difference = await scenario.differs?.(place);
     expect(difference, "a difference is not what the bridge shows").not.toBe(scenario.bridge);
     return [place.kind, difference ?? (scenario.isProtection ? scenario.bridge : reference)];
   });
-  expect(seen).toEqual(Object.fromEntries(wanted));
+  expect(seen).toEqual(Object.fromEntries(await Promise.all(wanted)));
 }
 
 /** It knows printer.lan, and gives example.org the address `example`. */
