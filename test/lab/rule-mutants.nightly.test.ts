@@ -178,12 +178,19 @@ const subjects: readonly Subject[] = [
         /ip daddr != 10\.32\.0\.0\/13 \[ip daddr != 10\.32\.255\.1\]/,
         // A packet for the host's own address is forwarded only after a translation.
         /^leaving: iifname \S+ \[ct status dnat\] meta nfproto ipv[46] ct original ip6? daddr [^,]+ accept$/,
+        /^leaving: iifname weave \[ct status dnat\] .* proto-dst 30000,32767 accept$/,
         // Only the ports of our bridges give this priority, and no route to another plugin's pod leads through them.
         /^route_marks: \[iifname (!= )?weave\*\] /,
       ],
       "all packets that enter the mesh get this mark later": [
         /^forward_access: \[iifname weave\*\] oifname weave\* ct status dnat addToMark /,
         /^route_marks: iifname != weave\* \[ip6? saddr \S+\] /,
+      ],
+      "kube-proxy and Docker translate the ports of no other protocol": [
+        / \[meta l4proto tcp,udp,sctp\] ct original proto-dst 30000,32767 accept$/,
+      ],
+      "an earlier rule drops these packets on a closed bridge, and a later one accepts them on an exposed bridge": [
+        /^input_access: \[iifname weave\] ct status dnat .* proto-dst 30000,32767 accept$/,
       ],
       "where each gateway's bridge is exposed too, an earlier rule drops the same packets": [
         /^input_access: \[?iifname weave\* \[?meta mark & != 16\]? iifname != weave iifname != weavenet0007 drop not_exposed\]?$/,
@@ -289,7 +296,12 @@ describe.each(subjects)("$name", ({ setUps, harmless }) => {
     const [survivors, patterns] = [mutants.survivors(), Object.values(harmless).flat()];
     await annotate(`${mutants.count} mutants, ${survivors.length} survivors`);
     expect(mutants.count).toBeGreaterThan(0);
-    expect(survivors.filter((name) => !patterns.some((pattern) => pattern.test(name)))).toEqual([]);
-    expect(patterns.filter((pattern) => !survivors.some((name) => pattern.test(name)))).toEqual([]);
+    const unexplained = survivors.filter((name) => !patterns.some((pattern) => pattern.test(name)));
+    const unused = patterns.filter((pattern) => !survivors.some((name) => pattern.test(name)));
+    // The assertion's own message would shorten the lists.
+    expect({ unexplained, unused }, [...unexplained, ...unused, ""].join("\n")).toEqual({
+      unexplained: [],
+      unused: [],
+    });
   });
 });

@@ -872,12 +872,12 @@ function delegatedTrials(own: Addresses): readonly Trial[] {
   ];
 }
 
-function uTurnTrials(own: Addresses): readonly Trial[] {
+function uTurnTrials(own: Addresses, served = [own.gateway, own.host7]): readonly Trial[] {
   const call: Packet = { from: tap, source: own.remote7, target: own.gateway, port: ports.toRemoteMasqueraded };
   // The kernel chooses the IPv6 address that is most like the target, and among equals the newest.
   const returned = `${tap} from ${own === v4 ? own.host : own.gateway} to ${own.remote}`;
   return [
-    ...[own.gateway, own.host7].flatMap((target) =>
+    ...served.flatMap((target) =>
       trials(
         `another host calls a NodePort at ${target} whose pod is on a third host`,
         { ...call, target },
@@ -1071,7 +1071,7 @@ const guards: Readonly<Record<string, readonly [Partial<IngressGuard>, readonly 
       exposed: [...on("weave", addresses.host), ...separate],
       hasNodeRole: true,
     },
-    exposedWithNodeRole,
+    [...exposedWithNodeRole, ...[v4, v6].flatMap((own) => uTurnTrials(own, [own.host]))],
   ],
   "a Kubernetes node": [
     {
