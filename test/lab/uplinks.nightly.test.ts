@@ -174,9 +174,14 @@ describe("a host with two uplinks for IPv6", () => {
         lab,
         "h2",
         `ip link add up${n} up type veth peer name up${n} netns ${h1}
-        ip address add 2001:db8:${n}::2/64 dev up${n} nodad; ip route add default via 2001:db8:${n}::1 metric ${n}`,
+        ip address add 2001:db8:${n}::2/64 dev up${n} nodad; ip route add default via fe80::1 dev up${n} metric ${n}`,
       );
-      await sh(lab, "h1", `ip link set up${n} up; ip address add 2001:db8:${n}::1/64 dev up${n} nodad`);
+      // h1 gets no address in the uplink's subnet. It would be a neighbour there, to which failover does not apply.
+      await sh(
+        lab,
+        "h1",
+        `ip link set up${n} up; ip address add fe80::1/64 dev up${n} nodad; ip route add 2001:db8:${n}::/64 dev up${n}`,
+      );
     }
     await sh(lab, "h1", "ip address add 2001:db8:ff::1/128 dev lo");
     await lab.lab("cut", "h1", "h2");
