@@ -1,6 +1,6 @@
+/** Prints why a test or a hook failed at once. vitest does that only at the end of a run, which may take hours. */
 import type { Reporter, TestCase, TestModule, TestSuite } from "vitest/node";
 
-/** Prints why a test or a hook failed at once. vitest does that only at the end of a run, which may take hours. */
 // biome-ignore lint/style/noDefaultExport: vitest loads a reporter by its default export
 export default class EarlyFailures implements Reporter {
   onTestCaseResult(test: TestCase): void {
