@@ -64,7 +64,6 @@ export const areas: Readonly<Record<string, Area>> = {
         "admitInvited",
         "ejectNode",
         "#admitNode",
-        "#mayBecomeNode",
         "#eject",
         "#recover",
         "#mayAppointItself",
