@@ -55,7 +55,7 @@ export default defineConfig({
     projects: [
       // `./test/run` gives the projects `pure` and `unit` the same four workers. Pure tests keep a processor busy,
       // while unit tests wait for the kernel, a program or a timer. In the full run, `pure` has threads of its own,
-      // and runs alone.
+      // and shares two workers with `unit-slow`.
       { test: { ...unit, ...computing, name: "pure", include: pure, exclude: unitSlow, ...workers(isFull ? 2 : 4) } },
       {
         test: {

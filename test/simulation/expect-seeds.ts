@@ -12,6 +12,14 @@ export function jobsOf(count: number, wished: Partial<SeedJob> = {}): SeedJob[] 
   return Array.from({ length: count }, (_, at) => ({ seed: at + 1, hosts: undefined, crypto: "stand-in", ...wished }));
 }
 
+/** Divides `jobs` among several tests, so that a long run reports a failure before its last seed. */
+export function inBatches(jobs: readonly SeedJob[]): { firstSeed: number; jobs: SeedJob[] }[] {
+  const size = 500;
+  return jobs.flatMap(({ seed }, at) =>
+    at % size === 0 ? [{ firstSeed: seed, jobs: jobs.slice(at, at + size) }] : [],
+  );
+}
+
 export async function expectNoViolation(jobs: readonly SeedJob[]): Promise<Summary> {
   const summary = new Summary();
   const failures: string[] = [];

@@ -1,13 +1,17 @@
 /** Containers' lives under faults. A seed that fails prints the command that plays it again, made small. */
 import { expect, test } from "vitest";
 import { played } from "../by-hand.ts";
-import { expectNoViolation, isFull, jobsOf } from "../expect-seeds.ts";
+import { expectNoViolation, inBatches, isFull, jobsOf } from "../expect-seeds.ts";
 import { crashPoints, drawRuntimeScenario, runtimeScenario } from "./draw.ts";
 import { networkNames, runtimeNames } from "./work.ts";
 
-test("the runtimes' containers keep every rule under random faults", { timeout: 3_000_000 }, async () => {
-  await expectNoViolation(jobsOf(isFull ? 1_000 : 6, { runtimes: true }));
-});
+test.each(inBatches(jobsOf(isFull ? 1_000 : 6, { runtimes: true })))(
+  "the runtimes' containers keep every rule under random faults, from seed $firstSeed",
+  { timeout: 3_000_000 },
+  async ({ jobs }) => {
+    await expectNoViolation(jobs);
+  },
+);
 
 /** Only Docker has an egress interface, and CNI's ports are never plugged before their rules. */
 const crashes = runtimeNames.flatMap((runtime) =>
