@@ -1,7 +1,7 @@
 /**
- * Removes a lab, whatever state it is in. Kills every process in its namespaces by process id, and then deletes the
- * namespaces (with their interfaces, rules and mounts) and the files. This needs only the lab's name and none of its
- * files, so it also cleans up after a crash of the lab command, and may be repeated.
+ * Removes a lab, whatever state it is in. Kills the processes in its namespaces and their descendants, and then deletes
+ * the namespaces (with their interfaces, rules and mounts) and the files. This needs only the lab's name and none of
+ * its files, so it also cleans up after a crash of the lab command, and may be repeated.
  */
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";

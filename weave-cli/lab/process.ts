@@ -1,6 +1,6 @@
 /**
  * Finds and kills the processes of a lab. A process is identified by its id and start time, because ids are reused.
- * Processes are never found or killed by name, but by the namespaces in which they run.
+ * Processes are never found or killed by name, but by the namespaces in which they run and by their parents.
  */
 
 import { readdir, readFile, readlink } from "node:fs/promises";
@@ -16,11 +16,17 @@ export interface ProcessRecord {
 
 /** Identifies a running process. Returns undefined if the process does not exist or is a zombie. */
 export async function recordOf(pid: number): Promise<ProcessRecord | undefined> {
+  return (await statOf(pid))?.record;
+}
+
+/** Reads a process's identity and its parent's id at once, so that both are of the same process. */
+async function statOf(pid: number): Promise<{ record: ProcessRecord; parent: number } | undefined> {
   try {
     const stat = await readFile(`/proc/${pid}/stat`, "utf8");
     // Skip the program's name, which stands in parentheses and may itself contain spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    return fields[0] === "Z" || fields[0] === "X" ? undefined : { pid, startTime: Number(fields[19]) };
+    if (fields[0] === "Z" || fields[0] === "X") return undefined;
+    return { record: { pid, startTime: Number(fields[19]) }, parent: Number(fields[1]) };
   } catch {
     return undefined;
   }
@@ -69,18 +75,17 @@ export async function processesIn(
  * which have namespaces of their own.
  */
 export async function withDescendants(ancestors: readonly ProcessRecord[]): Promise<readonly ProcessRecord[]> {
-  const parents = new Map<number, number>();
+  const children = new Map<number, ProcessRecord[]>();
   for (const pid of (await readdir("/proc")).map(Number).filter(Number.isInteger)) {
-    const status = await readFile(`/proc/${pid}/status`, "utf8").catch(fallBackTo("", "process-is-unreadable"));
-    if (pid !== process.pid) parents.set(pid, Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]));
+    const stat = pid === process.pid ? undefined : await statOf(pid);
+    if (stat) children.set(stat.parent, [...(children.get(stat.parent) ?? []), stat.record]);
   }
   const found = new Map(ancestors.map((ancestor) => [ancestor.pid, ancestor]));
   // The loop also visits the entries that it adds.
-  for (const pid of found.keys()) {
-    for (const [child, parent] of parents) {
-      const record = parent === pid && !found.has(child) ? await recordOf(child) : undefined;
-      if (record !== undefined) found.set(child, record);
-    }
+  for (const parent of found.values()) {
+    const now = await recordOf(parent.pid);
+    const isIdReused = now !== undefined && now.startTime !== parent.startTime;
+    if (!isIdReused) for (const child of children.get(parent.pid) ?? []) found.set(child.pid, child);
   }
   return [...found.values()];
 }
