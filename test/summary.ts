@@ -30,7 +30,7 @@ function sayFailed(what: string, message = ""): void {
   console.log([`FAILED ${what}`, ...reason.map((line) => line.trim().slice(0, 1_000))].join("\n  "));
 }
 
-/** `--full` ends with a few files under sanitizers, for which it does not set WEAVE_TEST_FULL. */
+/** `--full` runs a few files again under sanitizers, for which it does not set WEAVE_TEST_FULL. */
 const isFullRun = (reportFile: string) => process.env["WEAVE_TEST_FULL"] === "1" && !reportFile.includes("sanitized");
 
 let passed = 0;
