@@ -432,7 +432,7 @@ paths:
           content:
             application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
         default:
-          description: Failure, NOT_AN_ADMIN, ADMIN_FULL, NODE_ROLE_REFUSED
+          description: Failure, NOT_AN_ADMIN, ADMIN_FULL, NODE_KEY_REFUSED, NODE_ROLE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/vouch:
     post:
@@ -463,7 +463,7 @@ paths:
           content:
             application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
         default:
-          description: Failure, NOT_A_MEMBER, INVITATION_UNKNOWN, ADMIN_FULL, ADMIN_UNREACHABLE
+          description: Failure, NOT_A_MEMBER, INVITATION_UNKNOWN, ADMIN_FULL, ADMIN_UNREACHABLE, NODE_KEY_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/rename:
     post:

@@ -210,14 +210,14 @@ export const routes = {
     summary: "Admit a new key as a node of a Kubernetes cluster, or make this admin a node",
     request: NodeRequest,
     answer: done,
-    errors: ["NOT_AN_ADMIN", "ADMIN_FULL", "NODE_ROLE_REFUSED"],
+    errors: ["NOT_AN_ADMIN", "ADMIN_FULL", "NODE_KEY_REFUSED", "NODE_ROLE_REFUSED"],
   },
   "POST /v1/members/vouch": {
     summary:
       "Ask an admin to admit a node of a cluster, or the admin that invited the cluster to eject one. The list of members shows the result",
     request: VouchRequest,
     answer: done,
-    errors: ["NOT_A_MEMBER", "INVITATION_UNKNOWN", "ADMIN_FULL", "ADMIN_UNREACHABLE"],
+    errors: ["NOT_A_MEMBER", "INVITATION_UNKNOWN", "ADMIN_FULL", "ADMIN_UNREACHABLE", "NODE_KEY_REFUSED"],
   },
   "POST /v1/members/rename": {
     summary: "Give a host another name",

@@ -3,3 +3,6 @@
 /** The command that gives a host a new identity. It is the remedy for a host whose disk was copied from another. */
 export const newIdentityRemedy =
   "`weave join --identity new TOKEN` (TOKEN: from `weave invite`; with a password or --open: `weave launch --identity new HOST`)";
+
+/** The remedy for a Kubernetes node whose key was in the mesh before, but not as a node of its cluster. */
+export const newNodeKeyRemedy = "delete /var/lib/weave on the node and reboot it";

@@ -151,15 +151,32 @@ export class Admissions {
     // addresses it does not know.
     const departing = status.ipam.state === "ready" ? await this.#eject(round, formerlyNamed) : undefined;
     const admitted = newcomers(nodes, view.members, cluster);
-    for (const host of admitted)
-      await (round.secret.invitation === undefined
-        ? this.#options.router.call("POST /v1/members/nodes", { ...host, cluster })
-        : this.#options.router.call("POST /v1/members/vouch", { ...host, token: round.secret.text }));
-    if (admitted.length > 0) return `the admission of ${namesOf(admitted)}`;
+    if (admitted.length > 0) return this.#admit(round, admitted, cluster);
     const others = new Set(view.members.flatMap((member) => (isOutside(member, cluster) ? member.key : [])));
     const misfits = nodes.filter(({ key }) => key !== undefined && others.has(key));
     if (misfits.length === 0) return departing;
     return `new keys of ${namesOf(misfits)}, whose routers are members but not nodes of ${cluster}. If such a machine has its own router, run weave cluster leave and weave cluster join ${cluster} there. Otherwise eject it with weave host rm on an admin host; it then returns as a node`;
+  }
+
+  /** Requests the admission of each host. A key that is refused does not delay the others. */
+  async #admit(
+    { secret }: Round,
+    hosts: readonly Pick<MemberView, "key" | "name">[],
+    cluster: string,
+  ): Promise<Awaited> {
+    const { router } = this.#options;
+    const refusals: string[] = [];
+    for (const host of hosts) {
+      const request =
+        secret.invitation === undefined
+          ? router.call("POST /v1/members/nodes", { ...host, cluster })
+          : router.call("POST /v1/members/vouch", { ...host, token: secret.text });
+      await request.catch((error: WeaveError) => {
+        if (error.code !== "NODE_KEY_REFUSED") throw error;
+        refusals.push(error.message);
+      });
+    }
+    return [`the admission of ${namesOf(hosts)}`, ...refusals].join("; ");
   }
 
   /**

@@ -5,7 +5,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { contentBytesMax } from "../../gossip/signed-record.ts";
-import { clusterNameRefusal, mayBecomeNode } from "./clusters.ts";
+import { clusterNameRefusal, mayBecomeNode, nodeKeyRefusal } from "./clusters.ts";
 import type { AdmissionRequest } from "./credentials.ts";
 import { adminForNotices, decidingAdmin } from "./deciding-admin.ts";
 import { isHostName } from "./host-name.ts";
@@ -296,7 +296,8 @@ export class Admin {
   }
 
   #admitNode({ peer, name, cluster }: Extract<AdminRequest, { readonly kind: "admit-node" }>): MembersReply {
-    if (peer !== this.#self && !mayBecomeNode(this.#membership, peer, cluster)) return done;
+    if (peer !== this.#self && !mayBecomeNode(this.#membership, peer, cluster))
+      return nodeKeyRefusal(this.#membership, { peer, name }, cluster) ?? done;
     if (this.#isFull()) return full;
     const before = this.#statementOf({ peer, name: this.#membership.freeNameFor(peer, name, cluster) });
     this.#sign([{ ...before, terms: { ...before.terms, cluster } }]);

@@ -4,6 +4,7 @@
  * ejections, because the ejecting admin reclaims the node's addresses at once, and two admins must not both do that.
  */
 import type { PeerKey } from "../../base/host-id.ts";
+import { newNodeKeyRemedy } from "../../base/remedies.ts";
 import { decidingAdmin } from "./deciding-admin.ts";
 import { type MembersReply, type NamedPeer, refused } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
@@ -61,4 +62,13 @@ export function adminForCluster(
 export function mayBecomeNode(membership: Membership, peer: PeerKey, cluster: string): boolean {
   if (membership.standingOf(peer).state !== "unknown") return false;
   return !membership.knowsTermsOf(peer) || membership.originOf(peer).terms.cluster === cluster;
+}
+
+/** Returns the refusal of a request to admit a node, if the key is not a member and `cluster` may not admit it. */
+export function nodeKeyRefusal(membership: Membership, node: NamedPeer, cluster: string): MembersReply | undefined {
+  if (membership.isMember(node.peer) || mayBecomeNode(membership, node.peer, cluster)) return undefined;
+  return refused(
+    "NODE_KEY_REFUSED",
+    `the key of ${node.name} was ejected, or was in the mesh outside the cluster ${cluster}. For a new key, ${newNodeKeyRemedy}. If the node has its own installation of weave, run weave join TOKEN there instead`,
+  );
 }

@@ -426,6 +426,9 @@ test("a cluster's token admits and ejects its own nodes, and has no power over o
   expect(admin.states()).toEqual(["h1 admin", "h2 member", "h2-2 member", "h3 member", "h5 member"]);
   vouch(second, true);
   expect(admin.states()).toContain("h2-2 ejected");
+  node.exchange(admin);
+  node.wait();
+  expect([vouch(second), vouch(second, true)]).toEqual(["NODE_KEY_REFUSED", "done"]);
 });
 
 test("a node without the token cannot turn an admission that it relays into an ejection", () => {
@@ -481,8 +484,10 @@ test("a node that lost its admission with a dismissal is admitted again, and ano
     true,
     true,
   ]);
-  for (const { key: peer, name } of [node, laptop])
-    second.request({ kind: "admit-node", peer, name, cluster: "kubernetes" });
+  const replies = [node, node, laptop].map(({ key: peer, name }) =>
+    second.request({ kind: "admit-node", peer, name, cluster: "kubernetes" }),
+  );
+  expect(replies).toEqual(["done", "done", "NODE_KEY_REFUSED"]);
   expect([second.members.clusterOf(node.key), second.members.isMember(laptop.key)]).toEqual(["kubernetes", false]);
 });
 

@@ -17,7 +17,7 @@ import { authorOf, decodeRecords, encodeRecords, payloadsOf } from "../../gossip
 import { Absences } from "./absences.ts";
 import { Admin, type AdminContext } from "./admin.ts";
 import { membersChannel } from "./channel.ts";
-import { adminForCluster } from "./clusters.ts";
+import { adminForCluster, nodeKeyRefusal } from "./clusters.ts";
 import {
   type AdmissionRequest,
   decodeAdmissionRequest,
@@ -514,6 +514,9 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (this.isMember(this.#self)) {
       const admin = adminForCluster(mesh.membership, shown.invitation, ejects, this.#reachableAdmins());
       if (typeof admin !== "string") return admin;
+      const cluster = mesh.membership.invitation(shown.invitation)?.terms.cluster;
+      const refusal = cluster && !ejects && nodeKeyRefusal(mesh.membership, { peer, name }, cluster);
+      if (refusal) return refusal;
       this.#ask(mesh, admin, { ...shown, peer, name, ejects });
       return done;
     }

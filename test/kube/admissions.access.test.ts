@@ -56,6 +56,8 @@ const settled = {
   isReportRefused: false,
   /** The code with which the router fails to eject a member. */
   ejectionError: undefined as "ADMIN_UNREACHABLE" | "NOT_AN_ADMIN" | undefined,
+  /** The code with which the router fails to admit the node `c`. */
+  admissionError: undefined as "NODE_KEY_REFUSED" | "KUBE_CONFIG_INVALID" | undefined,
   /** The time of each round. */
   roundsMs: [0],
 };
@@ -95,6 +97,7 @@ async function actions(facts: Facts, report = (_event: EventOutput) => {}): Prom
     if (route === "PUT /v1/cluster/intruders" && facts.isReportRefused) throw new WeaveError("SHARED_VALUES_FULL", "");
     if (route === "PUT /v1/cluster/intruders") return done.push(...(body.keys ?? []).map((key) => `reports ${key[0]}`));
     if (body.ejects && facts.ejectionError) throw new WeaveError(facts.ejectionError, "");
+    if (body.key === keyOf("c") && facts.admissionError) throw new WeaveError(facts.admissionError, "");
     const key = body.key ?? body.peer ?? body.dismiss?.[0];
     done.push([route.replace(/.*\//, ""), body.ejects && "ejects", key?.[0], body.cluster].filter(Boolean).join(" "));
     if (body.ejects || body.peer) Object.assign(members.find((one) => one.key === key) ?? {}, { state: "ejected" });
@@ -157,6 +160,16 @@ testVariants(
     ["b", { state: "ejected", cluster: null }, []],
     ["b", { cluster: "bank" }, [waitsFor("new keys of b,")]],
     ["others", [member("c", { cluster: "bank" })], []],
+  ],
+);
+testVariants(
+  "a refused key does not delay the admission of other nodes",
+  actions,
+  { ...settled, nodes: "abcd", named: "abcd", admissionError: "NODE_KEY_REFUSED" },
+  ["vouch d", waitsFor("the admission of c,")],
+  [
+    ["hasToken", false, ["nodes d shop", waitsFor("the admission of c,")]],
+    ["admissionError", "KUBE_CONFIG_INVALID", ["refuses"]],
   ],
 );
 testVariants(
