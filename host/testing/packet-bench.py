@@ -21,6 +21,7 @@ PROTOCOLS = {"icmp": 1, "igmp": 2, "ipip": 4, "tcp": 6, "udp": 17, "icmpv6": 58,
 HOP_BY_HOP, FRAGMENT, AUTHENTICATION = 0, 44, 51
 NEXT_HOPS = {"host": HOST_MAC, "all": "ff:ff:ff:ff:ff:ff", "group": "01:00:5e:00:00:01"}
 CLONE_NEWNET, NETLINK_NETFILTER, CONNTRACK_DELETE, ALL_ETHER_TYPES = 0x40000000, 12, 0x102, 3
+CONNTRACK_NEW_GROUP = 1
 # More than the veth pairs that a packet and its answer cross.
 HOPS = 4
 USER = 1000
@@ -205,20 +206,24 @@ def arrivals(packet, payloads):
     return sorted(found - {None, "refused" if is_delivered else None})
 
 
-def tracked_connections():
-    return int(os.pread(connection_count, 20, 0))
+def has_new_connection():
+    """Since the last call. The kernel's count cannot tell, because it also falls when an entry of an earlier trial is freed."""
+    events = []
+    while select.select([new_connections], [], [], 0)[0]:
+        events.append(new_connections.recv(2000))
+    return len(events) > 0
 
 
 def fate_of(trial, shows_tracking):
-    if tracked_connections() > 0:
+    if int(os.pread(connection_count, 20, 0)) > 0:
         conntrack.send(struct.pack("=IHHII4x", 20, CONNTRACK_DELETE, 1, 0, 0))
     macs["new"] = next(new_macs)
     identification = next(identifications)
     for packet in trial["packets"]:
         packet["identification"] = identification
-        before = tracked_connections()
+        has_new_connection()
         found = arrivals(packet, send(packet))
-    is_tracked = shows_tracking and tracked_connections() > before
+    is_tracked = shows_tracking and has_new_connection()
     return ", ".join([*(found or ["dropped"]), *(["tracked"] if is_tracked else [])])
 
 
@@ -244,6 +249,8 @@ for user in (USER, 0):
 receivers = [socket.socket(family, socket.SOCK_RAW, protocol) for family in families for protocol in PROTOCOLS.values()]
 places = {**{wire: name for name, wire in wires.items()}, **{receiver: "host" for receiver in receivers}}
 conntrack = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER)
+new_connections = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER)
+new_connections.bind((0, CONNTRACK_NEW_GROUP))
 connection_count = os.open("/proc/sys/net/netfilter/nf_conntrack_count", os.O_RDONLY)
 
 for line in sys.stdin:
