@@ -78,8 +78,7 @@ export default defineConfig({
           ...workers(isFull ? 3 : 4),
         },
       },
-      // Slow labs get fewer workers, because many of them check how long something takes. `--full` sets four for all
-      // labs, because the nightly ones wait for minutes.
+      // Slow labs get fewer workers, because many of them check how long something takes.
       { test: { ...lab, name: "lab-slow", include: isFull ? [labsSlow, labsNightly] : [labsSlow], ...workers(3) } },
       { test: { ...lab, name: "lab-alone", include: [labsAlone], fileParallelism: false } },
       // The installed package: `./test/run --package`.

@@ -30,13 +30,14 @@ export class TokenAudit {
   watch(host: SimHost, request: TokenRequest, deliver: () => void): void {
     const before = new Map(host.members.status().hosts.map((listed) => [listed.peer, listed]));
     deliver();
+    const { hosts } = host.members.status();
     for (const { peer, name, terms } of before.values()) {
-      if (host.members.status().hosts.some((listed) => listed.peer === peer)) continue;
+      if (hosts.some((listed) => listed.peer === peer)) continue;
       const hasAsked =
         request.peer === peer && request.notice?.leaves && this.#isSigned(noticeText(peer, request.notice));
       if (!hasAsked || terms.ephemeralSeconds === undefined) this.violations.push(`${host.name} made ${name} leave`);
     }
-    for (const after of host.members.status().hosts) {
+    for (const after of hosts) {
       if (isDeepStrictEqual(before.get(after.peer), after)) continue;
       const problem = this.#problemWith(host, request, before.get(after.peer), after);
       if (problem !== undefined) this.violations.push(`${host.name} changed ${after.name} for ${problem}`);

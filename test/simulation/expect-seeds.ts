@@ -14,7 +14,7 @@ export function jobsOf(count: number, wished: Partial<SeedJob> = {}): SeedJob[] 
 
 /** Divides `jobs` among several tests, so that a long run reports a failure before its last seed. */
 export function inBatches(jobs: readonly SeedJob[]): { firstSeed: number; jobs: SeedJob[] }[] {
-  const size = 500;
+  const size = 250;
   return jobs.flatMap(({ seed }, at) =>
     at % size === 0 ? [{ firstSeed: seed, jobs: jobs.slice(at, at + size) }] : [],
   );

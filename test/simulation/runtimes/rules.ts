@@ -2,7 +2,7 @@
 import { formatIpv4 } from "../../../base/address.ts";
 import { isKept } from "../../../features/containers/owners.ts";
 import { numberOf } from "../../../features/networks/network.ts";
-import { wholeOf } from "../../../features/policy/compiler/rule-set.ts";
+import { type RuleSet, wholeOf } from "../../../features/policy/compiler/rule-set.ts";
 import { defaultNetwork } from "../../../host/devices/network-devices.ts";
 import { lets } from "../../policy/interpret.ts";
 import type { Machine } from "../features/machine.ts";
@@ -22,8 +22,16 @@ function isOpen(machine: Machine, { port, network, isGated }: Veth): boolean {
   );
 }
 
-function isProtected(machine: Machine, { address }: Veth): boolean {
-  return !lets(wholeOf(machine.policyRules.values()), { from: "192.0.2.1", to: address, protocol: "TCP", port: 80 });
+/** The results of `isProtected` by address. It is called after every event, and a rule set is immutable. */
+const protection = new WeakMap<RuleSet, Map<string, boolean>>();
+
+function isProtected({ policyRules }: Machine, { address }: Veth): boolean {
+  const known = protection.get(policyRules) ?? new Map<string, boolean>();
+  const result =
+    known.get(address) ??
+    !lets(wholeOf(policyRules.values()), { from: "192.0.2.1", to: address, protocol: "TCP", port: 80 });
+  protection.set(policyRules, known.set(address, result));
+  return result;
 }
 
 function vethsOf(machine: Machine, { netns, pid }: ModelContainer): readonly Veth[] {
