@@ -38,8 +38,13 @@ const kinds = [
   { kind: "all tiers", extend: withTiers },
 ];
 
-test.each(kinds)("$kind: the rules of both hosts together let pass just what the policies allow", ({ extend }) => {
-  for (let seed = 0; seed < (isFull ? 100 : 25); seed++) {
+/** Each kind with each of the first `count` seeds. */
+const cases = (count: number) =>
+  kinds.flatMap((kind) => Array.from({ length: count }, (_, seed) => ({ ...kind, seed })));
+
+test.each(cases(isFull ? 100 : 25))(
+  "$kind, seed $seed: the rules of both hosts together let pass just what the policies allow",
+  ({ extend, seed }) => {
     const random = seededRandom(seed);
     let objects = drawObjects(random, { namespaces: 3, pods: 4 + (seed % 9), policies: 1 + (seed % 7) });
     for (let round = 0; round < 3; round++) {
@@ -50,21 +55,22 @@ test.each(kinds)("$kind: the rules of both hosts together let pass just what the
         const probe = drawProbe(random, objects);
         const due = isAllowed(objects, probe);
         const passes = hosts.every((rules) => lets(rules, probe));
-        if (passes !== due) expect.fail(`seed ${seed}, round ${round}: ${JSON.stringify(probe)}`);
+        if (passes !== due) expect.fail(`round ${round}: ${JSON.stringify(probe)}`);
         const relation = relationOf(cluster, { from: readIp(probe.from)!, to: readIp(probe.to)! }, []);
         const isListed = openingsOf(relation).some(
           ({ protocol, first, last }) => protocol === probe.protocol && first <= probe.port && probe.port <= last,
         );
         if (verdictOn(relation, probe).isAllowed !== due || isListed !== due)
-          expect.fail(`as told to people: seed ${seed}, round ${round}: ${JSON.stringify(probe)}`);
+          expect.fail(`as told to people: round ${round}: ${JSON.stringify(probe)}`);
       }
       objects = drawChange(random, objects);
     }
-  }
-});
+  },
+);
 
-test.each(kinds)("$kind: whatever was compiled before, the same cluster gives the same rules", ({ extend }) => {
-  for (let seed = 0; seed < (isFull ? 30 : 10); seed++) {
+test.each(cases(isFull ? 30 : 10))(
+  "$kind, seed $seed: whatever was compiled before, the same cluster gives the same rules",
+  ({ extend, seed }) => {
     const random = seededRandom(seed);
     const [cluster, compiler] = [new Objects(), new Compiler()];
     let objects: PolicyObjects = { namespaces: [], pods: [], policies: [] };
@@ -76,10 +82,10 @@ test.each(kinds)("$kind: whatever was compiled before, the same cluster gives th
       place(cluster, next, 0);
       objects = next;
       const { rules } = new Compiler().compile(clusterOnHost(objects, 0));
-      expect(changesFrom(rules, compiler.compile(cluster).rules), `seed ${seed}, round ${round}`).toEqual([]);
+      expect(changesFrom(rules, compiler.compile(cluster).rules), `round ${round}`).toEqual([]);
     }
-  }
-});
+  },
+);
 
 test("ports that a Pass rule leaves to a NetworkPolicy are not accepted by a later rule of its tier", () => {
   const pod = (name: string, address: string) => {
