@@ -62,6 +62,18 @@ test("the server ends each connection with its answer, so that no request meets 
   expect((await connection.toArray()).join("")).toMatch(/^HTTP\/1.1 200 .*\r\nconnection: close\r\n/s);
 });
 
+test.each([
+  ["/v1/connect", "the body has more than 65536 bytes"],
+  ["/v1/none", "there is no /v1/none"],
+])("a client that sends a large body to %s before it reads gets the error", async (path, message) => {
+  const [connection, body] = [connect(socket), " ".repeat(4_000_000)];
+  await new Promise((resolve, reject) => {
+    connection.on("error", reject);
+    connection.write(`POST ${path} HTTP/1.1\r\nHost: weave\r\nContent-Length: ${body.length}\r\n\r\n${body}`, resolve);
+  });
+  expect((await connection.toArray()).join("")).toContain(message);
+});
+
 test("openapi.yaml is as routes.ts has the API", () => {
   const file = readFileSync(new URL("../openapi.yaml", import.meta.url), "utf8");
   expect(file, "run: node api/generate-openapi.ts").toBe(openApi());

@@ -78,7 +78,7 @@ function valueIn(text: string, type: string): unknown {
 async function readBody(request: IncomingMessage, bytesMax: number): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
+  for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     if (bytes > bytesMax)
       throw apiError("API_REQUEST_INVALID", `the body has more than ${bytesMax} bytes`, { limit: bytesMax });
