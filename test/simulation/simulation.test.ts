@@ -27,10 +27,13 @@ describe("a simulated mesh keeps every rule", { timeout: 3_000_000 }, () => {
   });
 
   // These reach corners that mixed scenarios seldom do.
-  it.runIf(isFull)("under every two kinds of fault, struck often", async () => {
-    const pairs = basicKinds.flatMap((one, at) => basicKinds.slice(at).map((other) => [one, other]));
-    await expectNoViolation(pairs.flatMap((faults) => jobsOf(10, { hosts: 3, faults })));
-  });
+  it.runIf(isFull).each(basicKinds)(
+    "under every two kinds of fault, struck often: %s and each later kind",
+    async (one) => {
+      const pairs = basicKinds.slice(basicKinds.indexOf(one)).map((other) => [one, other]);
+      await expectNoViolation(pairs.flatMap((faults) => jobsOf(10, { hosts: 3, faults })));
+    },
+  );
 
   it.runIf(isFull)("under each occasional kind of fault together with every other kind", async () => {
     const pairs = occasionalKinds.flatMap((kind, at) =>
