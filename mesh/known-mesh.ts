@@ -160,6 +160,11 @@ export class KnownMesh {
     return known;
   }
 
+  /** The number of links in the peer's topology record, or 0 if it has no record. */
+  degreeOf(peer: PeerKey): number {
+    return this.topology.records.get(peer)?.linked.length ?? 0;
+  }
+
   /** Whether our own topology record lists a link to the peer. The link may date from before our restart. */
   wasLinked(peer: PeerKey): boolean {
     return this.own.remoteOf(peer) !== undefined;

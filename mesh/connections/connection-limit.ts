@@ -96,7 +96,10 @@ export class ConnectionLimit {
   wake(now: Millis, changed: boolean): void {
     const { maker, known } = this.#deps;
     if (!changed && this.#chooseAt > now) return;
-    if (changed) maker.tryUnreached(now);
+    if (changed) {
+      maker.tryUnreached(now);
+      maker.tryVacated(now);
+    }
     if (!this.#chooser) {
       if (this.#options.discovery) maker.discover(now, known.others());
       return;

@@ -26,6 +26,7 @@ import type { ConnectionEnd } from "./connection.ts";
 import {
   type Destination,
   destination,
+  forFullPeer,
   isLiteral,
   isPeerFull,
   needsUserAction,
@@ -69,6 +70,8 @@ export interface PeerLocator {
   wasLinked(peer: PeerKey): boolean;
   /** Whether the topology has a route to the peer. */
   reaches(peer: PeerKey): boolean;
+  /** The number of links in the peer's topology record. */
+  degreeOf(peer: PeerKey): number;
 }
 
 export class ConnectionMaker {
@@ -237,6 +240,15 @@ export class ConnectionMaker {
         !this.#known.reaches(destination.peer)
       )
         Object.assign(destination, { dueAt: now, failures: 0, eagerSince: now, lastEnd: undefined });
+  }
+
+  /** Shortens the back-off for each discovered peer that was at its connection limit, and has lost a link since. */
+  tryVacated(now: Millis): void {
+    for (const [peer, destination] of this.#discovered) {
+      if (destination.refusals === 0 || destination.state !== "waiting") continue;
+      if (this.#known.degreeOf(peer) < destination.degree)
+        destination.dueAt = Math.min(destination.dueAt, now + forFullPeer.firstMs);
+    }
   }
 
   /**
@@ -501,6 +513,7 @@ export class ConnectionMaker {
     destination.nextCandidate = 0;
     if (destination.target !== undefined) destination.candidates = [];
     destination.refusals = isPeerFull(end) && this.#connected.size > 0 ? destination.refusals + 1 : 0;
+    if (destination.peer !== undefined) destination.degree = this.#known.degreeOf(destination.peer);
     destination.userErrors = needsUserAction(end) ? destination.userErrors + 1 : 0;
     const peer = {
       isUnknown: this.#isUnknown(destination),

@@ -26,6 +26,8 @@ export interface Destination {
   failures: number;
   /** The number of consecutive refusals by a peer at its connection limit, while this host had other neighbours. */
   refusals: number;
+  /** The number of links that the peer had at the last failure. */
+  degree: number;
   /**
    * The number of consecutive failures that only the user can fix. They have a back-off of their own, which would grow
    * too long if it also counted the many quick retries of a network outage (`failures`).
@@ -59,6 +61,7 @@ export function destination(
     metAt: [],
     failures: 0,
     refusals: 0,
+    degree: 0,
     userErrors: 0,
     dueAt,
     eagerSince: now,
@@ -135,7 +138,7 @@ const forUnknownPeer: Backoff = { firstMs: 500, maxMs: 60_000 };
  * dials have failed, because some dials will never succeed, such as those between two hosts behind NATs.
  */
 const futileMsMax = 900_000;
-const forFullPeer: Backoff = { firstMs: 5_000, maxMs: 300_000 };
+export const forFullPeer: Backoff = { firstMs: 5_000, maxMs: 300_000 };
 /**
  * The back-off for a target at its connection limit. It is long because all hosts of a large mesh have the same few
  * targets, which would get the retries of them all. The target is dialled at once when no route leads to it any more.
