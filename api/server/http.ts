@@ -57,7 +57,7 @@ export function answererOf(
       if ((error as NodeJS.ErrnoException).code === "ECONNRESET") return;
       if (!(error instanceof WeaveError)) onFault(error);
       // Discard the rest of the body first. A client that is still sending when the connection closes gets EPIPE instead
-      // of the response (RFC 9112, section 9.6). The server's time limit ends a body that never does.
+      // of the response (RFC 9112, section 9.6). The server's request timeout limits the wait.
       if (request.complete) sendError(response, error);
       else request.resume().once("end", () => sendError(response, error));
     });

@@ -29,8 +29,8 @@ describe("a simulated mesh keeps every rule", { timeout: 3_000_000 }, () => {
   // These reach corners that mixed scenarios seldom do.
   it.runIf(isFull).each(basicKinds)(
     "under every two kinds of fault, struck often: %s and each later kind",
-    async (one) => {
-      const pairs = basicKinds.slice(basicKinds.indexOf(one)).map((other) => [one, other]);
+    async (kind) => {
+      const pairs = basicKinds.slice(basicKinds.indexOf(kind)).map((other) => [kind, other]);
       await expectNoViolation(pairs.flatMap((faults) => jobsOf(10, { hosts: 3, faults })));
     },
   );
