@@ -120,8 +120,9 @@ export const apiErrors = {
    * The host cannot be a Kubernetes node, has not asked to become one (the node role), or refuses pods because it is
    * not a node.
    */
-  NODE_KEY_REFUSED: "refused",
   NODE_ROLE_REFUSED: "refused",
+  /** A cluster cannot admit this key: it was ejected, or was in the mesh outside that cluster. */
+  NODE_KEY_REFUSED: "refused",
   /** Another admin has ejected the host too, and only that admin can undo its ejection. */
   EJECTED_BY_ANOTHER: "refused",
   /**
