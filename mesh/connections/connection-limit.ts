@@ -98,7 +98,7 @@ export class ConnectionLimit {
     if (!changed && this.#chooseAt > now) return;
     if (changed) {
       maker.tryUnreached(now);
-      maker.tryVacated(now);
+      maker.noticeVacancies(now);
     }
     if (!this.#chooser) {
       if (this.#options.discovery) maker.discover(now, known.others());

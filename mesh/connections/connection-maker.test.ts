@@ -10,8 +10,8 @@ import { defaultHandshakeLimits, HandshakeLimit, sourcesMax } from "./handshake-
 
 const refused: ConnectionEnd = { code: "unreachable", message: "refused", byRemote: false };
 
-function makerOf(located: readonly Endpoint[] = [], reaches = () => false): ConnectionMaker {
-  const known = { locate: () => located, wasLinked: () => false, degreeOf: () => 0, reaches };
+function makerOf(located: readonly Endpoint[] = [], reaches = () => false, degreeOf = () => 0): ConnectionMaker {
+  const known = { locate: () => located, wasLinked: () => false, degreeOf, reaches };
   const deps = { random: seededRandom(1), known };
   return new ConnectionMaker(deps, { self: keyOf(0), defaultPort: 6783, discovery: true });
 }
@@ -88,6 +88,39 @@ describe("the connection maker", () => {
     isReached = false;
     maker.tryUnreached(2_000);
     expect(maker.wakeAt()).toBe(2_000);
+  });
+
+  it("dials a full peer soon after it has lost a link, also if its record was outdated at the refusal", () => {
+    let degree = 9;
+    const maker = makerOf(
+      [{ host: "10.0.0.1", port: 6783 }],
+      () => true,
+      () => degree,
+    );
+    maker.connected(0, keyOf(2), []);
+    maker.discover(0, new Set([keyOf(1)]));
+    let now = 0;
+    const refuseNextDial = () => {
+      now = maker.wakeAt();
+      const connection = dial(maker, maker.wake(now, 9))[0]?.connection as number;
+      maker.authenticated(connection, keyOf(1));
+      maker.ended(now, connection, { code: "connection-limit", message: "", byRemote: true });
+    };
+    const delayWith = (links: number) => {
+      degree = links;
+      maker.noticeVacancies(now);
+      return Math.round(maker.wakeAt() - now);
+    };
+    for (let refusals = 0; refusals < 10; refusals++) refuseNextDial();
+    const delays = Array.from({ length: 10 }, () => {
+      refuseNextDial();
+      expect(delayWith(10)).toBeGreaterThan(60_000);
+      const delay = delayWith(9);
+      expect(delayWith(9)).toBe(delay);
+      return delay;
+    });
+    expect(Math.max(...delays)).toBeLessThanOrEqual(7_500);
+    expect(Math.max(...delays) - Math.min(...delays)).toBeGreaterThan(1_000);
   });
 
   it("seldom dials a peer that never answers, until no route leads to it", () => {

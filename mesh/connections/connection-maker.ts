@@ -24,6 +24,7 @@ import type { ConnectionId, SpareAddress } from "../mesh-types.ts";
 import { targetsMax } from "../wire.ts";
 import type { ConnectionEnd } from "./connection.ts";
 import {
+  backoffMs,
   type Destination,
   destination,
   forFullPeer,
@@ -242,12 +243,17 @@ export class ConnectionMaker {
         Object.assign(destination, { dueAt: now, failures: 0, eagerSince: now, lastEnd: undefined });
   }
 
-  /** Shortens the back-off for each discovered peer that was at its connection limit, and has lost a link since. */
-  tryVacated(now: Millis): void {
+  /**
+   * Shortens the back-off for each discovered peer that was at its connection limit, and has just lost a link.
+   * All refused hosts see the vacancy at the same time, so the delay has jitter.
+   */
+  noticeVacancies(now: Millis): void {
     for (const [peer, destination] of this.#discovered) {
       if (destination.refusals === 0 || destination.state !== "waiting") continue;
-      if (this.#known.degreeOf(peer) < destination.degree)
-        destination.dueAt = Math.min(destination.dueAt, now + forFullPeer.firstMs);
+      const degree = this.#known.degreeOf(peer);
+      if (degree < destination.lastDegree)
+        destination.dueAt = Math.min(destination.dueAt, now + backoffMs(1, randomFraction(this.#random), forFullPeer));
+      destination.lastDegree = degree;
     }
   }
 
@@ -513,7 +519,7 @@ export class ConnectionMaker {
     destination.nextCandidate = 0;
     if (destination.target !== undefined) destination.candidates = [];
     destination.refusals = isPeerFull(end) && this.#connected.size > 0 ? destination.refusals + 1 : 0;
-    if (destination.peer !== undefined) destination.degree = this.#known.degreeOf(destination.peer);
+    if (destination.peer !== undefined) destination.lastDegree = this.#known.degreeOf(destination.peer);
     destination.userErrors = needsUserAction(end) ? destination.userErrors + 1 : 0;
     const peer = {
       isUnknown: this.#isUnknown(destination),

@@ -26,8 +26,8 @@ export interface Destination {
   failures: number;
   /** The number of consecutive refusals by a peer at its connection limit, while this host had other neighbours. */
   refusals: number;
-  /** The number of links that the peer had at the last failure. */
-  degree: number;
+  /** The number of links that the peer had when it was last checked for a vacancy, or at the last failure. */
+  lastDegree: number;
   /**
    * The number of consecutive failures that only the user can fix. They have a back-off of their own, which would grow
    * too long if it also counted the many quick retries of a network outage (`failures`).
@@ -61,7 +61,7 @@ export function destination(
     metAt: [],
     failures: 0,
     refusals: 0,
-    degree: 0,
+    lastDegree: 0,
     userErrors: 0,
     dueAt,
     eagerSince: now,
