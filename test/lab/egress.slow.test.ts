@@ -250,8 +250,11 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     await soon(() => says("h1", `cat ${lab.folder}/h1/log`)).toMatch(/Unable to connect to plugin/i);
     // Its last attempt is after 15 seconds, and a router on a busy machine can take longer to start.
     await sh("h1", "kill -STOP $(cat /run/docker.pid)");
-    await labStart(lab.name, "h1");
-    await sh("h1", "kill -CONT $(cat /run/docker.pid)");
+    try {
+      await labStart(lab.name, "h1");
+    } finally {
+      await sh("h1", "kill -CONT $(cat /run/docker.pid)");
+    }
     const output = await starting;
     if (release < 28) expect(output).toContain("failed to get link by name");
     else expect([output, await lab.resolverAtStart("late").catch(String)]).toEqual(["late\n", "shut"]);
