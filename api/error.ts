@@ -121,7 +121,7 @@ export const apiErrors = {
    * not a node.
    */
   NODE_ROLE_REFUSED: "refused",
-  /** A cluster cannot admit this key: it was ejected, or was in the mesh outside that cluster. */
+  /** A cluster cannot admit this key: it was ejected, or is a former member from outside that cluster. */
   NODE_KEY_REFUSED: "refused",
   /** Another admin has ejected the host too, and only that admin can undo its ejection. */
   EJECTED_BY_ANOTHER: "refused",

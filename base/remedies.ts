@@ -5,4 +5,5 @@ export const newIdentityRemedy =
   "`weave join --identity new TOKEN` (TOKEN: from `weave invite`; with a password or --open: `weave launch --identity new HOST`)";
 
 /** The remedy for a Kubernetes node whose key was in the mesh before, but not as a node of its cluster. */
-export const newNodeKeyRemedy = "delete /var/lib/weave on the node and reboot it";
+export const formerMemberRemedy =
+  "a node with its own installation of weave needs `weave join TOKEN` (TOKEN: from `weave invite`). On any other node, delete /var/lib/weave and reboot, which gives it a new key";

@@ -165,7 +165,7 @@ export class Admissions {
     cluster: string,
   ): Promise<Awaited> {
     const { router } = this.#options;
-    const refusals: string[] = [];
+    const refused: { name: string; reason: string }[] = [];
     for (const host of hosts) {
       const request =
         secret.invitation === undefined
@@ -173,10 +173,12 @@ export class Admissions {
           : router.call("POST /v1/members/vouch", { ...host, token: secret.text });
       await request.catch((error: WeaveError) => {
         if (error.code !== "NODE_KEY_REFUSED") throw error;
-        refusals.push(error.message);
+        refused.push({ name: host.name, reason: error.message });
       });
     }
-    return [`the admission of ${namesOf(hosts)}`, ...refusals].join("; ");
+    const [first] = refused;
+    if (first === undefined) return `the admission of ${namesOf(hosts)}`;
+    return `the repair of ${namesOf(refused)}: ${first.reason}`;
   }
 
   /**

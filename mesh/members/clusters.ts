@@ -4,7 +4,7 @@
  * ejections, because the ejecting admin reclaims the node's addresses at once, and two admins must not both do that.
  */
 import type { PeerKey } from "../../base/host-id.ts";
-import { newNodeKeyRemedy } from "../../base/remedies.ts";
+import { formerMemberRemedy } from "../../base/remedies.ts";
 import { decidingAdmin } from "./deciding-admin.ts";
 import { type MembersReply, type NamedPeer, refused } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
@@ -69,6 +69,8 @@ export function nodeKeyRefusal(membership: Membership, node: NamedPeer, cluster:
   if (membership.isMember(node.peer) || mayBecomeNode(membership, node.peer, cluster)) return undefined;
   return refused(
     "NODE_KEY_REFUSED",
-    `the key of ${node.name} was ejected, or was in the mesh outside the cluster ${cluster}. For a new key, ${newNodeKeyRemedy}. If the node has its own installation of weave, run weave join TOKEN there instead`,
+    membership.standingOf(node.peer).state === "ejected"
+      ? `the key of ${node.name} was ejected. If the node does not return with a new key by itself, run weave status there`
+      : `the key of ${node.name} was in the mesh outside the cluster ${cluster}. To be admitted, ${formerMemberRemedy}`,
   );
 }

@@ -429,6 +429,7 @@ test("a cluster's token admits and ejects its own nodes, and has no power over o
   node.exchange(admin);
   node.wait();
   expect([vouch(second), vouch(second, true)]).toEqual(["NODE_KEY_REFUSED", "done"]);
+  expect(node.lastRefusal).toContain("was ejected");
 });
 
 test("a node without the token cannot turn an admission that it relays into an ejection", () => {
@@ -488,6 +489,7 @@ test("a node that lost its admission with a dismissal is admitted again, and ano
     second.request({ kind: "admit-node", peer, name, cluster: "kubernetes" }),
   );
   expect(replies).toEqual(["done", "done", "NODE_KEY_REFUSED"]);
+  expect(second.lastRefusal).toContain("was in the mesh outside the cluster kubernetes");
   expect([second.members.clusterOf(node.key), second.members.isMember(laptop.key)]).toEqual(["kubernetes", false]);
 });
 

@@ -515,7 +515,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       const admin = adminForCluster(mesh.membership, shown.invitation, ejects, this.#reachableAdmins());
       if (typeof admin !== "string") return admin;
       const cluster = mesh.membership.invitation(shown.invitation)?.terms.cluster;
-      const refusal = cluster && !ejects && nodeKeyRefusal(mesh.membership, { peer, name }, cluster);
+      const refusal = cluster && !ejects ? nodeKeyRefusal(mesh.membership, { peer, name }, cluster) : undefined;
       if (refusal) return refusal;
       this.#ask(mesh, admin, { ...shown, peer, name, ejects });
       return done;

@@ -1,5 +1,5 @@
 /** Explains why a mesh does not accept this host, with a remedy. */
-import { newNodeKeyRemedy } from "../../base/remedies.ts";
+import { formerMemberRemedy } from "../../base/remedies.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const joinAgain = {
@@ -20,7 +20,7 @@ export function exclusionOf({ members, mesh }: Pick<RouterStatus, "members" | "m
   if (members.joinsByKey && mesh.refusedAs.code !== "not-a-member")
     return "the mesh refuses the cluster's token: it has expired or was cancelled, or its admin was dismissed. Run `weave invite --cluster NAME` on an admin host, and `helm upgrade` with the value join that it prints";
   if (members.joinsByKey)
-    return `this host waits for an admin to admit its key. In Kubernetes, check that its Node exists, and read the log of weave-controller. If the host was in the mesh before, outside this cluster, it needs a new key: ${newNodeKeyRemedy}`;
+    return `this host waits for an admin to admit its key. In Kubernetes, check that its Node exists, and read the log of weave-controller. If the host was in the mesh before, outside this cluster, its key is refused. In that case, ${formerMemberRemedy}`;
   if (mesh.refusedAs.code === "invitation-expired")
     return `the mesh refuses this host: "${mesh.refusedAs.message}". If a clock is wrong, set it. Run \`weave invite\` on an admin host, then here \`weave join TOKEN\``;
   const remedy = "To join, run `weave invite` on an admin host, then here `weave join TOKEN`";

@@ -97,7 +97,7 @@ async function actions(facts: Facts, report = (_event: EventOutput) => {}): Prom
     if (route === "PUT /v1/cluster/intruders" && facts.isReportRefused) throw new WeaveError("SHARED_VALUES_FULL", "");
     if (route === "PUT /v1/cluster/intruders") return done.push(...(body.keys ?? []).map((key) => `reports ${key[0]}`));
     if (body.ejects && facts.ejectionError) throw new WeaveError(facts.ejectionError, "");
-    if (body.key === keyOf("c") && facts.admissionError) throw new WeaveError(facts.admissionError, "");
+    if (body.key === keyOf("c") && facts.admissionError) throw new WeaveError(facts.admissionError, "a remedy");
     const key = body.key ?? body.peer ?? body.dismiss?.[0];
     done.push([route.replace(/.*\//, ""), body.ejects && "ejects", key?.[0], body.cluster].filter(Boolean).join(" "));
     if (body.ejects || body.peer) Object.assign(members.find((one) => one.key === key) ?? {}, { state: "ejected" });
@@ -131,7 +131,7 @@ async function actions(facts: Facts, report = (_event: EventOutput) => {}): Prom
   try {
     let awaited: string | undefined;
     for (now of facts.roundsMs) awaited = await admissions.reconcile(secret, nodes.map(factsOf));
-    return awaited === undefined ? done : [...done, waitsFor(/^(\S+ ?){1,4}/.exec(awaited)?.[0].trim())];
+    return awaited === undefined ? done : [...done, waitsFor(/^(\S+ ?){1,4}(a remedy)?/.exec(awaited)?.[0].trim())];
   } catch (error) {
     if ((error as WeaveError).code !== "KUBE_CONFIG_INVALID") throw error;
     return [...done, "refuses"];
@@ -140,7 +140,7 @@ async function actions(facts: Facts, report = (_event: EventOutput) => {}): Prom
   }
 }
 
-/** The first four words of the reason. */
+/** The first four words of the reason, and the router's remedy if it follows. */
 const waitsFor = (words = "") => `waits for ${words}`;
 const [itsRouter, theTime] = [waitsFor("the router of its"), waitsFor("the time to eject")];
 const withPhrase = { ...settled, hasToken: false };
@@ -166,9 +166,9 @@ testVariants(
   "a refused key does not delay the admission of other nodes",
   actions,
   { ...settled, nodes: "abcd", named: "abcd", admissionError: "NODE_KEY_REFUSED" },
-  ["vouch d", waitsFor("the admission of c,")],
+  ["vouch d", waitsFor("the repair of c: a remedy")],
   [
-    ["hasToken", false, ["nodes d shop", waitsFor("the admission of c,")]],
+    ["hasToken", false, ["nodes d shop", waitsFor("the repair of c: a remedy")]],
     ["admissionError", "KUBE_CONFIG_INVALID", ["refuses"]],
   ],
 );

@@ -13,6 +13,8 @@ export const unixMs = 1_800_000_000_000;
 export const recoveryKey = identityOf(crypto, new Uint8Array(32).fill(99));
 
 export class Host {
+  /** The message of the last request that was refused. */
+  lastRefusal = "";
   readonly identity;
   readonly name: string;
   disk = new Map<string, Uint8Array>();
@@ -53,6 +55,7 @@ export class Host {
   request(body: MembersRequest): string {
     const outputs = this.take(this.members.step(0, { kind: "request", request: 1, body }));
     const reply = outputs.find((output) => output.kind === "reply")?.reply;
+    if (reply?.ok === false) this.lastRefusal = reply.message;
     return reply?.ok ? "done" : (reply?.code ?? "no reply");
   }
 
