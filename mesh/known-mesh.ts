@@ -236,6 +236,16 @@ export class KnownMesh {
     this.#changed = true;
   }
 
+  /**
+   * Removes a stale link whose connection will not return: both routers run, but one has no room for the other.
+   * The link stays if it is the only path to the peer.
+   */
+  dropStaleLink(peer: PeerKey): void {
+    if (!this.own.isStale(peer) || !this.reachesWithout(peer)) return;
+    this.own.linkDown(peer);
+    this.#changed = true;
+  }
+
   mergeDelta(now: Millis, source: PeerKey, payload: Uint8Array): void {
     const delta = decodeTopologyDelta(payload);
     if (!delta.ok) {

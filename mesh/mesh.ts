@@ -20,7 +20,7 @@ import { ConnectionLimit } from "./connections/connection-limit.ts";
 import { ConnectionMaker } from "./connections/connection-maker.ts";
 import { DatagramDialer } from "./connections/datagram-dialer.ts";
 import { DatagramTransport } from "./connections/datagram-transport.ts";
-import { dialLimitMs, rankOf } from "./connections/destination.ts";
+import { dialLimitMs, isPeerFull, rankOf } from "./connections/destination.ts";
 import { FailedConnections, isUneventful } from "./connections/failed-connections.ts";
 import { OwnLaunch } from "./connections/launch-proof.ts";
 import { type NeighbourDeps, Neighbours } from "./connections/neighbours.ts";
@@ -498,6 +498,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#forgetWakeAts();
     this.#maker.ended(this.#now, connection.id, end);
     if (connection.outbound) this.#limit.neighboursChanged(this.#now);
+    if (connection.remote && isPeerFull(end)) this.#known.dropStaleLink(connection.remote.key);
     if (!isUneventful(end)) this.#count(`ended ${end.code}`);
     // A refusal may carry signed records. A host that returns with a token that is no longer valid learns only from
     // these records that it has left the mesh.

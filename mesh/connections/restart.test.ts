@@ -64,6 +64,27 @@ describe("restart", () => {
     expect(overtaken).toBeGreaterThan(0);
   });
 
+  it("is over when the router refuses its former neighbour for lack of room", () => {
+    const world = new ToyWorld(4);
+    const hosts = [1, 2, 3, 4, 5, 6].map((i) =>
+      world.launch({ host: `10.0.0.${i}`, targets: i === 1 ? [] : ["10.0.0.1"] }),
+    );
+    world.run(20_000);
+    const [first, ...others] = hosts as [ToyHost, ...ToyHost[]];
+    for (const host of others) host.step({ kind: "datapath", peer: first.key, alive: true });
+    world.kill(first);
+    const again = world.launch({ ...first.options, durable: first.durable, connectionLimit: 2, discovery: false });
+    for (let tick = 0; tick < 500; tick++) {
+      world.run(20);
+      for (const host of others) expect(host.mesh.view.peers.get(first.key)?.reachable).toBe(true);
+    }
+    expect(again.connected.size).toBeLessThan(others.length);
+    for (const host of others) {
+      expect(host.mesh.view.peers.get(first.key)?.stale).toBe(false);
+      expect(again.mesh.view.peers.get(host.key)).toMatchObject({ reachable: true, stale: false });
+    }
+  });
+
   it("is announced once the restart window is over", () => {
     const world = new ToyWorld(2);
     const [a, b, c] = threeHosts(world);
