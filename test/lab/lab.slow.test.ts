@@ -2,7 +2,7 @@
 
 import { spawn } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
-import { readFile, rm } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { run } from "../../host/run.ts";
 import { buildLab } from "../../weave-cli/lab/build.ts";
@@ -81,6 +81,7 @@ test("down ends all processes, also when files and holders were lost before, and
   process.kill(holder!.pid, "SIGKILL");
   await rm(`${labFolder(name)}/lab.json`);
   await rm(`${labFolder(name)}/h2/holder.json`);
+  await writeFile(`${labFolder(name)}/h1/holder.json`, "null");
   expect([await labDown(name), await labDown(name)]).toEqual([true, false]);
   const pids = readdirSync("/proc").filter((pid) => /^\d+$/.test(pid));
   const commandLines = await Promise.all(pids.map((pid) => commandLineOf(Number(pid))));

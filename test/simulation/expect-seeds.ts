@@ -34,7 +34,7 @@ export async function expectNoViolation(jobs: readonly SeedJob[]): Promise<Summa
   if (isFull) await playSeeds(jobs, availableParallelism(), take);
   else for (const job of jobs) take(await playSeed(job), job);
   if (firstFailed) failures.unshift(await shrunk(firstFailed));
-  expect(failures).toEqual([]);
+  expect(failures, failures.join("\n")).toEqual([]);
   expect(summary.seeds).toBe(jobs.length);
   return summary;
 }

@@ -213,9 +213,10 @@ export async function writeHolder(host: LabHost, holder: ProcessRecord | undefin
   else await writeJson(file, holder);
 }
 
-/** Undefined when there is no such file, or it is not JSON. */
+/** Undefined when there is no such file, or it is not JSON, or only `null`. */
 export async function readJson<T>(file: string): Promise<T | undefined> {
-  return parseJson(await readFile(file, "utf8").catch(fallBackTo("", "lab-state-is-unreadable"))) as T | undefined;
+  const value = parseJson(await readFile(file, "utf8").catch(fallBackTo("", "lab-state-is-unreadable")));
+  return (value ?? undefined) as T | undefined;
 }
 
 let written = 0;
