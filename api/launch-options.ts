@@ -111,7 +111,7 @@ const table = {
   "conn-limit": {
     value: "N",
     default: 100,
-    help: "maximum number of control connections; data still travels directly in larger meshes. 2 to 100000; 0: no limit",
+    help: "number of control connections to keep; targets and new hosts may exceed it. Data still travels directly in larger meshes. 2 to 100000; 0: no limit",
   },
   kubernetes: {
     value: "ROLE",

@@ -34,7 +34,7 @@ export const refusalMeanings = {
   "admission-pending": "the new host waits for an admin to admit it",
   ejected: "an admin ejected this host from the mesh",
   /** The peer has as many connections as it may have. */
-  "connection-limit": "the peer has reached its limit of connections",
+  "connection-limit": "the refusing host has reached its --conn-limit",
   /**
    * Neither host needs the control connection, and one of them is above its connection limit. Containers' packets still
    * travel directly between the two hosts.

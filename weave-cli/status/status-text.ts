@@ -62,6 +62,7 @@ export function connectionsText(status: StatusView): string {
     if (
       (state === "retrying" || state === "connecting") &&
       isReachable(connection, status) &&
+      !peers.some((peer) => peer.id === id && peer.stale) &&
       !hasDatagramLink(connection, status)
     ) {
       if (isBeyondTunnel(connection, status))
