@@ -133,7 +133,8 @@ export class Containers implements Feature {
     this.#adoption.reconcile(this.#table.all());
     this.#arpRetries.begin();
     await declareClosedPorts(this.#deps.kernel, this.#table.all());
-    await this.#vanished.reconcileRows();
+    // One ended container must not prevent the launch. The periodic task repeats this step, and logs its failure.
+    await this.#vanished.reconcileRows().catch(() => ignoreError("clean-up-is-left-to-sweep"));
   }
 
   warnings(): readonly string[] {
