@@ -81,6 +81,8 @@ export class EgressPorts {
    * the port is *foreign*, that is, belongs to a container that weave does not manage.
    */
   #guarded = new Map<string, EgressInterface | undefined>();
+  /** Whether the rules are known to match `#guarded`. They may name other ports after a launch or a failed change. */
+  #areRulesCurrent = false;
   /**
    * The egress ports to which the gate (host/filter/gate.ts) is attached. That eBPF program blocks a container's port
    * until firewall rules open it.
@@ -281,7 +283,8 @@ export class EgressPorts {
       ...ours.map((egress) => [egress.port, egress] as const),
       ...foreign.map((port) => [port, undefined] as const),
     ]);
-    if (isDeepStrictEqual(guarded, this.#guarded)) return;
+    if (this.#areRulesCurrent && isDeepStrictEqual(guarded, this.#guarded)) return;
+    this.#areRulesCurrent = false;
     const fresh = ours.filter((egress) => !isDeepStrictEqual(egress, this.#guarded.get(egress.port)));
     for (const { port } of fresh) await this.#shutPort(port);
     for (const port of foreign) if (!this.#isForeign(port)) await kernel.gateDevice(port, "foreignPort");
@@ -289,7 +292,9 @@ export class EgressPorts {
     const opened = fresh.filter(({ addresses }) => addresses.length > 0);
     await Promise.all([kernel.guardEgressPorts({ ours, foreign }), kernel.pinForwardingEntries(opened)]);
     this.#guarded = guarded;
+    this.#areRulesCurrent = true;
     await this.hold();
+    if (opened.length === 0) return;
     // Resolve the new neighbours now. While its port was blocked, the container's address announcement was dropped, and
     // perhaps its ARP request for the gateway, which its kernel would repeat only after a second.
     await kernel.resolveNeighbours(

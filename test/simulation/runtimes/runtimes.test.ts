@@ -13,6 +13,13 @@ test.each(inBatches(jobsOf(isFull ? 1_000 : 6, { runtimes: true })))(
   },
 );
 
+test.each([
+  ["a router launches although the row of an ended container cannot be written", 13],
+  ["the rules of an egress port are removed if the port vanished while the router was down", 157],
+])("%s", async (_, seed) => {
+  expect((await played(drawRuntimeScenario(seed))).violations).toEqual([]);
+});
+
 /** Only Docker has an egress interface, and CNI's ports are never plugged before their rules. */
 const crashes = runtimeNames.flatMap((runtime) =>
   crashPoints
