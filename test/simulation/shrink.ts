@@ -17,8 +17,9 @@ export interface Kept {
 export function keepSteps(scenario: Scenario, { steps: kept, healAt = scenario.healAt }: Kept): Scenario {
   const steps = kept.flatMap((index) => scenario.steps[index] ?? []);
   const present = new Set(steps.flatMap((step) => ("launch" in step ? [step.launch] : [])));
+  // A scenario with runtimes launches its hosts without steps.
   const launches = scenario.launches.map((launch, index) =>
-    present.has(index) ? launch : ({ ...launch, spare: true } as const),
+    scenario.runtimes || present.has(index) ? launch : ({ ...launch, spare: true } as const),
   );
   return { ...scenario, launches, steps, healAt, settledAt: scenario.settledAt - scenario.healAt + healAt };
 }
@@ -91,7 +92,7 @@ function reduce(
 }
 
 function isWork(step: Step): boolean {
-  return "work" in step || "use" in step;
+  return "work" in step || "use" in step || "runtime" in step;
 }
 
 function isFault(step: Step): boolean {
@@ -121,6 +122,6 @@ export function ruleOf(violation: string): string {
     violation
       .replace(/^at [\d.]+ ms: /, "")
       .split("\n")[0]
-      ?.replace(/[0-9a-f]{12,}|h\d+\S*|[\d.]+/g, "#") ?? ""
+      ?.replace(/[0-9a-f]{12,}|veth\w+|h\d+\S*|[\d.]+/g, "#") ?? ""
   );
 }

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { played } from "../by-hand.ts";
 import { expectNoViolation, inBatches, isFull, jobsOf } from "../expect-seeds.ts";
+import { keepSteps, shrink } from "../shrink.ts";
 import { crashPoints, drawRuntimeScenario, runtimeScenario } from "./draw.ts";
 import { networkNames, runtimeNames } from "./work.ts";
 
@@ -38,6 +39,13 @@ test.each(crashes)("$runtime: the router crashes when the $port port is $phase",
     ]),
   );
   expect([violations, eventsByName[`crash of ${port} port ${phase}`]]).toEqual([[], 1]);
+});
+
+test("a scenario shrinks to the steps that matter, and still plays", async () => {
+  const scenario = drawRuntimeScenario(3);
+  const kept = shrink(scenario, ({ steps }) => steps.includes(7) && steps.includes(55), 150);
+  expect(kept.steps).toEqual([7, 55]);
+  expect((await played(keepSteps(scenario, kept))).violations).toEqual([]);
 });
 
 test("a seed plays the same way twice, and has each kind of disorder", async () => {
