@@ -341,10 +341,11 @@ const notItsOwn = [
 ] as const;
 
 test.each([
-  ["shop", "admission-pending"],
-  ["bank", "not-a-member"],
-])("a former node of %s is told to wait only if the cluster's token can admit it", (nodeOf, code) => {
-  const open = invitationOf(1, { terms: inCluster("shop") });
+  ["shop", "shop", "admission-pending"],
+  ["bank", "shop", "not-a-member"],
+  ["bank", undefined, "admission-pending"],
+])("a former node of %s is told to wait only if a token for the cluster %s can admit it", (nodeOf, tokenFor, code) => {
+  const open = invitationOf(1, tokenFor === undefined ? {} : { terms: inCluster(tokenFor) });
   const { mesh } = meshWith(["self", listing([open])], ...states.orphan(inCluster(nodeOf)));
   const signature = signInvitation(crypto, { recoveryKey: recoveryKey.key, secret: secretOf(1) }, peer);
   const credentials = encodeCredentials({

@@ -251,6 +251,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
       "Only tells the type checker: no proof of a host is a list of invitations.",
   },
   "mesh/members/members.ts": {
+    "#vouch: cluster -> true": narrows,
     "#vouch: this.#invitation?.invitation !== shown.invitation -> true": shortcut,
   },
   "router/core/core-machines.ts": {
