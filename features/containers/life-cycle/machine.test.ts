@@ -98,6 +98,14 @@ test.each([
   },
 );
 
+test("a late call from Docker does not change an interface that a container has joined", async () => {
+  const { lifeCycle, table, only } = hostWith({ ...second, ...inSandbox("key"), inside: undefined });
+  const before = table.all();
+  const joining = { ...attachSecond.joining, runtime: { kind: "docker", endpoint: "abandoned" } } as const;
+  await lifeCycle.run({ ...attachSecond, joining, namespace: undefined });
+  expect([table.all(), only("plug")]).toEqual([before, []]);
+});
+
 test("an interface that cannot be removed keeps its row and its address, and the next sweep removes it", async () => {
   const { lifeCycle, table, only } = hostWith(first, "unplug");
   const owner = { container: "db", interface: first.interface };

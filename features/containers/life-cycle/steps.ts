@@ -70,6 +70,9 @@ export function* attach(rows: Rows, request: Attach): Steps<EndpointRow> {
   // First remove a stale row, because an id that names a network namespace may refer to a new namespace by now.
   yield* sweep(rows, { kind: "sweep", owners: [owner], releasesAddresses: false });
   const existing = rows.get(port);
+  // Docker creates an interface before it calls `Join`, so this is a late call of an abandoned start that had the same
+  // address. It must not replace the interface, or erase the sandbox for which the egress port is blocked.
+  if (existing && sandboxOf(existing) !== undefined && joining.runtime?.kind === "docker") return existing;
   const heldBefore = yield* effect("checkAddresses", request, existing);
   const granted: Cidr[] = [];
   try {
