@@ -106,6 +106,22 @@ test("a late call from Docker does not change an interface that a container has 
   expect([table.all(), only("plug")]).toEqual([before, []]);
 });
 
+test.each([
+  ["key", 0, "plugged", "plugged"],
+  ["key", 0, "open", "open"],
+  ["key", 7, "plugged", "open"],
+  ["another", 0, "plugged", "open"],
+] as const)(
+  "beside an interface in the sandbox %s on network %i that is %s, an egress port becomes %s",
+  async (sandbox, network, phase, expected) => {
+    const { lifeCycle, table } = hostWith({ ...second, ...inSandbox("key"), network: 5 });
+    table.commit({ ...first, ...inSandbox(sandbox), network, phase });
+    const found = { port: "veth1", mac: "02:42:ac:12:00:02", addresses: ["172.18.0.2"] };
+    await lifeCycle.run({ kind: "reportEgress", port: second.hostInterface, found });
+    expect(table.get(second.hostInterface)?.egressInterface?.phase).toBe(expected);
+  },
+);
+
 test("an interface that cannot be removed keeps its row and its address, and the next sweep removes it", async () => {
   const { lifeCycle, table, only } = hostWith(first, "unplug");
   const owner = { container: "db", interface: first.interface };

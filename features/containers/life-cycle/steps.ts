@@ -212,7 +212,7 @@ export function* reportEgress(rows: Rows, { port, found }: ReportEgress): Steps 
   // after the caller read the row.
   if (row.egressInterface?.port === found.port && row.egressInterface.phase === "open") return;
   // Keep the egress port blocked until its addresses and the container's labels are known, because policies need both.
-  if (found.addresses.length === 0 || row.phase !== "open")
+  if (found.addresses.length === 0 || row.phase !== "open" || mayLackRoutes(rows, row))
     return yield* effect("commit", [{ ...row, egressInterface: { ...found, addresses: [], phase: "plugged" } }]);
   const withEgress = (phase: Phase) => ({ ...row, egressInterface: { ...found, phase } });
   function* enforceEgress(): Steps<readonly EndpointRow[]> {
@@ -222,6 +222,16 @@ export function* reportEgress(rows: Rows, { port, found }: ReportEgress): Steps 
     return [withEgress("open")];
   }
   yield* change(rows, [withEgress("plugged")], enforceEgress());
+}
+
+/**
+ * Whether the container's interface on the network `weave` still waits for its labels, and so for the routes that they
+ * name. Packets for those routes would leave by the egress interface. This happens if Docker's API begins to answer
+ * between the `Join` calls of two networks.
+ */
+function mayLackRoutes(rows: Rows, row: EndpointRow): boolean {
+  const isWaiting = (other: EndpointRow) => other.network === defaultNetwork && isClosed(other);
+  return rows.all().some((other) => sandboxOf(other) === sandboxOf(row) && isWaiting(other));
 }
 
 /** Records the MAC that the runtime has set on an interface. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
