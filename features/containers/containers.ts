@@ -133,7 +133,7 @@ export class Containers implements Feature {
     this.#adoption.reconcile(this.#table.all());
     this.#arpRetries.begin();
     await declareClosedPorts(this.#deps.kernel, this.#table.all());
-    // One ended container must not prevent the launch. The periodic task repeats this step, and logs its failure.
+    // A failed clean-up must not prevent the launch. The periodic task repeats this step, and logs its failure.
     await this.#vanished.reconcileRows().catch(() => ignoreError("clean-up-is-left-to-sweep"));
   }
 

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { Cidr } from "../../../base/address.ts";
 import { never } from "../../../base/time.ts";
 import { isClosed } from "../../../host/containers/attachment.ts";
+import { ownerBy } from "../owners.ts";
 import { a, closedPort, inSandbox, lifeCycleOver, MemoryMesh, rowOf } from "../testing/memory-mesh.ts";
 import { rowHandlers } from "./handlers.ts";
 import { EndpointMachine, type EndpointOutput } from "./machine.ts";
@@ -27,7 +28,7 @@ const container = { id: "db", name: "db", runtime: "podman" } as const;
 const reportFirst: Report = { kind: "report", ports: { [first.hostInterface]: {} }, container };
 
 /** A host with `row`, on which the first effect named `failing` fails. `done` has each effect, with the phase of the last row. */
-function hostWith(row = first, failing?: string) {
+function hostWith(row = first, failing?: string, handlers: Partial<EffectHandlers> = {}) {
   const { table, files, record } = new MemoryMesh().launch(a);
   table.commit(row);
   const done: string[] = [];
@@ -37,6 +38,7 @@ function hostWith(row = first, failing?: string) {
     allocate: () => second.addresses,
     place: () => ({ addresses: second.addresses, ipv6: [], mac: second.mac }),
     describe: () => ({ description: { ...container, fromLabels: labelled, fromAttach: {} }, aliases: [] }),
+    ...handlers,
   };
   const handlerOf = (_: object, name: keyof EffectHandlers) => (args: never) => {
     const isFirst = !done.some((line) => line.startsWith(`${name} `));
@@ -107,20 +109,30 @@ test("a late call from Docker does not change an interface that a container has 
 });
 
 test.each([
-  ["key", 0, "plugged", "plugged"],
-  ["key", 0, "open", "open"],
-  ["key", 7, "plugged", "open"],
-  ["another", 0, "plugged", "open"],
-] as const)(
-  "beside an interface in the sandbox %s on network %i that is %s, an egress port becomes %s",
-  async (sandbox, network, phase, expected) => {
-    const { lifeCycle, table } = hostWith({ ...second, ...inSandbox("key"), network: 5 });
-    table.commit({ ...first, ...inSandbox(sandbox), network, phase });
-    const found = { port: "veth1", mac: "02:42:ac:12:00:02", addresses: ["172.18.0.2"] };
-    await lifeCycle.run({ kind: "reportEgress", port: second.hostInterface, found });
-    expect(table.get(second.hostInterface)?.egressInterface?.phase).toBe(expected);
-  },
-);
+  ["waits for the routes", {}, ["192.0.2.0/24"], "plugged"],
+  ["needs no routes", {}, [], "open"],
+  ["is open", { phase: "open" }, ["192.0.2.0/24"], "open"],
+  ["is on a separate network", { network: 7 }, ["192.0.2.0/24"], "open"],
+  ["belongs to another container", inSandbox("another"), ["192.0.2.0/24"], "open"],
+] as const)("an egress port beside an interface that %s", async (_, other, routes, expected) => {
+  const description = { ...container, fromLabels: { routes }, fromAttach: {} };
+  const { lifeCycle, table } = hostWith({ ...second, ...inSandbox("key"), network: 5, description });
+  table.commit({ ...first, ...inSandbox("key"), phase: "plugged", ...other });
+  const found = { port: "veth1", mac: "02:42:ac:12:00:02", addresses: ["172.18.0.2"] };
+  await lifeCycle.run({ kind: "reportEgress", port: second.hostInterface, found });
+  expect(table.get(second.hostInterface)?.egressInterface?.phase).toBe(expected);
+});
+
+test("a sweep removes a vanished interface even if the row of a stopped container cannot be written", async () => {
+  const stopped = { ...first, ...inSandbox("key"), inside: { name: "eth0", netns: "/db", identity: "of db" } };
+  const { lifeCycle, table } = hostWith(stopped, "commit", {
+    locatePort: ([port]) => (port === stopped.hostInterface ? "in the host" : "gone"),
+  });
+  table.commit(second);
+  const owners = [stopped, second].map(ownerBy);
+  await expect(lifeCycle.run({ kind: "sweep", owners, releasesAddresses: false })).rejects.toThrow("commit failed");
+  expect(table.all()).toEqual([stopped]);
+});
 
 test("an interface that cannot be removed keeps its row and its address, and the next sweep removes it", async () => {
   const { lifeCycle, table, only } = hostWith(first, "unplug");

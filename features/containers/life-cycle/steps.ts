@@ -70,7 +70,7 @@ export function* attach(rows: Rows, request: Attach): Steps<EndpointRow> {
   // First remove a stale row, because an id that names a network namespace may refer to a new namespace by now.
   yield* sweep(rows, { kind: "sweep", owners: [owner], releasesAddresses: false });
   const existing = rows.get(port);
-  // Docker creates an interface before it calls `Join`, so this is a late call of an abandoned start that had the same
+  // Docker calls `CreateEndpoint` before `Join`, so this is a late call of an abandoned start that had the same
   // address. It must not replace the interface, or erase the sandbox for which the egress port is blocked.
   if (existing && sandboxOf(existing) !== undefined && joining.runtime?.kind === "docker") return existing;
   const heldBefore = yield* effect("checkAddresses", request, existing);
@@ -212,6 +212,7 @@ export function* reportEgress(rows: Rows, { port, found }: ReportEgress): Steps 
   // after the caller read the row.
   if (row.egressInterface?.port === found.port && row.egressInterface.phase === "open") return;
   // Keep the egress port blocked until its addresses and the container's labels are known, because policies need both.
+  // It also waits until the container has its routes.
   if (found.addresses.length === 0 || row.phase !== "open" || mayLackRoutes(rows, row))
     return yield* effect("commit", [{ ...row, egressInterface: { ...found, addresses: [], phase: "plugged" } }]);
   const withEgress = (phase: Phase) => ({ ...row, egressInterface: { ...found, phase } });
@@ -225,11 +226,12 @@ export function* reportEgress(rows: Rows, { port, found }: ReportEgress): Steps 
 }
 
 /**
- * Whether the container's interface on the network `weave` still waits for its labels, and so for the routes that they
- * name. Packets for those routes would leave by the egress interface. This happens if Docker's API begins to answer
- * between the `Join` calls of two networks.
+ * Whether the container's labels name routes, but its interface on the network `weave` still waits for those labels.
+ * It waits if Docker's API began to answer between the `Join` calls of two networks. Packets for the routes would
+ * meanwhile leave by the egress interface.
  */
 function mayLackRoutes(rows: Rows, row: EndpointRow): boolean {
+  if (!row.description || !settingsIn(row.description).routes?.length) return false;
   const isWaiting = (other: EndpointRow) => other.network === defaultNetwork && isClosed(other);
   return rows.all().some((other) => sandboxOf(other) === sandboxOf(row) && isWaiting(other));
 }
@@ -274,6 +276,7 @@ export function* detach(rows: Rows, { owner, keepsAddresses }: Detach): Steps {
 
 export function* sweep(rows: Rows, { owners, releasesAddresses }: Sweep): Steps {
   const gone: AddressOwner[] = [];
+  const stopped: EndpointRow[] = [];
   for (const owner of owners) {
     const row = rows.get(portOf(owner));
     if (row === undefined && !releasesAddresses) continue;
@@ -283,7 +286,7 @@ export function* sweep(rows: Rows, { owners, releasesAddresses }: Sweep): Steps 
     // Docker has stopped the container and moved its interface back to the host. Keep the row, because Docker may still
     // ask for the interface's removal.
     else if (location === "in the host" && row?.inside && docker)
-      yield* effect("commit", [{ ...row, inside: undefined, runtime: { ...docker, sandbox: undefined } }]);
+      stopped.push({ ...row, inside: undefined, runtime: { ...docker, sandbox: undefined } });
   }
   const plugged = gone.filter((owner) => rows.get(portOf(owner)) !== undefined);
   if (plugged.length > 0) yield* unplug(rows, plugged);
@@ -291,6 +294,8 @@ export function* sweep(rows: Rows, { owners, releasesAddresses }: Sweep): Steps 
     yield* effect("release", owner);
     yield* effect("log", event("info", "container-gone", { ...owner }));
   }
+  // Write last, so that a full disk does not keep the other containers' rows.
+  if (stopped.length > 0) yield* effect("commit", stopped);
 }
 
 /**
