@@ -111,7 +111,7 @@ const table = {
   "conn-limit": {
     value: "N",
     default: 100,
-    help: "number of control connections to keep; targets and new hosts may exceed it. Data still travels directly in larger meshes. 2 to 100000; 0: no limit",
+    help: "number of control connections to keep; a host exceeds it for its targets and for new hosts. Data still travels directly in larger meshes. 2 to 100000; 0: no limit",
   },
   kubernetes: {
     value: "ROLE",

@@ -6,4 +6,4 @@ export const newIdentityRemedy =
 
 /** The remedy for a Kubernetes node whose key was in the mesh before, but not as a node of its cluster. */
 export const formerMemberRemedy =
-  "a node with its own installation of weave needs `weave join TOKEN` (TOKEN: from `weave invite`). On any other node, delete /var/lib/weave and reboot, which gives it a new key";
+  "run `weave join TOKEN` on the node if it has its own installation of weave (TOKEN: from `weave invite`). If it has none, delete /var/lib/weave on it and reboot it, which gives it a new key";

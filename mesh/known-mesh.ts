@@ -237,8 +237,8 @@ export class KnownMesh {
   }
 
   /**
-   * Removes a stale link whose connection will not return: both routers run, but one has no room for the other.
-   * The link stays if it is the only path to the peer.
+   * Removes a stale link after a refusal has shown that both routers run, but one has no room or need for the other.
+   * The link stays if the topology shows no other path to the peer.
    */
   dropStaleLink(peer: PeerKey): void {
     if (!this.own.isStale(peer) || !this.reachesWithout(peer)) return;

@@ -90,7 +90,7 @@ describe("the connection maker", () => {
     expect(maker.wakeAt()).toBe(2_000);
   });
 
-  it("dials a full peer soon after it has lost a link, also if its record was outdated at the refusal", () => {
+  it("dials a full peer soon after it has lost a link, even if its record was outdated at the refusal", () => {
     let degree = 9;
     const maker = makerOf(
       [{ host: "10.0.0.1", port: 6783 }],

@@ -71,6 +71,6 @@ export function nodeKeyRefusal(membership: Membership, node: NamedPeer, cluster:
     "NODE_KEY_REFUSED",
     membership.standingOf(node.peer).state === "ejected"
       ? `the key of ${node.name} was ejected. If the node does not return with a new key by itself, run weave status there`
-      : `the key of ${node.name} was in the mesh outside the cluster ${cluster}. To be admitted, ${formerMemberRemedy}`,
+      : `the key of ${node.name} was in the mesh outside the cluster ${cluster}. To admit it, ${formerMemberRemedy}`,
   );
 }

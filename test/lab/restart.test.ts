@@ -60,6 +60,7 @@ test("no ping is lost while each router is killed and started again, and weave e
       const seenByOther = async () =>
         (await statusOf(host === "h1" ? "h2" : "h1")).peers.find(({ name }) => name === host);
       await eventually(seenByOther).toMatchObject({ stale: true });
+      if (host === "h1") expect(await lab.ok("h2", "weave", "status", "connections")).not.toContain("indirect");
       if (host === "h1" || isFull) await sleep(10_000);
       await labStart(lab.name, host);
       await allConnected();
