@@ -2,7 +2,7 @@
 
 import { spawn } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
-import { readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { run } from "../../host/run.ts";
 import { buildLab } from "../../weave-cli/lab/build.ts";
@@ -81,7 +81,8 @@ test("down ends all processes, also when files and holders were lost before, and
   process.kill(holder!.pid, "SIGKILL");
   await rm(`${labFolder(name)}/lab.json`);
   await rm(`${labFolder(name)}/h2/holder.json`);
-  await writeFile(`${labFolder(name)}/h1/holder.json`, "null");
+  await mkdir(`${labFolder(name)}/h9`);
+  await writeFile(`${labFolder(name)}/h9/holder.json`, "null");
   expect([await labDown(name), await labDown(name)]).toEqual([true, false]);
   const pids = readdirSync("/proc").filter((pid) => /^\d+$/.test(pid));
   const commandLines = await Promise.all(pids.map((pid) => commandLineOf(Number(pid))));
