@@ -6,6 +6,8 @@
 #   make mutated     the thread bench with the mutants that ./test/mutate has written to build/mutation
 #   make format      formats C and C++
 #   make lint        checks their format, and runs cppcheck
+#
+# CXX chooses the C++ compiler, and CLANG the one for BPF. With CI=true, warnings are errors.
 
 ifndef locked
 # Tests that run side by side each call make, so every goal takes a lock first.
@@ -20,7 +22,10 @@ MAKEFLAGS += --no-builtin-rules
 .PHONY: all testing sanitized mutated datapath fuzzers format lint always
 
 out := build
-optimize := -O2 -fstack-protector-strong -D_FORTIFY_SOURCE=2
+optimize := -O2 -fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
+# Each new compiler brings new warnings, which must not stop a user's build.
+warnings := -Wall -Wextra $(if $(filter true,$(CI)),-Werror)
+CLANG ?= clang
 sanitize :=
 
 sources := $(sort $(wildcard */native/*.cc */native/*/*.cc weave-cli/lab/native/*.cc))
@@ -29,7 +34,7 @@ objects = $(patsubst %.cc,$(out)/objects/%.o,$(filter-out $(addprefix $1/,$2),$(
 object = $(out)/objects/$1.o
 
 # $(call flags,SOURCE)
-flags = -std=c++17 -Wall -Wextra -Werror $(optimize) $(sanitize) -fPIC -fvisibility=hidden -DNAPI_VERSION=9 \
+flags = -std=c++17 $(warnings) $(optimize) $(sanitize) -fPIC -fvisibility=hidden -DNAPI_VERSION=9 \
   -isystem node_modules/node-api-headers/include $(flags.$(patsubst %/,%,$(dir $1))) $(flags.$1)
 flags.cni/native := -Os -fno-rtti -ffunction-sections -fdata-sections
 flags.datapath/native/sessions/aead_boringssl.cc := -isystem build/boringssl/include
@@ -115,7 +120,7 @@ $(out)/weave-bpf: $(call object,host/native/bpf_loader)
 # libbpf reads types from the debug information, which must not contain the path of the clone. With a later -mcpu, newer releases of
 # clang use atomic instructions that Linux 5.10 lacks.
 $(out)/%.bpf.o: host/native/%.bpf.c $(wildcard host/native/*.bpf.h) host/native/drop_counts.h Makefile
-	@echo "compile $<" && mkdir -p $(@D) && clang -target bpf -mcpu=v2 -O2 -g -fdebug-prefix-map="$$PWD"=. -Wall -Wextra -Werror \
+	@echo "compile $<" && mkdir -p $(@D) && $(CLANG) -target bpf -mcpu=v2 -O2 -g -fdebug-prefix-map="$$PWD"=. $(warnings) \
 	  -idirafter /usr/include/$(shell uname -m)-linux-gnu -c $< -o $@.new && mv $@.new $@
 
 # The check vptr makes system calls that the sandbox refuses.
