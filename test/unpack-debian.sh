@@ -24,6 +24,8 @@ Dir::State::status "$work/status";
 Dir::Cache "$work";
 APT::Sandbox::User "root";
 APT::Architecture "$architecture";
+// The index of a suite in development expires within a week, and a mirror may lag. Its signature is still checked.
+Acquire::Check-Valid-Until "false";
 EOF
 export APT_CONFIG="$work/conf"
 apt-get -qq update >&2
