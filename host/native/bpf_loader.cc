@@ -13,6 +13,13 @@
 
 #include "bpf_object.h"
 
+// The libelf.a of elfutils 0.192, which Debian 13 has, calls these two functions but does not contain them. They set up and
+// free a tree that only elf_getdata_rawchunk() fills, and libbpf does not call that. A complete libelf.a overrides them.
+extern "C" {
+[[gnu::weak]] void eu_search_tree_init(void * /*tree*/) {}
+[[gnu::weak]] void eu_search_tree_fini(void * /*tree*/, void (* /*freeNode*/)(void *)) {}
+}
+
 namespace weave {
 namespace {
 
