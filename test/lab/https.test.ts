@@ -97,7 +97,8 @@ beforeAll(async () => {
   await serve(
     "h5",
     3128,
-    `${unpacked}/usr/sbin/squid`,
+    // Since Debian 13, the program's name includes its TLS library.
+    globSync(`${unpacked}/usr/sbin/squid*`)[0] ?? "squid",
     "-N",
     "-d1",
     "-n",

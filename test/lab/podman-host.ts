@@ -20,6 +20,12 @@ export async function podmanSetUp(lab: MeshLab, host: string, folder: string): P
   await lab.ok(host, "podman", "load", "--quiet", "--input", join(folder, "busybox.tar"));
 }
 
+/** Returns the path of Debian 12's podman, which can call CNI plugins. The first call downloads it. */
+export async function unpackPodman4(): Promise<string> {
+  const installer = fileURLToPath(new URL("podman-4.sh", import.meta.url));
+  return (await run("sh", [installer], { timeoutMs: 280_000 })).stdout.trim();
+}
+
 /**
  * Makes Debian 13's podman 5 the host's `podman`, with weave's plugin and without an image. The host needs a /run of its own, which
  * `startDocker` gives it. Call it again after a reboot.

@@ -5,7 +5,7 @@ import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import type { RunResult } from "../../host/run.ts";
 import { dockerClient, startDocker } from "./docker-host.ts";
 import { type MeshLab, until } from "./mesh-lab.ts";
-import { podman5Configure, webImage, writeConfiguration } from "./podman-host.ts";
+import { podman5Configure, unpackPodman4, webImage, writeConfiguration } from "./podman-host.ts";
 
 /** A container that serves a page. Its name is unique in the lab. */
 export interface Service {
@@ -64,7 +64,7 @@ export async function installRuntimes(lab: MeshLab, host: string, folder: string
   const own = join(folder, host, "podman-4");
   const backend = `[network]\nnetwork_backend = "cni"\ncni_plugin_dirs = ["${own}/bin"]\nnetwork_config_dir = "${own}/net.d"\n`;
   await writeConfiguration(own, "/run/podman-4", backend);
-  await cp("/usr/bin/podman", join(own, "podman"));
+  await cp(await unpackPodman4(), join(own, "podman"));
   await lab.ok(host, "weave", "setup-cni", "--bin-dir", join(own, "bin"), "--conf-dir", join(own, "net.d"));
   for (const client of [[dockerClient], ["podman"], podman4(folder, host)])
     await lab.ok(host, ...client, "load", "--quiet", "--input", join(folder, "busybox.tar"));
