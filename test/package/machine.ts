@@ -31,7 +31,7 @@ mv "$tree.new" "$tree"`;
 
 /**
  * The folder of a fresh Debian with systemd, nft, the packages that weave depends on, and `extraPackages`. It takes minutes to make,
- * so it is kept in `build/machines` for later runs. Do not write to it.
+ * so it is kept for later runs, outside the clone because its files must stay root's (decision 0190). Do not write to it.
  */
 export function machineFiles(release: DebianRelease, extraPackages: readonly string[] = []): Promise<string> {
   return treeOf(release, [...dependencies(), ...extraPackages], []);
@@ -62,7 +62,7 @@ async function treeOf(
     .update([included, ...options].join())
     .digest("hex")
     .slice(0, 8);
-  const tree = join(clone, "build/machines", `debian-${release}-${hash}`);
+  const tree = join("/var/cache/weave-clone/machines", `debian-${release}-${hash}`);
   const words = [tree, `--include=${included}`, ...options, codenames[release]];
   await run("sh", ["-euc", makeTree, "sh", ...words], { timeoutMs: 20 * minute });
   return tree;

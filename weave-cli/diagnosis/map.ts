@@ -30,8 +30,7 @@ function tunnelText({ url }: MapLinkView): string {
  * @throws MAP_NOT_BUILT
  */
 export async function buildMap(): Promise<void> {
-  const script = `${installation}/prepare-clone.sh`;
-  if (!existsSync(script)) return;
-  if ((await runInForeground("sh", [script, process.execPath, "", "map"])) === 0) return;
+  if (!existsSync(`${installation}/prepare-clone.sh`)) return;
+  if ((await runInForeground(`${installation}/weave`, ["--install", "map"])) === 0) return;
   throw cliError("MAP_NOT_BUILT", "cannot build the map's page; see the messages above");
 }
