@@ -1,6 +1,5 @@
 /** The classic programs of the gate (native/classic_gate.h) in a user namespace, with frames that differ in one field. Needs root. */
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { acceptedMark } from "../devices/bridge.ts";
 import { installation } from "../program.ts";
@@ -15,10 +14,12 @@ interface Frame {
 type Case = readonly [change: Partial<Frame>, passes: boolean];
 
 async function expectFates(program: string, frame: Frame, cases: readonly Case[]): Promise<void> {
-  const script = fileURLToPath(new URL("../testing/classic-gate.py", import.meta.url));
   const frames = JSON.stringify(cases.map(([change]) => ({ ...frame, ...change })));
-  const words = ["python3", script, join(installation, "build/weave-attach"), program, frames];
-  const { stdout } = await run("unshare", ["--map-root-user", "--net", ...words], { timeoutMs: 60_000 });
+  // The root of a user namespace cannot pass through another user's private home directory, so it starts in the clone.
+  const unshare = ["--chdir", installation, "unshare", "--map-root-user", "--net"];
+  const words = ["python3", "-", "build/weave-attach", program, frames];
+  const input = readFileSync(new URL("../testing/classic-gate.py", import.meta.url), "utf8");
+  const { stdout } = await run("env", [...unshare, ...words], { input, timeoutMs: 60_000 });
   const passed = JSON.parse(stdout) as readonly boolean[];
   expect(cases.map(([change], index) => [change, passed[index]])).toEqual(cases);
 }

@@ -180,7 +180,7 @@ function steeringSetUp(): SetUp {
   // As the gate does, a later chain drops frames without the mark. The VXLAN devices must get no mark, and the priority.
   const script = `nft 'table netdev others {
     chain gate { type filter hook egress device weave-tap priority 10; meta mark & ${acceptedMark} == 0 drop; }
-    ${["vxlan", "vxlan6", "vxlan7"].map((name) => `chain ${name}_out { type filter hook egress device ${name} priority 0; meta mark != 0 drop; meta priority != ${priorityFor(0)} drop; }`).join("\n")}
+    ${["vxlan", "vxlan6", "vxlan7"].map((name) => `chain ${name}_out { type filter hook egress device "${name}" priority 0; meta mark != 0 drop; meta priority != ${priorityFor(0)} drop; }`).join("\n")}
     chain gate7 { type filter hook egress device weave-tap0007 priority 10; meta mark & ${acceptedMark} == 0 drop; }; }'`;
   const links = Object.fromEntries(names.map((name, at) => [name, { index: 101 + at }]));
   /** A flip names a peer by the first four bytes after the Ethernet header. The bench has IPv4's there, with a length of 36. */
