@@ -1,8 +1,8 @@
-/** `isSameJson` against the comparison of parsed copies. */
+/** `isSameJson` against the comparison of parsed copies, and the nesting limit of `parseJson`. */
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { isSameJson } from "./values.ts";
+import { isSameJson, parseJson } from "./values.ts";
 
 /** Few keys and leaves, so that equal and almost equal values are frequent. */
 const { value } = fc.letrec((tie) => ({
@@ -24,4 +24,12 @@ test("two values are the same exactly if their parsed copies are", () => {
     }),
     { numRuns: 2_000 },
   );
+});
+
+test.each([
+  ["[", "]"],
+  ['{"a":', "}"],
+])("text that nests %s too deeply for recursive code is not parsed", (open, close) => {
+  const isParsed = (depth: number) => parseJson(`${open.repeat(depth)}0${close.repeat(depth)}`) !== undefined;
+  expect([128, 129, 50_000].map(isParsed)).toEqual([true, false, false]);
 });

@@ -42,13 +42,25 @@ export function shown(value: unknown): string {
 /** Every JavaScript runtime has this class, but `base` is type-checked without the declarations of any runtime. */
 declare const TextDecoder: new () => { decode(bytes: Uint8Array): string };
 
-/** Parses JSON text. Returns undefined if the text is not valid JSON. */
+/**
+ * The most levels of lists and objects in parsed JSON. `JSON.parse` accepts any depth, but `JSON.stringify` and the
+ * comparison of values are recursive, and overflow the stack after a few thousand levels.
+ */
+const depthMax = 128;
+
+/** Parses JSON text. Returns undefined if the text is not valid JSON, or is nested more than 128 levels deep. */
 export function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text);
+    const value: unknown = JSON.parse(text);
+    return fitsDepth(value, depthMax) ? value : undefined;
   } catch {
     return undefined;
   }
+}
+
+function fitsDepth(value: unknown, levels: number): boolean {
+  if (typeof value !== "object" || value === null) return true;
+  return levels > 0 && Object.values(value).every((part) => fitsDepth(part, levels - 1));
 }
 
 /** Parses the text of a JSON object. Returns an empty object for any other text. */
