@@ -30,3 +30,8 @@ test("the result shares no memory with the input", () => {
   input[0] = 2;
   expect(read).toEqual(Uint8Array.of(1));
 });
+
+test("an exception in a check rejects the message", () => {
+  const isPositive = (text: string) => BigInt(text) > 0n;
+  expect(readAs(v.pipe(v.string(), v.check(isPositive)), "no number", "field")).toEqual({ ok: false, error: "field" });
+});

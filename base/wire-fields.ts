@@ -7,6 +7,7 @@ import * as v from "valibot";
 import { decodeSafely, plain } from "./bytes.ts";
 import { failed, ok, type Result } from "./error.ts";
 import { peerKeyOf } from "./host-id.ts";
+import { ignoreError } from "./ignored-errors.ts";
 import { isPrintable } from "./printable.ts";
 
 /** The class that protobuf.js generates for a message, in `generated/`. */
@@ -64,17 +65,23 @@ export function caseOf<const Kind extends string, Entries extends v.ObjectEntrie
 
 /**
  * Checks a decoded message against the schema. On failure, the result's reason joins `name` and the name of the invalid
- * field, such as `hello-port`.
+ * field, such as `hello-port`. It never throws: an exception in one of the schema's checks is counted, and rejects the
+ * message.
  */
 export function readAs<Schema extends v.GenericSchema>(
   schema: Schema,
   message: unknown,
   name: string,
 ): Result<v.InferOutput<Schema>> {
-  const read = v.safeParse(schema, message, { abortEarly: true });
-  if (read.success) return ok(read.output);
-  const field = read.issues[0].path?.[0].key;
-  return failed(typeof field === "string" ? `${name}-${field.toLowerCase()}` : name);
+  try {
+    const read = v.safeParse(schema, message, { abortEarly: true });
+    if (read.success) return ok(read.output);
+    const field = read.issues[0].path?.[0].key;
+    return failed(typeof field === "string" ? `${name}-${field.toLowerCase()}` : name);
+  } catch {
+    ignoreError("undecodable-message-is-rejected");
+    return failed(name);
+  }
 }
 
 /** Decodes a message and checks it, as `readAs`. */

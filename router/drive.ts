@@ -7,8 +7,9 @@
  * loop share a sync, so containers that start together wait for only one. Meanwhile the state machines continue, and
  * their outputs wait in order. Outputs that still wait when the router ends are lost, as after a crash.
  *
- * An exception from a step means a broken invariant: it goes to `crash`, which ends the process. At most `requestsMax`
- * callers wait at a time.
+ * An exception from a step means a broken invariant: it goes to `crash`, which ends the process, because the state
+ * machines may be half-updated. So they catch errors in framing and decoding themselves, before they change any state
+ * (mesh/connections/connection.ts, base/wire-fields.ts). At most `requestsMax` callers wait at a time.
  */
 import { apiError } from "../api/error.ts";
 import { WeaveError } from "../base/error.ts";

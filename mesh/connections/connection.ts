@@ -14,6 +14,7 @@
 import type { Endpoint } from "../../base/address.ts";
 import { secretsEqual } from "../../base/bytes.ts";
 import { type DialTarget, formatTarget, isTunnel } from "../../base/dial-target.ts";
+import { failed, ok, type Result } from "../../base/error.ts";
 import { type HostId, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isLoopback, parseIp, unmapped } from "../../base/ip.ts";
 import { datagramLink, tunnelLink } from "../../base/link-address.ts";
@@ -119,6 +120,7 @@ export interface ConnectionDeps {
 }
 
 type Announcement = Extract<Control, { kind: "datagrams" }>;
+type Decoded = Control | { readonly kind: "batch"; readonly announced: Announcement; readonly bytes: Uint8Array };
 
 export class Connection {
   readonly id: ConnectionId;
@@ -291,12 +293,9 @@ export class Connection {
 
   /** Processes bytes from the socket. If a frame ends the connection, the frames after it are not read. */
   received(now: Millis, bytes: Uint8Array): void {
-    this.#reader.push(bytes);
-    while (this.state !== "ended") {
-      const next = this.#reader.next(this.state === "handshaking" ? handshakeFrameBytesMax : frameBytesMax);
-      if (next.kind === "more") return;
-      if (next.kind === "oversized") this.close(now, "malformed", "a frame is longer than allowed");
-      else this.#frame(now, next.bytes);
+    for (let next = this.#decodeNext(bytes); next; next = this.#decodeNext()) {
+      if (next.ok) this.#handle(now, next.value);
+      else this.close(now, "malformed", next.error);
     }
   }
 
@@ -417,11 +416,33 @@ export class Connection {
     this.#deadline = now + handshakeMs + this.heartbeat.marginMs;
   }
 
-  #frame(now: Millis, bytes: Uint8Array): void {
+  /**
+   * Queues `arrived`, and decodes the next frame. Returns undefined if the frame is incomplete or the connection has
+   * ended.
+   *
+   * Any exception here is returned as a failure, so that a peer's bytes can end only its own connection. That is safe
+   * because decoding changes nothing but the reader, which ends with the connection. `#handle` must stay outside: it
+   * changes the mesh's state, which an exception would leave half-updated.
+   */
+  #decodeNext(arrived?: Uint8Array): Result<Decoded> | undefined {
+    if (this.state === "ended") return undefined;
+    try {
+      if (arrived) this.#reader.push(arrived);
+      const next = this.#reader.next(this.state === "handshaking" ? handshakeFrameBytesMax : frameBytesMax);
+      if (next.kind === "more") return undefined;
+      if (next.kind === "oversized") return failed("a frame is longer than allowed");
+      const announced = this.#announced;
+      return announced ? ok({ kind: "batch", announced, bytes: next.bytes }) : decodeControl(next.bytes);
+    } catch (error) {
+      return failed(`cannot decode a frame: ${String(error)}`);
+    }
+  }
+
+  #handle(now: Millis, decoded: Decoded): void {
     this.heartbeat.heard(now);
-    const announced = this.#announced;
     this.#announced = undefined;
-    const problem = announced ? this.#batch(now, announced, bytes) : this.#control(now, bytes);
+    const problem =
+      decoded.kind === "batch" ? this.#batch(now, decoded.announced, decoded.bytes) : this.#control(now, decoded);
     if (problem !== undefined) this.close(now, "malformed", problem);
   }
 
@@ -475,10 +496,7 @@ export class Connection {
   }
 
   /** Handles a control message. Returns why the frame is malformed, or undefined if it is valid. */
-  #control(now: Millis, bytes: Uint8Array): string | undefined {
-    const decoded = decodeControl(bytes);
-    if (!decoded.ok) return decoded.error;
-    const control = decoded.value;
+  #control(now: Millis, control: Control): string | undefined {
     if (!this.#expects(control.kind)) return `an unexpected ${control.kind}`;
     if (control.kind === "receipt")
       return this.#datagrams?.receipt(now, control.clock) ? undefined : "no receipt is due";

@@ -2,7 +2,7 @@
  * Frames on a byte stream: 4 bytes of length (big endian, 1 or more), then the frame. A reader buffers at most one
  * unfinished frame, and refuses a length above its limit as soon as it has read it.
  */
-import { concatBytes } from "../../base/bytes.ts";
+import { ByteQueue } from "../../base/byte-queue.ts";
 
 const headerLength = 4;
 
@@ -28,39 +28,20 @@ export type NextFrame =
   | { readonly kind: "oversized" };
 
 export class FrameReader {
-  #chunks: Uint8Array[] = [];
-  #held = 0;
+  readonly #unread = new ByteQueue();
 
   push(bytes: Uint8Array): void {
-    if (bytes.length === 0) return;
-    this.#chunks.push(bytes);
-    this.#held += bytes.length;
+    this.#unread.push(bytes);
   }
 
   /**
    * Returns the next complete frame of at most `bytesMax` bytes. It is a view of pushed bytes, which must not change.
    */
   next(bytesMax: number): NextFrame {
-    if (this.#held < headerLength) return { kind: "more" };
-    const length = this.#peekLength();
+    if (this.#unread.length < headerLength) return { kind: "more" };
+    const length = this.#unread.peekNumber(headerLength);
     if (length === 0 || length > bytesMax) return { kind: "oversized" };
-    if (this.#held < headerLength + length) return { kind: "more" };
-    const joined = this.#joined();
-    const end = headerLength + length;
-    this.#chunks = joined.length > end ? [joined.subarray(end)] : [];
-    this.#held -= end;
-    return { kind: "frame", bytes: joined.subarray(headerLength, end) };
-  }
-
-  #peekLength(): number {
-    const first = this.#chunks[0] as Uint8Array;
-    const header = first.length >= headerLength ? first : this.#joined();
-    const [a = 0, b = 0, c = 0, d = 0] = header;
-    return ((a << 24) | (b << 16) | (c << 8) | d) >>> 0;
-  }
-
-  #joined(): Uint8Array {
-    if (this.#chunks.length > 1) this.#chunks = [concatBytes(...this.#chunks)];
-    return this.#chunks[0] as Uint8Array;
+    if (this.#unread.length < headerLength + length) return { kind: "more" };
+    return { kind: "frame", bytes: this.#unread.take(headerLength + length).subarray(headerLength) };
   }
 }

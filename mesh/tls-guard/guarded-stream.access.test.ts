@@ -20,7 +20,7 @@ interface Connection {
   /** The peer sends `first` at once, and `later` after the guard has read that. */
   readonly first: readonly Part[];
   readonly later: readonly Part[];
-  readonly hasProof: boolean;
+  readonly hasProof: boolean | "the check throws";
   /** When the mesh authenticates the peer: in OpenSSL's callback for the first record, or between the two parts. */
   readonly authenticated: "never" | "in a callback" | "between";
 }
@@ -40,7 +40,10 @@ async function passing({ first, later, hasProof, authenticated }: Connection): P
   const [near, far] = await connectedSockets();
   const seen: string[] = [];
   const stream: GuardedStream = new GuardedStream(near, new HandshakeQueue({ fraction: 1, burstMs: 1e6 }, () => {}), {
-    admitHello: (message) => hasProof && parts.hello.subarray(5).equals(message),
+    admitHello: (message) => {
+      if (hasProof === "the check throws") throw new RangeError("a bug");
+      return hasProof && parts.hello.subarray(5).equals(message);
+    },
     refused: () => seen.push("refused"),
     delivering: (deliver) => deliver(),
   });
@@ -73,6 +76,7 @@ testVariants(
   ["hello", "changeCipherSpec"],
   [
     ["hasProof", false, []],
+    ["hasProof", "the check throws", ["refused"]],
     ["first", ["garbage"], ["refused"]],
     ["later", ["garbage"], ["hello", "refused"]],
   ],

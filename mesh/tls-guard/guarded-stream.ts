@@ -117,17 +117,27 @@ export class GuardedStream extends Duplex {
     const bytes: Buffer | null = this.#socket.read();
     if (bytes) this.#filter.push(bytes);
     while (this.#mode === "filter" && !this.#socket.destroyed) {
-      const next = this.#filter.next();
-      if (next.kind === "more") return;
-      if (next.kind === "refused") {
-        this.discardAll();
-        this.#deps.refused(next.reason);
-      } else if (next.kind === "hello" && !this.#deps.admitHello(next.message)) this.discardAll();
-      else this.#deliver(next.record);
+      const record = this.#nextRecord();
+      if (record === "more") return;
+      if (record === "refused") this.discardAll();
+      else this.#deliver(record);
     }
     // If the mesh authenticated the peer during this step, deliver the remaining bytes now. They cannot wait, because
     // the socket may report its end next.
     if (this.#mode === "pass") this.#deliver(this.#filter.takeUnread());
+  }
+
+  /** Returns the next record that may pass. An exception while parsing a stranger's bytes refuses only that stranger. */
+  #nextRecord(): Uint8Array | "more" | "refused" {
+    try {
+      const next = this.#filter.next();
+      if (next.kind === "more") return "more";
+      if (next.kind === "refused") this.#deps.refused(next.reason);
+      else if (next.kind === "record" || this.#deps.admitHello(next.message)) return next.record;
+    } catch (error) {
+      this.#deps.refused(`cannot decode a record: ${String(error)}`);
+    }
+    return "refused";
   }
 
   /** Hands bytes to OpenSSL synchronously. `push` may only buffer them, so `read` is called to emit them at once. */

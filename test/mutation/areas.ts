@@ -343,7 +343,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   "tls-stream": {
     code: {
-      "mesh/tls-guard/guarded-stream.ts": ["passAll", "#readable", "#readFiltered"],
+      "mesh/tls-guard/guarded-stream.ts": ["passAll", "#readable", "#readFiltered", "#nextRecord"],
     },
     tests: ["mesh/tls-guard/guarded-stream.access.test.ts"],
   },

@@ -286,7 +286,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "#readFiltered: ++this.#stepsRun >= stepsInOrderMax -> false": queueOrder,
     "#readable: bytes -> true": throwsLater,
     "#readFiltered: bytes -> true": throwsLater,
-    '#readFiltered: next.kind === "more" -> false': throwsLater,
+    '#readFiltered: record === "more" -> false': throwsLater,
     '#readFiltered: this.#mode === "pass" -> false':
       "Only delivers an authenticated peer's bytes earlier, before its socket can report the end.",
   },
