@@ -23,6 +23,11 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 }
 
 export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
+  return joinBytes(parts);
+}
+
+/** Like `concatBytes`, for a list of any length. */
+export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
   const joined = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let offset = 0;
   for (const part of parts) {
@@ -62,6 +67,7 @@ export function toHex(bytes: Uint8Array): string {
       const byte = bytes[i] as number;
       codes.push(hexCodes[byte >> 4] as number, hexCodes[byte & 15] as number);
     }
+    // biome-ignore lint/plugin: `hexBytesAtOnce` limits the length.
     text += String.fromCharCode(...codes);
   }
   return text;
@@ -87,6 +93,13 @@ const encoder = new TextEncoder();
 
 export function utf8Encode(text: string): Uint8Array {
   return encoder.encode(text);
+}
+
+/** Returns the text that has one character for each byte (ISO 8859-1). */
+export function latin1Decode(bytes: Uint8Array): string {
+  let text = "";
+  for (const byte of bytes) text += String.fromCharCode(byte);
+  return text;
 }
 
 /** Returns the 32-bit FNV-1a hash of the text's UTF-16 units. Never use it where an attacker may seek collisions. */

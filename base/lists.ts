@@ -1,4 +1,4 @@
-/** Functions that compare, interleave, shorten and search lists. */
+/** Functions that compare, interleave, shorten, search and extend lists. */
 
 /** Whether both lists have equal items in the same order. By default, items are compared with `===`. */
 export function areSameItems<T>(a: readonly T[], b: readonly T[], areSame = (x: T, y: T) => x === y): boolean {
@@ -58,4 +58,33 @@ export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => bo
 export function compare<Value extends string | bigint>(a: Value, b: Value): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
+}
+
+/** Appends the items to `list`. Unlike `list.push(...items)`, it does not overflow the stack if they are many. */
+export function pushAll<T>(list: T[], items: Iterable<NoInfer<T>>): void {
+  for (const item of items) list.push(item);
+}
+
+const argumentsAtOnce = 8_192;
+
+/** Replaces `count` items of `list` from index `start`, as `splice` does, but accepts any number of new items. */
+export function replaceRange<T>(list: T[], start: number, count: number, items: readonly NoInfer<T>[]): void {
+  list.splice(start, count);
+  for (let at = 0; at < items.length; at += argumentsAtOnce)
+    // biome-ignore lint/plugin: `argumentsAtOnce` limits the length.
+    list.splice(start + at, 0, ...items.slice(at, at + argumentsAtOnce));
+}
+
+/** Returns the largest of any number of values, and at least `floor`. */
+export function maxOf(values: Iterable<number>, floor = Number.NEGATIVE_INFINITY): number {
+  let max = floor;
+  for (const value of values) max = Math.max(max, value);
+  return max;
+}
+
+/** Returns the smallest of any number of values, and at most `ceiling`. */
+export function minOf(values: Iterable<number>, ceiling = Number.POSITIVE_INFINITY): number {
+  let min = ceiling;
+  for (const value of values) min = Math.min(min, value);
+  return min;
 }

@@ -4,7 +4,7 @@
  * So a pair key never changes, and a host that was restored from a backup still agrees with its peer on it.
  * The pair key serves only for authentication: no session key is derived from it.
  */
-import { concatBytes, utf8Encode } from "../base/bytes.ts";
+import { joinBytes, utf8Encode } from "../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import type { Crypto } from "./crypto.ts";
 import type { Identity } from "./identity.ts";
@@ -28,6 +28,6 @@ export function pairKeyOf(
   share: Uint8Array,
 ): Uint8Array | undefined {
   const shared = crypto.x25519(secretOf(crypto, identity), share);
-  const hosts = concatBytes(...[identity.key, peer].toSorted().map(keyBytes));
+  const hosts = joinBytes([identity.key, peer].toSorted().map(keyBytes));
   return shared && crypto.hkdf(shared, hosts, utf8Encode("weave pair 1, key"), 32);
 }

@@ -11,7 +11,7 @@
  * only if they saw the same messages. The first encrypted datagram confirms the keys.
  * Cost: two X25519 operations at each side, and half as much for ML-KEM.
  */
-import { concatBytes, utf8Encode } from "../base/bytes.ts";
+import { concatBytes, joinBytes, utf8Encode } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto, DirectionalKeys, KemKeyPair } from "./crypto.ts";
 import type { Identity } from "./identity.ts";
@@ -120,23 +120,25 @@ function transcriptOf(
   reply: SessionReply,
 ): Uint8Array {
   return crypto.sha512(
-    transcriptLabel,
-    initiator,
-    responder,
-    uint32(init.index),
-    uint64(init.sequence),
-    init.ephemeral,
-    init.kem,
-    ...withLength(init.meshId),
-    ...withLength(init.settings),
-    uint32(init.suites.length),
-    ...init.suites.flatMap((suite) => withLength(utf8Encode(suite))),
-    uint32(reply.index),
-    uint64(reply.sequence),
-    reply.ephemeral,
-    reply.kem,
-    ...withLength(reply.settings),
-    ...withLength(utf8Encode(reply.suite)),
+    joinBytes([
+      transcriptLabel,
+      initiator,
+      responder,
+      uint32(init.index),
+      uint64(init.sequence),
+      init.ephemeral,
+      init.kem,
+      ...withLength(init.meshId),
+      ...withLength(init.settings),
+      uint32(init.suites.length),
+      ...init.suites.flatMap((suite) => withLength(utf8Encode(suite))),
+      uint32(reply.index),
+      uint64(reply.sequence),
+      reply.ephemeral,
+      reply.kem,
+      ...withLength(reply.settings),
+      ...withLength(utf8Encode(reply.suite)),
+    ]),
   );
 }
 

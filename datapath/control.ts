@@ -14,6 +14,7 @@
 import { formatEndpoint } from "../base/address.ts";
 import { fromHex, toHex } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { pushAll } from "../base/lists.ts";
 import { type EventOutput, event, type Machine } from "../base/machine.ts";
 import { getOrCreate, RecentMap } from "../base/maps.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -432,12 +433,15 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 
   #tellProcess(messages: readonly ToProcess[]): void {
-    this.#outputs.push(...messages.map((message) => ({ kind: "process", message }) as const));
+    pushAll(
+      this.#outputs,
+      messages.map((message) => ({ kind: "process", message }) as const),
+    );
   }
 
   /** Steps the fast path's machine. Its commands reach the datapath process after the tables that they refer to. */
   #fast(input: FastPathInput): void {
-    this.#outputs.push(...this.#fastPath.step(this.#now, input));
+    pushAll(this.#outputs, this.#fastPath.step(this.#now, input));
   }
 
   #busyPeers(): readonly ControlPeer[] {

@@ -10,6 +10,7 @@
 import { type Endpoint, formatEndpoint } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { familyOf } from "../base/ip.ts";
+import { replaceRange } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { BlockedUdp, PathCandidate } from "./datapath-types.ts";
@@ -47,7 +48,9 @@ export function pathCandidates(
       }),
     ),
   ];
-  return withPathInUse(candidates, control).toSpliced(2, 0, ...otherAddresses(sources, control));
+  const listed = [...withPathInUse(candidates, control)];
+  replaceRange(listed, 2, 0, otherAddresses(sources, control));
+  return listed;
 }
 
 /**

@@ -6,6 +6,7 @@
  * router.
  */
 import { isSameJson } from "../base/json/values.ts";
+import { pushAll } from "../base/lists.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { OwnershipMessage } from "./ownership-table.ts";
 import type { FromProcess, SessionEntry, ToProcess } from "./process-messages.ts";
@@ -137,7 +138,7 @@ export class ProcessTables {
     if (this.#isDirty && this.#desired) {
       this.#inherited &&= withoutPeers(this.#inherited, this.#ejected);
       const target = this.#inherited ? joinInherited(this.#desired, this.#inherited) : this.#desired;
-      messages.push(...differences(this.#known, target));
+      pushAll(messages, differences(this.#known, target));
       this.#known = target;
       this.#isDirty = false;
     }

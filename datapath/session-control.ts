@@ -6,6 +6,7 @@
  */
 import { bytesEqual, toHex } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { maxOf } from "../base/lists.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { RecentMap } from "../base/maps.ts";
 import { randomFraction } from "../base/random.ts";
@@ -65,7 +66,7 @@ export class SessionControl {
    * answered later, or hosts that start together would wait for a retransmission. An init is kept only for the longest
    * retransmission interval, because after that its sender has repeated it or given up.
    */
-  readonly #earlyInits = new RecentMap<PeerKey, Uint8Array>(earlyInitsMax, Math.max(...initBackoffMs));
+  readonly #earlyInits = new RecentMap<PeerKey, Uint8Array>(earlyInitsMax, maxOf(initBackoffMs));
   /** The peer of each session, including inherited sessions, by the session's local index. */
   readonly #owners = new Map<number, ControlPeer>();
   readonly #pairShare: Uint8Array;

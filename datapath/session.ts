@@ -5,6 +5,8 @@
  * confirmed. A peer has at most `sessionsMax` sessions; beyond that the oldest one that is not used for sending is
  * removed.
  */
+
+import { minOf } from "../base/lists.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { AgreedSession } from "./session-handshake.ts";
 import type { DataSuite } from "./suite.ts";
@@ -151,7 +153,7 @@ export class PeerSessions {
   }
 
   deadline(): Millis {
-    return Math.min(never, ...this.#sessions.map(deadlineOf));
+    return minOf(this.#sessions.map(deadlineOf), never);
   }
 }
 

@@ -24,9 +24,9 @@ export class Outbox {
   }
 
   /** Counts a failure, and outputs its event. */
-  report(count: keyof Outbox["counts"], ...about: Parameters<typeof event>): void {
+  report(count: keyof Outbox["counts"], ...[level, name, facts]: Parameters<typeof event>): void {
     this.counts[count]++;
-    this.push(event(...about));
+    this.push(event(level, name, facts));
   }
 
   /** Whether `payload` is too large to be sent. If so, also reports the event `gossip-oversized`. */

@@ -16,7 +16,7 @@
  * A member can craft records of its own whose sums collide. That delays the repair of a lost broadcast.
  */
 
-import { bytesEqual, compareBytes, concatBytes, fromHex, utf8Encode } from "../base/bytes.ts";
+import { bytesEqual, compareBytes, concatBytes, fromHex, joinBytes, utf8Encode } from "../base/bytes.ts";
 import { partitionPoint } from "../base/lists.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { type Envelope, orderBytes } from "./signed-record.ts";
@@ -171,7 +171,7 @@ export class RecordDigest<R extends Listed> {
       bits[bucket >> 3] = (bits[bucket >> 3] as number) | (1 << (bucket & 7));
       for (const { entry } of records) entries.push(entry);
     }
-    return concatBytes(Uint8Array.of(detailFormat, log2), bits, ...entries);
+    return joinBytes([Uint8Array.of(detailFormat, log2), bits, ...entries]);
   }
 
   #recordsIn(log2: number, bucket: number): readonly R[] {

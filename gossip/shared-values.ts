@@ -13,7 +13,7 @@
  * throws, the value is refused. So no stored value can crash a router or keep it from starting.
  */
 
-import { bytesEqual, concatBytes, utf8Encode } from "../base/bytes.ts";
+import { bytesEqual, concatBytes, latin1Decode, utf8Encode } from "../base/bytes.ts";
 import { failed, ok } from "../base/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
@@ -487,7 +487,7 @@ function headOf(name: string, slot: Slot | undefined): string {
 function readNamed({ author, epoch, version, content }: Envelope): ReturnType<RecordKind<Stored>["read"]> {
   const end = content.indexOf(0);
   const head = content.subarray(0, end === -1 ? content.length : end).subarray(0, headBytesMax + 1);
-  const [, name = "", id, floor] = headPattern.exec(String.fromCharCode(...head)) ?? [];
+  const [, name = "", id, floor] = headPattern.exec(latin1Decode(head)) ?? [];
   const value = end === -1 ? undefined : content.subarray(end + 1);
   if (!namePattern.test(name) || (value?.length ?? 0) > valueBytesMax) return failed("name-or-length");
   const owner = ownerOf(name);

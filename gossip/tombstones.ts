@@ -4,6 +4,8 @@
  * Instead, the author's next value with a new name takes over the tombstone's slot, and with it the job of refusing
  * the slot's older records. Pure.
  */
+
+import { maxOf } from "../base/lists.ts";
 import type { Covering, RecordSet, SignedRecord } from "./record-set.ts";
 
 /** A place among the records of one author, which values with different names use one after the other. */
@@ -57,7 +59,7 @@ export function floorOf<T extends InSlot>(
   slot: Slot | undefined,
 ): number {
   const floors = set.inCoverGroup(groupOf({ author, value: { slot } })).map(({ value }) => value.slot?.floor ?? 0);
-  return Math.max(slot?.floor ?? 0, ...floors);
+  return maxOf(floors, slot?.floor ?? 0);
 }
 
 /**

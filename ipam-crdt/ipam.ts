@@ -88,7 +88,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     );
     this.#replica = new Replica(deps, identity, this.#outbox);
     this.#assigned = new AssignedAddresses(this.#outbox);
-    this.#ringAdmin = new RingAdmin(this.#replica, this.#outbox, (...args) => this.#reconciler.takeOver(...args));
+    this.#ringAdmin = new RingAdmin(this.#replica, this.#outbox, (now, removed, number) =>
+      this.#reconciler.takeOver(now, removed, number),
+    );
     this.#spaceRequests = new SpaceRequests(this.#outbox);
     this.#allocator = new Allocator(this.#replica, this.#assigned, this.#spaceRequests, this.#outbox, {
       range,

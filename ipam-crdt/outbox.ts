@@ -4,6 +4,7 @@
  */
 
 import type { PeerKey } from "../base/host-id.ts";
+import { pushAll } from "../base/lists.ts";
 import { type DurableWrite, type EventOutput, event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
@@ -64,7 +65,7 @@ export class Outbox {
     }
     if (ring?.addressOwners !== this.#addressOwners) outputs.push({ kind: "owners-changed" });
     this.#addressOwners = ring?.addressOwners;
-    outputs.push(...this.#rest);
+    pushAll(outputs, this.#rest);
     this.#writes = new Map();
     this.#records = new Map();
     this.#rest = [];

@@ -16,6 +16,7 @@
  * version lies between the same two multiples of `versionStep`.
  */
 import type { PeerKey } from "../base/host-id.ts";
+import { replaceRange } from "../base/lists.ts";
 import type { Genesis } from "./genesis.ts";
 import { firstEndingAfter, joined, overlapping, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
 import { type Gift, isTransfer, type RingRecord, versionStep } from "./record.ts";
@@ -92,7 +93,7 @@ function give(claims: Claim[], gift: RingRecord, { prefix, owner }: Gift, proven
     return [...without(old, [given]).map((part) => ({ ...old, ...part })), ...moved];
   });
   if (proven === sizeOf([given])) provenGifts.add(gift);
-  claims.splice(firstEndingAfter(claims, given.start), below.length, ...parts.toSorted(inOrder));
+  replaceRange(claims, firstEndingAfter(claims, given.start), below.length, parts.toSorted(inOrder));
 }
 
 /**
@@ -129,10 +130,11 @@ function overlay(claims: Claim[], next: Claim): void {
     return isRival ? within([old], next).map((part) => ({ ...next, ...part, owners })) : [];
   });
   const inside = without(next, disputed).map((part) => ({ ...next, ...part }));
-  claims.splice(
+  replaceRange(
+    claims,
     firstEndingAfter(claims, next.start),
     below.length,
-    ...[...outside, ...disputed, ...inside].toSorted(inOrder),
+    [...outside, ...disputed, ...inside].toSorted(inOrder),
   );
 }
 

@@ -16,7 +16,7 @@
  */
 
 import type { PeerKey } from "../base/host-id.ts";
-import { roundRobin } from "../base/lists.ts";
+import { maxOf, roundRobin } from "../base/lists.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Outbox } from "./outbox.ts";
 import { type Claim, compareAge, type Ownership } from "./ownership.ts";
@@ -167,7 +167,11 @@ export class RingAdmin {
     // The new decision removes all usage records that the known decisions remove, and so replaces these decisions.
     // A host that became an owner after the last decision keeps the usage records that it wrote since, because it wrote
     // them knowing that decision.
-    const since = (id: string) => Math.max(0, ...decisionsIn(ring.records).map((older) => firstValidEpoch(older, id)));
+    const since = (id: string) =>
+      maxOf(
+        decisionsIn(ring.records).map((older) => firstValidEpoch(older, id)),
+        0,
+      );
     return { kind: "decision", owners: new Map(ids.map((id) => [id, since(id)])) };
   }
 

@@ -21,6 +21,7 @@
  */
 
 import type { PeerKey } from "../base/host-id.ts";
+import { minOf } from "../base/lists.ts";
 import { setLatest } from "../base/maps.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -171,7 +172,7 @@ export class StoreCheck {
   wakeAt(): Millis {
     if (this.#fenced) return never;
     const open = [...this.#asked.values()].filter(({ answer }) => answer !== "ring");
-    const again = Math.min(...open.map(({ againAt }) => againAt));
+    const again = minOf(open.map(({ againAt }) => againAt));
     if (this.#isOver) return again;
     const last = this.#firstAnswerAt === undefined ? never : this.#firstAnswerAt + this.#stragglersMs;
     return Math.min(this.#startedAt + this.#patienceMs, last, again);

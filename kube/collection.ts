@@ -4,6 +4,7 @@
  * listener is not called.
  */
 import { WeaveError } from "../base/error.ts";
+import { pushAll } from "../base/lists.ts";
 import { type Random, randomFraction } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import type { ApiServer } from "./api-server.ts";
@@ -79,7 +80,10 @@ export async function listAll<T extends KubeObject, Kept>(
       "GET",
       pathOf(collection, { limit: `${pageSize}`, ...(next !== undefined && { continue: next }) }),
     );
-    items.push(...page.items.map((object) => naming(object, () => collection.keep(object))));
+    pushAll(
+      items,
+      page.items.map((object) => naming(object, () => collection.keep(object))),
+    );
     next = page.metadata.continue;
     if (next === undefined || next === "") return { metadata: page.metadata, items };
   }

@@ -7,6 +7,7 @@
 
 import { anonymousClient, type PeerObject, type PolicyObject } from "../api/policy-types.ts";
 import { parseIpOrPrefix, parsePrefix, prefixContains } from "../base/ip.ts";
+import { pushAll } from "../base/lists.ts";
 import type { NodeAddresses } from "./nodes.ts";
 
 function hasBlock({ spec: { ingress = [], egress = [] } }: PolicyObject): boolean {
@@ -46,8 +47,15 @@ function peersFor(peer: PeerObject, nodes: readonly NodeAddresses[]): readonly P
   const removed: string[] = [];
   for (const { underlay, mesh } of nodes) {
     if ([...underlay, ...mesh].some(isExcepted))
-      removed.push(...mesh.filter((address) => isNamed(address) && !isExcepted(address)));
-    else if (underlay.some(isNamed)) added.push(...mesh.filter((address) => !isNamed(address)));
+      pushAll(
+        removed,
+        mesh.filter((address) => isNamed(address) && !isExcepted(address)),
+      );
+    else if (underlay.some(isNamed))
+      pushAll(
+        added,
+        mesh.filter((address) => !isNamed(address)),
+      );
   }
   const same = removed.length === 0 ? peer : { ipBlock: { cidr, except: [...except, ...removed.map(blockOf)] } };
   return [same, ...added.map((address) => ({ ipBlock: { cidr: blockOf(address) } }))];

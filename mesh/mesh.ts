@@ -12,6 +12,7 @@ import { assert, unreachable } from "../base/assert.ts";
 import { toHex } from "../base/bytes.ts";
 import { parseTarget } from "../base/dial-target.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { pushAll } from "../base/lists.ts";
 import { event, type Machine } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
@@ -260,7 +261,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         this.#forgetWakeAts();
         this.#maker.authenticated(connection.id, peer);
         const target = this.#maker.destinationOf(connection.id)?.target;
-        if (target !== undefined) this.#outputs.push(...this.#targets.answered(this.#now, target, peer));
+        if (target !== undefined) pushAll(this.#outputs, this.#targets.answered(this.#now, target, peer));
       },
       up: (connection, peer, restarted) => this.#neighbourUp(connection, peer, restarted),
       down: (connection, peer, end) => this.#neighbourDown(connection, peer, end),
@@ -271,7 +272,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       },
       endpointsChanged: (peer, endpoints) => {
         this.#maker.metAt(peer, endpoints);
-        this.#outputs.push(...this.#targets.announced(peer, endpoints));
+        pushAll(this.#outputs, this.#targets.announced(peer, endpoints));
       },
       twinsFound: (peer, addresses) => {
         this.#outputs.push(event("error", "twin-seen", { peer, addresses: addresses.join(" ") }));
@@ -333,13 +334,13 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         return;
       case "resolved":
         this.#maker.resolved(now, input.target, input.endpoints);
-        this.#outputs.push(...this.#targets.resolved(input.target, input.endpoints));
+        pushAll(this.#outputs, this.#targets.resolved(input.target, input.endpoints));
         return;
       case "connect":
-        this.#outputs.push(...this.#targets.connect(now, input));
+        pushAll(this.#outputs, this.#targets.connect(now, input));
         return;
       case "forget":
-        this.#outputs.push(...this.#targets.forget(input.targets));
+        pushAll(this.#outputs, this.#targets.forget(input.targets));
         return;
       case "spare-addresses":
         this.#maker.useSpares(now, input.addresses);
@@ -468,7 +469,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#datagramDialer.changed(this.#now);
     if (connection.isTcp) {
       this.#maker.connected(this.#now, peer, connection.endpoints);
-      this.#outputs.push(...this.#targets.announced(peer, connection.endpoints));
+      pushAll(this.#outputs, this.#targets.announced(peer, connection.endpoints));
     } else {
       // The peer counts as disconnected so that TCP is still dialled: this connection over datagrams may have replaced
       // a dead TCP connection.
@@ -536,7 +537,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   #runTimers(now: Millis): void {
     this.#neighbours.wake(now);
     if (this.#fence.wakeAt() <= now) this.#advanceFence(now);
-    this.#outputs.push(...this.#reachability.wake(now));
+    pushAll(this.#outputs, this.#reachability.wake(now));
     this.#datagramDialer.wake(now);
     // Skip the topology and the dials if only the connections' timers were due.
     if (Math.min(this.#knownWakeAt ?? now, this.#makerWakeAt ?? now) > now) return;

@@ -12,7 +12,7 @@
  * link would take ten times the memory. A walk over the links is O(links).
  */
 import { formatIpv4, parseIpv4 } from "../base/address.ts";
-import { concatBytes, toHex, utf8Encode } from "../base/bytes.ts";
+import { concatBytes, joinBytes, toHex, utf8Encode } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { isDatagramLink } from "../base/link-address.ts";
@@ -62,7 +62,7 @@ function remoteOf(host: number, port: string | undefined): string {
 }
 
 export function packLinks(links: readonly Link[]): Uint8Array {
-  return concatBytes(...links.toSorted((a, b) => (a.peer < b.peer ? -1 : 1)).map(packLink));
+  return joinBytes(links.toSorted((a, b) => (a.peer < b.peer ? -1 : 1)).map(packLink));
 }
 
 /** Validates the encoding, order and number of packed links, and returns `packed` itself if they are valid. */
@@ -185,7 +185,7 @@ export function patchLinks(packed: Uint8Array, changed: Uint8Array, gone: Readon
     else if (gone.size === 0 || !gone.has(idAt(packed, at))) parts.push(packed.subarray(at, end));
   });
   while (next < changed.length) takeChanged();
-  return concatBytes(...parts);
+  return joinBytes(parts);
 }
 
 /** The links of `packed` whose ids are in `ids`. */
@@ -194,5 +194,5 @@ export function linksOfIds(packed: Uint8Array, ids: ReadonlySet<LinkId>): Uint8A
   forEachLink(packed, (at, end) => {
     if (ids.has(idAt(packed, at))) parts.push(packed.subarray(at, end));
   });
-  return concatBytes(...parts);
+  return joinBytes(parts);
 }

@@ -10,6 +10,7 @@
  */
 import { assert } from "../base/assert.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { minOf } from "../base/lists.ts";
 import type { Machine } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -94,7 +95,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     if (!this.#started) return 0;
     const overlayAt = this.#overlayDue ? this.#overlayPacing.notBefore : never;
     const ownershipAt = this.#ownershipDue ? this.#ownershipPacing.notBefore : never;
-    return Math.min(...Object.values(this.#wakeAts), overlayAt, ownershipAt);
+    return minOf([...Object.values(this.#wakeAts), overlayAt, ownershipAt]);
   }
 
   status(): RouterStatus {

@@ -34,16 +34,16 @@ export class FeatureList implements AttachHooks {
       }
   }
 
-  async admit(...given: Parameters<AttachHooks["admit"]>): Promise<void> {
-    for (const feature of this.all) await feature.admit?.(...given);
+  async admit(...[container, signal]: Parameters<AttachHooks["admit"]>): Promise<void> {
+    for (const feature of this.all) await feature.admit?.(container, signal);
   }
 
-  async prepare(...given: Parameters<AttachHooks["prepare"]>): Promise<void> {
-    for (const feature of this.all) await feature.prepare?.(...given);
+  async prepare(...[container]: Parameters<AttachHooks["prepare"]>): Promise<void> {
+    for (const feature of this.all) await feature.prepare?.(container);
   }
 
   handlers(): Partial<Handlers> {
-    return Object.assign({}, ...this.all.map(({ handlers }) => handlers));
+    return Object.fromEntries(this.all.flatMap(({ handlers = {} }) => Object.entries(handlers)));
   }
 
   warnings(): readonly Warning[] {

@@ -13,6 +13,7 @@ import { mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
 import { assertUnanswered } from "../api/server/http.ts";
 import { parseTarget } from "../base/dial-target.ts";
+import { pushAll } from "../base/lists.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { SqliteStore } from "../base/store.ts";
 import { identityOf } from "../crypto/identity.ts";
@@ -237,7 +238,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const servers = new Servers({ ...parts, guard: new PortGuard(context, config) });
   const tellTime = () => driver.feed({ kind: "unix-time", unixMs: Date.now() });
 
-  list.all.push(
+  pushAll(list.all, [
     {
       name: "configuration",
       warningKind: "configuration",
@@ -298,7 +299,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     tokenFileFeature({ config, paths, isMember: () => members.isMember(key), request, report }),
     ...(kube ? [kube.kubernetesFeature(config, driver, servers, context)] : []),
     servers,
-  );
+  ]);
 
   const powerOff = { ...parts, drive: driver, leavesAtPowerOff: () => members.leavesAtPowerOff(), report };
   const tasksEnd = new AbortController();

@@ -3,6 +3,7 @@
  * loaded when it is called, so that the command starts fast.
  */
 import { Command, CommanderError, Help, Option } from "commander";
+import { replaceRange } from "../base/lists.ts";
 import { guessedCommands, weaveNetCommands } from "./commands/names.ts";
 import { addCommandsFor, everydayCommands } from "./commands/tables.ts";
 import { exitStatuses, exitStatusText } from "./exit-code.ts";
@@ -52,7 +53,7 @@ async function run(): Promise<number> {
   if (words[0] === "--version" || words[0] === "-V") words[0] = "version";
   const [first = ""] = words;
   const renamed = weaveNetCommands.get(first);
-  if (renamed !== undefined) words.splice(0, 1, ...renamed);
+  if (renamed !== undefined) replaceRange(words, 0, 1, renamed);
   await addCommandsFor(first, program);
   program.commandsGroup("Try weave:");
   if (needLab.includes(first)) {

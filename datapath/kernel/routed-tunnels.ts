@@ -40,27 +40,23 @@ export function tunnelChains(present: readonly Tunnel[], range: Cidr, port: numb
   const ofTunnels = (...rest: Rule) =>
     present.map((tunnel) => [match("meta nfproto", "==", "ipv4"), ...selected[tunnel], ...rest]);
   const isPeer = (end: "ip saddr" | "ip daddr", { name }: NamedSet) => match([end, "meta l4proto"], "==", set(name));
-  const refused = [drop("stranger")];
+  const refused = drop("stranger");
   return [
     {
       name: "tunnel_senders",
       rules: [
         // Refuse tunnel packets whose outer destination is in the mesh's range. Containers can reach the host at those
         // addresses, and some containers may use any source address, so they could pose as a peer.
-        [match("ip daddr", "==", formatCidr(range)), ...refused],
+        [match("ip daddr", "==", formatCidr(range)), refused],
         [isPeer("ip saddr", agreed.tunnelPeers), accept],
         [isPeer("ip saddr", agreed.formerTunnelPeers), accept],
-        refused,
+        [refused],
       ],
     },
     ...stageChains({
       // Check the reverse path, because a container in another network of this host can forge a peer's address. Before
       // Linux 5.19 only the hook `prerouting` can make this check.
-      source_check: ofTunnels(
-        match("fib saddr . iif oif", "==", 0),
-        match("fib daddr type", "==", "local"),
-        ...refused,
-      ),
+      source_check: ofTunnels(match("fib saddr . iif oif", "==", 0), match("fib daddr type", "==", "local"), refused),
       input_tunnels: ofTunnels(goto("tunnel_senders")),
       output_tunnels: [
         // Drop tunnel packets from sockets of users other than root, since any user could forge VXLAN over UDP.
@@ -70,7 +66,7 @@ export function tunnelChains(present: readonly Tunnel[], range: Cidr, port: numb
         ...ofTunnels(drop("unconsented")),
       ],
       // Drop masqueraded tunnel packets: Docker gives its containers' packets the host's address, which peers trust.
-      after_snat: ofTunnels(...isMasqueraded, drop("unconsented")),
+      after_snat: ofTunnels().map((rule) => [...rule, ...isMasqueraded, drop("unconsented")]),
     }),
   ];
 }

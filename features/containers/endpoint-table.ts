@@ -73,8 +73,8 @@ export class EndpointTable implements Rows {
   }
 
   /** Adds or replaces rows in memory, without writing their files. Watchers get one notice for all rows. */
-  put(...rows: readonly EndpointRow[]): void {
-    const put = this.#set(rows);
+  put(rows: EndpointRow | readonly EndpointRow[]): void {
+    const put = this.#set([rows].flat());
     if (put.length > 0) this.#notify({ put, removed: [] });
   }
 
@@ -86,13 +86,13 @@ export class EndpointTable implements Rows {
    * Writes the files of the rows that have changed, then updates the table as `put` does.
    * @throws the file system's error
    */
-  commit(...rows: readonly EndpointRow[]): void {
-    for (const row of rows.map(asStored)) {
+  commit(rows: EndpointRow | readonly EndpointRow[]): void {
+    for (const row of [rows].flat().map(asStored)) {
       if (isDeepStrictEqual(row, this.#committed.get(row.hostInterface))) continue;
       this.#files.write(row);
       this.#committed.set(row.hostInterface, row);
     }
-    this.put(...rows);
+    this.put(rows);
   }
 
   /** Removes the rows of these ports and their files. Watchers get one notice for all rows. */

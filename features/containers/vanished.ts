@@ -84,8 +84,8 @@ export class VanishedContainers {
     // released concurrently.
     const { withRow = [], others = [] } = Object.groupBy(due, ([port]) => (table.get(port) ? "withRow" : "others"));
     await Promise.all([
-      this.#releaseIfGone(...withRow.map(([, owner]) => owner)),
-      ...others.map(([, owner]) => limited(() => this.#releaseIfGone(owner))),
+      this.#releaseIfGone(withRow.map(([, owner]) => owner)),
+      ...others.map(([, owner]) => limited(() => this.#releaseIfGone([owner]))),
     ]);
   }
 
@@ -94,11 +94,11 @@ export class VanishedContainers {
     for (const address of wanted) {
       const { state } = this.#deps.ipam().explainAddress(address);
       if (state.kind !== "here" || state.owner.container === claimant.container || isKept(state.owner)) continue;
-      if (!isDockers(state.owner) || this.#older.has(state.owner.container)) await this.#releaseIfGone(state.owner);
+      if (!isDockers(state.owner) || this.#older.has(state.owner.container)) await this.#releaseIfGone([state.owner]);
     }
   }
 
-  #releaseIfGone(...owners: readonly AddressOwner[]): Promise<void> {
+  #releaseIfGone(owners: readonly AddressOwner[]): Promise<void> {
     return this.#deps.lifeCycle.run({ kind: "sweep", owners, releasesAddresses: true });
   }
 }

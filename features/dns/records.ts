@@ -3,6 +3,7 @@
  * any message.
  */
 import { type Ip, ipFromBytes } from "../../base/ip.ts";
+import { maxOf } from "../../base/lists.ts";
 import { questionEnd } from "./query.ts";
 
 export interface ResourceRecord {
@@ -47,6 +48,9 @@ export function addressesIn(response: Buffer): { readonly addresses: readonly Ip
   const found = answers.filter(({ type, data }) => addressBytes[type] === data.length);
   return {
     addresses: [...new Set(found.map(({ data }) => ipFromBytes(data)))],
-    ttlSeconds: Math.max(0, ...found.map(({ ttlAt }) => response.readUInt32BE(ttlAt))),
+    ttlSeconds: maxOf(
+      found.map(({ ttlAt }) => response.readUInt32BE(ttlAt)),
+      0,
+    ),
   };
 }

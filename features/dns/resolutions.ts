@@ -7,6 +7,7 @@
  * `graceMs`, counted from that newer response.
  */
 import { familyOf, type Ip, ipFamilies } from "../../base/ip.ts";
+import { pushAll } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 
 export interface Resolution {
@@ -182,7 +183,7 @@ export class Resolutions {
   #oldestFirst(): readonly Resolution[] {
     const all: Resolution[] = [];
     for (const { resolution } of this.#former.values()) all.push(resolution);
-    for (const { resolutions } of this.#latest.values()) all.push(...resolutions);
+    for (const { resolutions } of this.#latest.values()) pushAll(all, resolutions);
     return all;
   }
 }

@@ -17,6 +17,7 @@ export const neighbourSettings: NamespaceOwner<readonly string[]> = {
   },
   states(ports = [], { interfaces }) {
     const links = ports.flatMap((port) => interfaces.get(port) ?? []);
-    return [{ sysctls: Object.assign({}, ...links.map(({ name, mtu }) => slowNeighbourSettings(name, mtu))) }];
+    const settings = links.flatMap(({ name, mtu }) => Object.entries(slowNeighbourSettings(name, mtu)));
+    return [{ sysctls: Object.fromEntries(settings) }];
   },
 };

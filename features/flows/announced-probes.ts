@@ -5,6 +5,8 @@
  * Nothing in a packet marks it as a probe, because a container could copy the mark. Instead, an announcement exempts a
  * few small packets between two addresses, to one port. If the kernel counts more, all of them are reported as a flow.
  */
+
+import { maxOf } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import { FairTable } from "./fair-table.ts";
 import { type CountedFlow, type FlowKey, isReturn, textOfKey } from "./flow-counters.ts";
@@ -70,7 +72,10 @@ export class AnnouncedProbes {
     // So take the maximum over the tables, not the sum.
     const tables = [...Map.groupBy(sent, ({ family }) => family).values()];
     const packetsThat = (isWanted: (counted: CountedFlow) => boolean) =>
-      Math.max(0, ...tables.map((all) => all.filter(isWanted).reduce((sum, { packets }) => sum + packets, 0)));
+      maxOf(
+        tables.map((all) => all.filter(isWanted).reduce((sum, { packets }) => sum + packets, 0)),
+        0,
+      );
     const openings = allowance.openings - packetsThat(isTcpOpening);
     const others = allowance.others - packetsThat((counted) => !isTcpOpening(counted));
     const isProbe = openings >= 0 && others >= 0 && sent.every((counted) => fitsProbe(counted, allowance.at));

@@ -3,6 +3,7 @@
  * feature uses these rules, and removing them does not change which packets pass.
  */
 
+import { pushAll } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
@@ -75,7 +76,7 @@ export async function countFlows(netns?: string): Promise<FlowCounts | undefined
     counts.missed += packetsOf("missed");
     counts.lost += packetsOf("lost");
     const sets = packetsOf("spared") > 0 ? [...mainSets, ...spareSets] : mainSets;
-    counts.flows.push(...(await Promise.all(sets.map((set) => flowsIn(table, set, netns)))).flat());
+    pushAll(counts.flows, (await Promise.all(sets.map((set) => flowsIn(table, set, netns)))).flat());
     for (const set of packetsOf("spared") > 0 ? excessSets : [])
       for (const { key, remainingMs } of (await listElements(table, set, netns)) ?? [])
         counts.excessive.push({ client: key[0] as string, lastAt: renewedAt(performance.now(), remainingMs) });

@@ -165,16 +165,16 @@ const ownPacketRules: readonly Rule[] = [
   ...versions.flatMap((version) => {
     const ip = version === 4 ? "ip" : "ip6";
     const ends: readonly Selector[] = [`ct original ${ip} saddr`, `ct reply ${ip} saddr`, "meta l4proto"];
-    const countAs = (kind: MainKind, ...isOfKind: Rule): Rule => {
+    const countAs = (kind: MainKind, isOfKind: Rule): Rule => {
       const key = isPortless(kind) ? ends : [...ends, "ct reply proto-src" as const];
       return [isVersion(version), ...isOfKind, update(`${kind}${version}`, key, counter), accept];
     };
     const hasPorts = match("meta l4proto", "==", protocolsWithPorts);
     const icmpType = version === 4 ? "icmp type" : "icmpv6 type";
     return [
-      ...trackedKinds.map(([kind, isOfKind]) => countAs(kind, hasPorts, ...isOfKind)),
-      countAs("portless", match(icmpType, "==", "echo-request")),
-      countAs("answered", match(icmpType, "==", "echo-reply")),
+      ...trackedKinds.map(([kind, isOfKind]) => countAs(kind, [hasPorts, ...isOfKind])),
+      countAs("portless", [match(icmpType, "==", "echo-request")]),
+      countAs("answered", [match(icmpType, "==", "echo-reply")]),
     ];
   }),
   [count],

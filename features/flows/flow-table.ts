@@ -8,6 +8,7 @@
  * (features/flows/README.md#names-verdicts-and-drops).
  */
 import type { FlowView } from "../../api/mesh-map.ts";
+import { maxOf } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Decision } from "../policy/verdict.ts";
 import { FairTable } from "./fair-table.ts";
@@ -152,7 +153,7 @@ export class FlowTable {
    * Converts one key's new packets to flows. `hasClient` is whether the kernel has counted any packet of the client.
    */
   #flowsOf(grown: Grown, hasClient: boolean, weight: number, past: Past): readonly Flow[] {
-    const returnedAt = Math.max(...grown.filter(isReturn).map(({ lastAt }) => lastAt));
+    const returnedAt = maxOf(grown.filter(isReturn).map(({ lastAt }) => lastAt));
     // Process the opening packets first, because the other packets belong to the flow that they open.
     const inOrder = [
       ...grown.filter(({ kind }) => kind === "opening"),

@@ -6,6 +6,7 @@
 import * as v from "valibot";
 import type { FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { pushAll } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import { listOf } from "../../base/wire-fields.ts";
 import { cursorLengthMax, pageBytesMax } from "../../gossip/survey/wire.ts";
@@ -87,7 +88,7 @@ export class OtherRecords {
       const valid = read.filter(({ from, to }) => from.host === host.id || to.host === host.id);
       if (invalid > 0 || valid.length < read.length) own.add("the host reported connections that are not valid");
       budget.bytes -= page.length;
-      if (budget.bytes >= 0) flows.push(...valid);
+      if (budget.bytes >= 0) pushAll(flows, valid);
       const isCut = budget.bytes < 0 || (heading.next !== undefined && pages === pagesMax);
       if (isCut) own.add("the answer had no room for all connections of this host");
       if (isCut || heading.next === undefined) {

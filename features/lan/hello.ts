@@ -4,7 +4,7 @@
  *
  * A hello is a signed record (gossip/signed-record.ts) behind a header that the kernel's rules can read.
  */
-import { concatBytes, fromHex, toHex, utf8Encode } from "../../base/bytes.ts";
+import { concatBytes, fromHex, joinBytes, latin1Decode, toHex, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
@@ -57,19 +57,19 @@ export function encodeHello(
   source: string,
   hello: Omit<Hello, "host">,
 ): Uint8Array {
-  const content = concatBytes(
+  const content = joinBytes([
     Uint8Array.of(lanRoles.indexOf(hello.role)),
     bigEndian(hello.reach),
     bigEndian(hello.network),
     utf8Encode(hello.port.padEnd(nameBytes, "\0")),
     Uint8Array.of(hello.macs.length),
     ...hello.macs.flatMap(({ mac, isDevice }) => [bytesOfMac(mac), Uint8Array.of(isDevice ? 1 : 0)]),
-  );
+  ]);
   const { bytes } = signRecord(crypto, identity, domain, { epoch: hello.session, version: hello.sequence, content });
   const header = new Uint8Array(4);
   viewOf(header).setUint32(0, helloHeader(hello.role), true);
   const ethernet = [bytesOfMac(helloGroup), bytesOfMac(source), bigEndian(helloEtherType)];
-  return concatBytes(...ethernet, header, bigEndian(bytes.length), bytes);
+  return joinBytes([...ethernet, header, bigEndian(bytes.length), bytes]);
 }
 
 /**
@@ -87,7 +87,7 @@ export function decodeHello(
   const { author: host, epoch: session, version: sequence, content } = record;
   const fields = viewOf(content);
   const role = lanRoles[fields.getUint8(0)];
-  const port = String.fromCharCode(...content.subarray(5, 5 + nameBytes)).replace(/\0+$/, "");
+  const port = latin1Decode(content.subarray(5, 5 + nameBytes)).replace(/\0+$/, "");
   const count = fields.getUint8(macsAt - 1);
   if (role === undefined || viewOf(frame).getUint32(headerAt, true) !== helloHeader(role)) return undefined;
   if (!interfaceNamePattern.test(port) || content.length < macsAt + count * macBytes) return undefined;

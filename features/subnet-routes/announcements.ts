@@ -8,7 +8,7 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { compare } from "../../base/lists.ts";
+import { compare, maxOf } from "../../base/lists.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
@@ -156,7 +156,11 @@ export class Announcements {
   }
 
   async #grant(cluster: string, parts: Omit<Grant, "order">): Promise<void> {
-    const order = Math.max(0, ...this.#grants.all().map(([, grant]) => grant.order)) + 1;
+    const order =
+      maxOf(
+        this.#grants.all().map(([, grant]) => grant.order),
+        0,
+      ) + 1;
     await this.#grants.set({ id: cluster }, { ...parts, order });
   }
 

@@ -6,7 +6,7 @@
  */
 import { type Cidr, formatCidr, type Ipv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { abridged } from "../../base/lists.ts";
+import { abridged, maxOf } from "../../base/lists.ts";
 import { type AnnouncedRoute, termMax } from "./announcement.ts";
 import type { JudgedOffer } from "./offers.ts";
 
@@ -82,6 +82,6 @@ export function termToClaim(
   if (gateway.host !== self || better.some(({ host }) => isConnected(host))) return undefined;
   const rivals = candidates.filter(({ host }) => host !== self).map(({ term }) => term);
   // The term is at least 1, so that it outranks a host that announces the network later, which starts with term 0.
-  const term = Math.min(termMax, Math.max(0, ...rivals) + 1);
+  const term = Math.min(termMax, maxOf(rivals, 0) + 1);
   return term > gateway.term ? term : undefined;
 }

@@ -5,7 +5,7 @@ import type { FlowRecordsView } from "../../api/mesh-map.ts";
 import type { PolicyDryRunView, PolicySuggestionView, RefusedConnectionView } from "../../api/policy-suggestion.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
 import { shown } from "../../base/json/values.ts";
-import { abridged } from "../../base/lists.ts";
+import { abridged, pushAll } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -122,11 +122,17 @@ function givenNamesOf(
     // By naming an outside address, a confined host could add any name to the label that another service is offered.
     const outside = confinedHosts.has(entry.hostId) ? [] : entry.outside;
     for (const address of [...entry.addresses, ...outside])
-      getOrCreate(names, address, () => []).push(...shortNamesOf(entry, domain));
+      pushAll(
+        getOrCreate(names, address, () => []),
+        shortNamesOf(entry, domain),
+      );
   }
   for (const record of routeNames())
     for (const address of record.addresses)
-      getOrCreate(names, address, () => []).push(...shortNamesOf({ names: [record] }, domain));
+      pushAll(
+        getOrCreate(names, address, () => []),
+        shortNamesOf({ names: [record] }, domain),
+      );
   return names;
 }
 

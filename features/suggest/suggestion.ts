@@ -6,7 +6,7 @@
 import type { FlowEndView } from "../../api/mesh-map.ts";
 import type { OmittedConnectionView, PolicySuggestionView, SuggestedServiceView } from "../../api/policy-suggestion.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
-import { compare } from "../../base/lists.ts";
+import { compare, pushAll } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { resolverPort } from "../policy/compiler/frame.ts";
 import type { Cluster } from "../policy/objects/cluster.ts";
@@ -136,7 +136,7 @@ function permissionsOf(subject: Workload, uses: readonly Use[], direction: Direc
     else if (service === undefined) omit("no-port");
     else if (isFull) omit("too-many");
     else {
-      getOrCreate(permitted, peerKey, () => ({ peer, services: [] })).services.push(...withRetries(service, subject));
+      pushAll(getOrCreate(permitted, peerKey, () => ({ peer, services: [] })).services, withRetries(service, subject));
       granted.add(key);
       bytes += cost;
     }

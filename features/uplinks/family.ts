@@ -13,7 +13,7 @@ import {
   prefixContains,
   privatePrefixes,
 } from "../../base/ip.ts";
-import { areSameItems } from "../../base/lists.ts";
+import { areSameItems, maxOf } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
 import { noUplinks, type Uplink, type Uplinks } from "../../host/underlay/uplinks.ts";
@@ -186,12 +186,12 @@ export class FamilyUplinks {
     const exempt = this.#exempt();
     const counts = ({ address, isProxied }: Answer) =>
       this.#isOutside(exempt, address) || (isProxied === true && this.#backup() === undefined);
-    return Math.max(
-      -never,
-      ...this.#parts
+    return maxOf(
+      this.#parts
         .answers()
         .filter(counts)
         .map(({ at }) => at),
+      -never,
     );
   }
 

@@ -3,7 +3,7 @@
  * `filter` (docs/design/firewalls.md#exceptions-in-iptables). The exceptions override only the default verdict of the
  * chain FORWARD, so every rule of the administrator, Docker or ufw comes first. This file does no I/O.
  */
-import { areSameItems } from "../../base/lists.ts";
+import { areSameItems, replaceRange } from "../../base/lists.ts";
 import { linkLocalAddress, overlayBridge } from "../devices/bridge.ts";
 import { egressBridge } from "../devices/network-devices.ts";
 import { socketPort, uncountedPort } from "./dns-ports.ts";
@@ -93,7 +93,7 @@ function forwardRules(found: Chains, needsHairpin: boolean): readonly string[] {
   const end = rules.findIndex((rule, index) => index > neighbour && isDefaultVerdict(rule));
   const place = end === -1 ? rules.length : end;
   const earliest = rules.slice(0, place).findLastIndex((rule) => !isForDockersBridge(rule)) + 1;
-  rules.splice(place, 0, ...exceptions);
+  replaceRange(rules, place, 0, exceptions);
   if (earliest < place) rules.splice(earliest, 0, shortcut);
   if (needsHairpin && rules.includes(toDockerUser)) rules.splice(rules.indexOf(toDockerUser) + 1, 0, hairpinRule);
   return rules;

@@ -4,6 +4,7 @@
  * priority prevents that, because wg-quick puts its rules before the first rule that it finds.
  */
 import { familyOf } from "../../base/ip.ts";
+import { maxOf, minOf } from "../../base/lists.ts";
 import { localTable, mainTable } from "../netlink/route.ts";
 import type { RoutingRule } from "../netlink/routing-rule.ts";
 import { type DeclaredRule, type Difference, routingNumbers } from "./state.ts";
@@ -16,8 +17,8 @@ export const defaultPieceLength = 7;
 /** The priority of the kernel's own rule for the main table. */
 export const mainPriority = 32_766;
 
-const first = Math.min(...routingNumbers);
-const last = Math.max(...routingNumbers);
+const first = minOf(routingNumbers);
+const last = maxOf(routingNumbers);
 
 /** Returns a rule that looks up the network `to` in the main table, but ignores default routes and their pieces. */
 export function mainTableRule(priority: number, to: string): RoutingRule {

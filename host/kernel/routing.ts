@@ -4,6 +4,7 @@
  * reverse order.
  */
 import { familyOf, ipFamilies } from "../../base/ip.ts";
+import { pushAll } from "../../base/lists.ts";
 import { readSysctl, releaseSysctls, writeSysctls } from "../devices/sysctl.ts";
 import { type Address, addAddresses, listAddresses } from "../netlink/address.ts";
 import { getLink } from "../netlink/link.ts";
@@ -146,7 +147,10 @@ export class Routing {
     }));
     const lists = selections.map((selection) => listRoutes({ family: "IPv4", ...selection }, this.#netns));
     if (claims?.includesIpv6)
-      lists.push(...selections.map((selection) => listRoutes({ family: "IPv6", ...selection }, this.#netns)));
+      pushAll(
+        lists,
+        selections.map((selection) => listRoutes({ family: "IPv6", ...selection }, this.#netns)),
+      );
     else if (routes.some(({ destination }) => familyOf(destination) === "IPv6"))
       lists.push(listRoutes({ family: "IPv6", protocol: ownProtocol }, this.#netns));
     return (await Promise.all(lists)).flat();

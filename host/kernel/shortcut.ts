@@ -63,19 +63,19 @@ function follow(rules: readonly Rule[], path: Path, sections: Sections): Path | 
   const tests = rule.slice(0, action && rule.indexOf(action)).filter(isMatch);
   if (tests.some((test) => outcomeOf(test, path.condition) === false)) return follow(later, path, sections);
   const undecided = tests.filter((test) => outcomeOf(test, path.condition) === undefined);
-  const requiring = (...more: readonly Match[]): Path => ({ ...path, condition: [...path.condition, ...more] });
+  const requiring = (more: readonly Match[]): Path => ({ ...path, condition: [...path.condition, ...more] });
 
   if (action !== undefined && "verdict" in action && action.verdict === "return") {
     // This rule lets matching packets pass (`return`). If the later rules would let the packet pass as well, it does
     // not matter whether this rule matches. Otherwise assume that common packets match the first such rule, and add
     // its matches to the shortcut.
     const isNeedless = !undecided.some((test) => isCounted(test, sections)) && follow(later, path, sections) === path;
-    return undecided.length === 0 || isNeedless ? path : requiring(...undecided);
+    return undecided.length === 0 || isNeedless ? path : requiring(undecided);
   }
   const [first] = undecided;
   if (first !== undefined) {
     if (first.operator !== "==" && first.operator !== "!=") return undefined;
-    return follow(later, requiring({ ...first, operator: first.operator === "==" ? "!=" : "==" }), sections);
+    return follow(later, requiring([{ ...first, operator: first.operator === "==" ? "!=" : "==" }]), sections);
   }
   if (action === undefined || !("verdict" in action) || action.chain === undefined) return undefined;
   const after = enter(action.chain, path, sections);

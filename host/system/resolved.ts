@@ -30,7 +30,7 @@ export function resolvedSearches(domain: string): boolean | undefined {
   return text === undefined ? undefined : (/^search (.*)/m.exec(text)?.[1]?.split(" ").includes(domain) ?? false);
 }
 
-const resolvectl = (...words: string[]) => run("resolvectl", words, { timeoutMs: 5_000 });
+const resolvectl = (words: readonly string[]) => run("resolvectl", words, { timeoutMs: 5_000 });
 
 /**
  * Makes systemd-resolved send the queries for `domain` and for `zones` to `server` on `device`. Only `domain` becomes a
@@ -46,12 +46,12 @@ export async function routeDomain(
   // Set these options before the server. With `default-route`, the server would get all of the host's queries, and
   // Docker would copy it into containers.
   for (const setting of ["default-route", "llmnr", "mdns", "dnssec", "dnsovertls"])
-    await resolvectl(setting, device, "no");
-  await resolvectl("dns", device, server);
-  await resolvectl("domain", device, domain, ...zones.map((zone) => `~${zone}`));
+    await resolvectl([setting, device, "no"]);
+  await resolvectl(["dns", device, server]);
+  await resolvectl(["domain", device, domain, ...zones.map((zone) => `~${zone}`)]);
 }
 
 /** Undoes `routeDomain`. @throws HOST_COMMAND_FAILED */
 export async function unrouteDomain(device: string): Promise<void> {
-  await resolvectl("domain", device, "");
+  await resolvectl(["domain", device, ""]);
 }

@@ -540,6 +540,7 @@ export class Connection {
   }
 
   #write(...frames: readonly Uint8Array[]): void {
+    // biome-ignore lint/plugin: The callers pass one or two frames.
     const framed = frame(...frames);
     this.bytesOut += framed.length;
     this.#deps.write(this, framed);

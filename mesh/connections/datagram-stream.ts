@@ -6,7 +6,8 @@
  * never gives up: the control connection above it enforces the time limits and bounds `backlogBytes`. Each end buffers
  * at most `windowSegments` segments.
  */
-import { concatBytes } from "../../base/bytes.ts";
+import { joinBytes } from "../../base/bytes.ts";
+import { minOf } from "../../base/lists.ts";
 import { RoundTrip } from "../../base/round-trip.ts";
 import { type Millis, never } from "../../base/time.ts";
 import { type StreamSegment, segmentDataBytesMax } from "./segment.ts";
@@ -84,7 +85,7 @@ export class DatagramStream {
       inOrder.push(next);
       this.#early.delete(this.#expected++);
     }
-    return concatBytes(...inOrder);
+    return joinBytes(inOrder);
   }
 
   /** The segments to send now. Call it after `write` and `receive`, and at `wakeAt`. */
@@ -107,7 +108,10 @@ export class DatagramStream {
   wakeAt(): Millis {
     const baseMs = this.#isMeasured ? timeoutMs.least + this.#roundTrip.timeoutMs : timeoutMs.first;
     const waitMs = Math.min(baseMs * 2 ** this.#timeoutsInRow, Math.max(baseMs, timeoutMs.backedOff));
-    return Math.min(never, ...this.#inFlight().map(({ sentAt }) => sentAt + waitMs));
+    return minOf(
+      this.#inFlight().map(({ sentAt }) => sentAt + waitMs),
+      never,
+    );
   }
 
   #inFlight(): readonly Unacknowledged[] {

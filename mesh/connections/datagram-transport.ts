@@ -4,7 +4,7 @@
  * The datapath carries the segments in its sessions, on direct UDP paths only. A session is encrypted and belongs to
  * one member's key, so it takes the place of TLS.
  */
-import { concatBytes, utf8Encode } from "../../base/bytes.ts";
+import { joinBytes, utf8Encode } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -175,7 +175,7 @@ export class DatagramTransport {
     const { crypto, self } = this.#deps;
     const keys = (isOpener ? [self, peer] : [peer, self]).map(keyBytes);
     const stream = Uint8Array.of(id >>> 24, id >>> 16, id >>> 8, id);
-    const exporter = crypto.sha256(concatBytes(utf8Encode("weave datagram connection 1\0"), ...keys, stream));
+    const exporter = crypto.sha256(joinBytes([utf8Encode("weave datagram connection 1\0"), ...keys, stream]));
     return { publicKey: keyBytes(peer), exporter };
   }
 }

@@ -4,6 +4,7 @@
  * (mesh/README.md#proxies-and-fronts).
  */
 
+import { latin1Decode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Ip, isLoopback, isPrivate, parseIp, unmapped } from "../../base/ip.ts";
 import { MemberAddresses } from "./member-addresses.ts";
@@ -17,7 +18,7 @@ const lineBytesMax = 107;
 export function readProxyLine(
   bytes: Uint8Array,
 ): { readonly client: Ip | undefined; readonly rest: Uint8Array } | undefined {
-  const text = String.fromCharCode(...bytes.subarray(0, lineBytesMax));
+  const text = latin1Decode(bytes.subarray(0, lineBytesMax));
   const [line, address = ""] = /^PROXY (?:TCP[46] (\S+)|UNKNOWN).*\r\n/.exec(text) ?? [];
   const client = parseIp(address);
   return line === undefined ? undefined : { client: client && unmapped(client), rest: bytes.subarray(line.length) };

@@ -9,7 +9,7 @@
 import type { Endpoint } from "../../base/address.ts";
 import type { DialTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { areSameItems } from "../../base/lists.ts";
+import { areSameItems, maxOf } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -109,7 +109,12 @@ export class Neighbours {
       unixTime: (at) => (this.unixOffsetMs === undefined ? undefined : (at + this.unixOffsetMs) / 1_000),
       ownAddresses: () => this.#ownAddresses,
       slowestMs: () =>
-        Math.round(Math.max(0, ...Array.from(this.#active.values(), (neighbour) => neighbour.expectedRttMs))),
+        Math.round(
+          maxOf(
+            Array.from(this.#active.values(), (neighbour) => neighbour.expectedRttMs),
+            0,
+          ),
+        ),
       write: ({ id }, bytes) => deps.output({ kind: "write", connection: id, bytes }),
       received: (now, connection, message) => this.#received(now, connection, message),
       ended: (now, connection, end) => this.#ended(now, connection, end),

@@ -3,7 +3,7 @@
  * (mesh/members/README.md#ephemeral-hosts). It consists of the pending notice, a signed request to leave or return that
  * no admin has acted on yet (notice.ts), and the proof of the invitation with which the host returns.
  */
-import { utf8Encode } from "../../base/bytes.ts";
+import { latin1Decode, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -38,7 +38,7 @@ export class Departure {
    * earlier notice.
    */
   start(durable: DurableState): readonly DurableWrite[] {
-    const stored = Number(String.fromCharCode(...(durable.get(sequenceKey) ?? none)));
+    const stored = Number(latin1Decode(durable.get(sequenceKey) ?? none));
     return stored > 0 ? this.#set({ sequence: stored + 1, leaves: false }) : [];
   }
 

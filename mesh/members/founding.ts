@@ -18,7 +18,7 @@
  */
 
 import { type Cidr, networkOf } from "../../base/address.ts";
-import { bytesEqual, decodeSafely, plain } from "../../base/bytes.ts";
+import { bytesEqual, decodeSafely, joinBytes, plain } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { Machine, Wake } from "../../base/machine.ts";
@@ -170,7 +170,7 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
     const others = isLowest ? reachable.slice(1) : reachable.slice(0, 1);
     const keys = members.map(({ key }) => key).toSorted();
     const own: Report = {
-      members: this.#deps.crypto.sha256(...keys.map(keyBytes)),
+      members: this.#deps.crypto.sha256(joinBytes(keys.map(keyBytes))),
       silent: this.#silentTargets(isLowest ? others : []),
       answered: isLowest ? [] : this.#ownTargets(true),
       range: rangeExplicit ? range : undefined,

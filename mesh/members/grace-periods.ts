@@ -3,7 +3,7 @@
  * because a wall clock may be days off, or jump. A restart loses the running time since it was last stored, so it can
  * only lengthen a quarantine.
  */
-import { utf8Encode } from "../../base/bytes.ts";
+import { latin1Decode, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -24,7 +24,7 @@ export class GracePeriods {
   #ends: ReadonlyMap<string, Millis>;
 
   constructor(durable: DurableState, self: PeerKey) {
-    const read = (key: string) => Number(String.fromCharCode(...(durable.get(key) ?? [])));
+    const read = (key: string) => Number(latin1Decode(durable.get(key) ?? new Uint8Array()));
     this.#self = self;
     this.#runningMs = read(runningKey);
     this.#storedMs = this.#runningMs;

@@ -5,7 +5,7 @@
 
 import { base64urlnopad } from "@scure/base";
 import { type Cidr, networkOf } from "../../base/address.ts";
-import { concatBytes, decodeSafely, plain, utf8Encode } from "../../base/bytes.ts";
+import { concatBytes, decodeSafely, latin1Decode, plain, utf8Encode } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable } from "../../base/printable.ts";
@@ -46,7 +46,7 @@ export function parseToken(text: string): Token | undefined {
   const trimmed = text.trim();
   if (!trimmed.startsWith(tokenPrefix) || trimmed.length > textLengthMax) return undefined;
   const decoded = decodeSafely(utf8Encode(trimmed.slice(tokenPrefix.length)), (encoded) =>
-    wire.Token.decode(base64urlnopad.decode(String.fromCharCode(...encoded))),
+    wire.Token.decode(base64urlnopad.decode(latin1Decode(encoded))),
   );
   if (!decoded.ok) return undefined;
   const { recoveryKey, secret, addresses, address, prefixLength, cluster } = decoded.value;

@@ -9,7 +9,7 @@
  * even for a moment.
  */
 
-import { utf8Encode } from "../../base/bytes.ts";
+import { latin1Decode, utf8Encode } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey, parsePeerKey } from "../../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -79,7 +79,7 @@ export function wasReplaced(durable: DurableState, recoveryKey: PeerKey): boolea
 
 function storedKey(durable: DurableState, name: string): PeerKey | undefined {
   const stored = durable.get(name);
-  return stored && parsePeerKey(String.fromCharCode(...stored));
+  return stored && parsePeerKey(latin1Decode(stored));
 }
 
 /**

@@ -5,7 +5,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { utf8Encode } from "../../base/bytes.ts";
+import { latin1Decode, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type DurableState, type DurableWrite, event, type Machine } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -72,7 +72,7 @@ export function awaitsAdmission(durable: DurableState): boolean {
 
 /** Whether the stored recovery key was derived from a password. */
 export function hasPasswordKey(durable: DurableState): boolean {
-  return String.fromCharCode(...(durable.get(passwordMeshKey) ?? none)) === storedRecoveryKey(durable);
+  return latin1Decode(durable.get(passwordMeshKey) ?? none) === storedRecoveryKey(durable);
 }
 
 export class Members implements Machine<MembersInput, MembersOutput, MembersStatus> {

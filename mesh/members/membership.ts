@@ -8,6 +8,7 @@
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
+import { maxOf } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { SignedRecord } from "../../gossip/record-set.ts";
 import { freeName } from "./host-name.ts";
@@ -158,7 +159,10 @@ export class Membership {
    * on, or 0 if there is none.
    */
   sequenceOf(peer: PeerKey): number {
-    return Math.max(0, ...this.statementsAbout(peer).map(({ statement }) => statement.value.sequence));
+    return maxOf(
+      this.statementsAbout(peer).map(({ statement }) => statement.value.sequence),
+      0,
+    );
   }
 
   /**
@@ -364,7 +368,10 @@ export class Membership {
 }
 
 function revisionOf(statements: readonly HostStatement[]): number {
-  return Math.max(0, ...statements.map(({ revision }) => revision));
+  return maxOf(
+    statements.map(({ revision }) => revision),
+    0,
+  );
 }
 
 /**

@@ -16,8 +16,9 @@
  * this risk for one day.
  */
 
-import { utf8Encode } from "../../base/bytes.ts";
+import { latin1Decode, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { minOf } from "../../base/lists.ts";
 import {
   type DurableState,
   type DurableWrite,
@@ -135,7 +136,7 @@ export class PreparedWait implements Machine<PreparedWaitInput, PreparedWaitOutp
     this.#deps = deps;
     this.#self = self;
     const stored = deps.durable.get(waitKey);
-    this.#preparedAt = stored && Number(String.fromCharCode(...stored));
+    this.#preparedAt = stored && Number(latin1Decode(stored));
   }
 
   get isWaiting(): boolean {
@@ -174,7 +175,7 @@ export class PreparedWait implements Machine<PreparedWaitInput, PreparedWaitOutp
   }
 
   wakeAt(): Millis {
-    return Math.min(this.isWaiting ? this.#checksAt : never, ...this.#others.values());
+    return minOf(this.#others.values(), this.isWaiting ? this.#checksAt : never);
   }
 
   status(): PreparedWaitStatus {

@@ -7,6 +7,7 @@ import * as v from "valibot";
 import type { NetworksView } from "../../api/members.ts";
 import { type Cidr, formatCidr, networkOf } from "../../base/address.ts";
 import { members as wire } from "../../base/generated/members.js";
+import { minOf } from "../../base/lists.ts";
 import { numberIn, printableUpTo, unlessDefault } from "../../base/wire-fields.ts";
 
 /** A network that a host may use, as the admin knew the network at the time of the grant. */
@@ -43,7 +44,7 @@ function stricter(a: Terms, b: Terms): Terms {
   const isInB = (network: GrantedNetwork) => b.networks?.some((granted) => isSameNetwork(network, granted)) ?? true;
   return {
     networks: a.networks?.filter(isInB) ?? b.networks,
-    ephemeralSeconds: times.length > 0 ? Math.min(...times) : undefined,
+    ephemeralSeconds: times.length > 0 ? minOf(times) : undefined,
     // Sorted, so that all hosts choose the same name whatever the order of the records.
     cluster: [a, b].flatMap(({ cluster }) => cluster ?? []).toSorted()[0],
   };

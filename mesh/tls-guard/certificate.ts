@@ -3,7 +3,7 @@
  * certificate tells nothing else about its host, and a peer's certificate can be checked by a comparison, without a
  * parser.
  */
-import { bytesEqual, concatBytes, utf8Encode } from "../../base/bytes.ts";
+import { bytesEqual, concatBytes, joinBytes, utf8Encode } from "../../base/bytes.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 
 const keyBytes = 32;
@@ -58,7 +58,7 @@ function bodyWith(publicKey: Uint8Array): Uint8Array {
 }
 
 function sequence(...parts: readonly Uint8Array[]): Uint8Array {
-  return der(tags.sequence, ...parts);
+  return der(tags.sequence, joinBytes(parts));
 }
 
 function bitString(bytes: Uint8Array): Uint8Array {
@@ -67,7 +67,7 @@ function bitString(bytes: Uint8Array): Uint8Array {
 
 /** Encodes a DER value whose content is shorter than 256 bytes. */
 function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
-  const content = concatBytes(...parts);
+  const content = joinBytes(parts);
   const length = content.length < 128 ? [content.length] : [0x81, content.length];
-  return concatBytes(Uint8Array.of(tag, ...length), content);
+  return concatBytes(Uint8Array.from([tag, ...length]), content);
 }

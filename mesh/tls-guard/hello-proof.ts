@@ -6,7 +6,7 @@
  * eavesdropper can copy it into a ClientHello of its own. Therefore this proof only permits the TLS handshake, and the
  * peer proves the secret again inside TLS (connections/secret-proof.ts).
  */
-import { bytesEqual, concatBytes, fromHex, secretsEqual, toHex, utf8Encode } from "../../base/bytes.ts";
+import { bytesEqual, fromHex, joinBytes, latin1Decode, secretsEqual, toHex, utf8Encode } from "../../base/bytes.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 
 /** A new nonce for each connection keeps an eavesdropper from seeing that two hosts are in one mesh. */
@@ -20,7 +20,7 @@ export type HelloVerdict = "right" | "wrong" | "absent";
 
 /** Returns the ALPN protocol name, with one MAC per secret. A host has two secrets while the recovery key changes. */
 export function helloProofOf(crypto: Crypto, secrets: readonly Uint8Array[], nonce: Uint8Array): string {
-  return prefix + toHex(concatBytes(nonce, ...secrets.map((secret) => macOf(crypto, secret, nonce))));
+  return prefix + toHex(joinBytes([nonce, ...secrets.map((secret) => macOf(crypto, secret, nonce))]));
 }
 
 /** Verifies the proof in a ClientHello. Only the first name with our prefix is checked, which bounds the CPU cost. */
@@ -31,7 +31,7 @@ export function checkHelloProof(
 ): HelloVerdict {
   const name = alpnNames.find((offered) => bytesEqual(offered.subarray(0, prefix.length), prefixBytes));
   if (!name) return "absent";
-  const proof = fromHex(String.fromCharCode(...name.subarray(prefix.length)));
+  const proof = fromHex(latin1Decode(name.subarray(prefix.length)));
   if (!proof) return "wrong";
   const nonce = proof.subarray(0, helloNonceBytes);
   const macs = proof.subarray(helloNonceBytes);

@@ -4,7 +4,7 @@
  * largest MTU of these interfaces while the router runs, because the MTU of each path is discovered separately.
  */
 import { defaultMtu, tunnelBytes } from "../../api/defaults.ts";
-import { areSameItems } from "../../base/lists.ts";
+import { areSameItems, maxOf, minOf } from "../../base/lists.ts";
 import type { Feature } from "../../features/feature.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { coalesced } from "../../host/serialize.ts";
@@ -25,7 +25,7 @@ const autoMtuMax = 9_000 - tunnelBytes;
 export function overlayMtuFor(asked: number | "auto", devices: readonly Pick<UnderlayDevice, "mtu">[]): number {
   if (asked !== "auto") return asked;
   if (devices.length === 0) return defaultMtu;
-  const smallest = Math.min(...devices.map(({ mtu }) => mtu));
+  const smallest = minOf(devices.map(({ mtu }) => mtu));
   return Math.min(autoMtuMax, Math.max(underlayMtuMin, smallest - tunnelBytes));
 }
 
@@ -34,7 +34,7 @@ export function overlayMtuFor(asked: number | "auto", devices: readonly Pick<Und
  * interfaces. If none is known, returns the size that the overlay's frames need.
  */
 export function probeCeilingFor(devices: readonly Pick<UnderlayDevice, "mtu">[], overlayMtu: number): number {
-  const largest = devices.length === 0 ? overlayMtu + tunnelBytes : Math.max(...devices.map(({ mtu }) => mtu));
+  const largest = devices.length === 0 ? overlayMtu + tunnelBytes : maxOf(devices.map(({ mtu }) => mtu));
   return Math.min(underlayMtuMax, Math.max(underlayMtuMin, largest));
 }
 

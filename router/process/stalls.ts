@@ -8,6 +8,7 @@
  * had to wait.
  */
 import { monitorEventLoopDelay } from "node:perf_hooks";
+import { maxOf } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 
 const beatMs: Millis = 250;
@@ -52,7 +53,10 @@ export function watchStalls(now: () => Millis, loop: LoopDelay = eventLoopDelay(
     longestMs() {
       note(loop.longestMs());
       const oldest = Math.floor(now() / minuteMs) - minutesKept;
-      return Math.max(0, ...[...longest].flatMap(([minute, ms]) => (minute > oldest ? [ms] : [])));
+      return maxOf(
+        [...longest].flatMap(([minute, ms]) => (minute > oldest ? [ms] : [])),
+        0,
+      );
     },
   };
 }

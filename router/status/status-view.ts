@@ -27,7 +27,7 @@ import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { isLoopback } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
-import { abridgedLines, compare } from "../../base/lists.ts";
+import { abridgedLines, compare, pushAll } from "../../base/lists.ts";
 import { dropsIn } from "../../base/metric.ts";
 import type {
   DatapathPeerStatus,
@@ -116,12 +116,12 @@ function warningsOf(
 ): readonly Warning[] {
   const { mesh, ipam } = status;
   const warnings = [...facts.warnings];
-  const add = (kind: WarningKind, ...texts: readonly string[]) => warnings.push(...warningsOfKind(kind, texts));
-  add(
-    "members",
+  const add = (kind: WarningKind, texts: string | readonly string[]) =>
+    pushAll(warnings, warningsOfKind(kind, [texts].flat()));
+  add("members", [
     ...otherMeshes.map((otherMesh) => otherMeshWarning(mesh.meshId ?? "", otherMesh)),
     ...quarantineTexts(status),
-  );
+  ]);
   if (status.members.otherKeySeen)
     add(
       "members",
@@ -138,7 +138,7 @@ function warningsOf(
       "connections",
       "the reverse proxy on this host does not report its clients' addresses, so one stranger can lock out all hosts that connect through it. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
     );
-  add("addresses", ...duplicateWarnings(ipam.duplicates(), labelsIn(status)));
+  add("addresses", duplicateWarnings(ipam.duplicates(), labelsIn(status)));
   if (ipam.takeoverAwaits.length > 0) add("addresses", takeoverWaitText(ipam.takeoverAwaits.map(labelsIn(status))));
   const [disputed] = ipam.disputed;
   if (disputed)
@@ -146,7 +146,7 @@ function warningsOf(
       "addresses",
       `several hosts claim the same part of the range; weave ipam ${formatIpv4(disputed.first)} shows which, and what to do`,
     );
-  add("addresses", ...flappingTexts(status), ...forgeryTexts(status));
+  add("addresses", [...flappingTexts(status), ...forgeryTexts(status)]);
   if (facts.longestStallMs >= longStallMs)
     add(
       "resources",

@@ -37,7 +37,7 @@ export const mutants: readonly Mutant[] = [
     story: "a power cut during a write",
     violation: "holds it",
     file: "ipam-crdt/outbox.ts",
-    find: "    outputs.push(...this.#rest);\n",
+    find: "    pushAll(outputs, this.#rest);\n",
     replace: "    outputs.unshift(...this.#rest);\n",
   },
   {

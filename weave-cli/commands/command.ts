@@ -1,5 +1,6 @@
 /** Defines a command together with its texts for `weave --help`, `weave COMMAND --help` and the manual. */
 import type { Command } from "commander";
+import { maxOf } from "../../base/lists.ts";
 
 export interface CommandText {
   readonly usage: string;
@@ -49,6 +50,7 @@ export function command(parent: Command, text: CommandText): Command {
  * The loaded function receives the command's arguments, and then its options.
  */
 export function lazily<Words extends unknown[]>(load: () => Promise<(...words: Words) => unknown>) {
+  // biome-ignore lint/plugin: These are the arguments of the call to this function.
   return async (...words: Words) => void (await (await load())(...words));
 }
 
@@ -59,13 +61,13 @@ export function repeated(value: string, before: readonly string[] = []): readonl
 
 function termsText(terms: CommandText["terms"]): string {
   if (terms === undefined) return "";
-  const width = Math.max(...terms.entries.map(([term]) => term.length));
+  const width = maxOf(terms.entries.map(([term]) => term.length));
   const lines = terms.entries.map(([term, what]) => `  ${term.padEnd(width)}  ${what}`);
   return `${["", `${terms.title}:`, ...lines].join("\n")}\n`;
 }
 
 export function examplesText(examples: CommandText["examples"]): string {
-  const width = Math.max(...examples.map(([line]) => line.length));
+  const width = maxOf(examples.map(([line]) => line.length));
   const lines = examples.map(([line, what]) => `  weave ${what === "" ? line : `${line.padEnd(width)}   ${what}`}`);
   return ["", "Examples:", ...lines].join("\n");
 }

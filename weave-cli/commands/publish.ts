@@ -21,7 +21,7 @@ export function addCommands(program: Command): void {
       ["publish add game 27015-27020/udp", ""],
     ],
   })
-    .option(...network)
+    .option(network[0], network[1])
     .option("--host <host>", "keep the ports with the container on this host (default: the host that has it now)")
     .option("--may-move", "follow the container's name to any host. Every member can then take the ports")
     .option("--masquerade", "hide clients behind this host's address. This can make a mail server an open relay")
@@ -45,7 +45,7 @@ export function addCommands(program: Command): void {
     details: "Run it on an admin. At these ports of the container, the host can pose as any public address.",
     examples: [["publish approve vps mail 25", ""]],
   })
-    .option(...network)
+    .option(network[0], network[1])
     .option("--undo", "withdraw the approval, and end its connections")
     .action(lazily(async () => (await import("../networks/publish.ts")).approve));
 }

@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import type { FlowEndView, FlowRecordsView, FlowsView, RecordedFlowView } from "../../api/mesh-map.ts";
+import { maxOf } from "../../base/lists.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { print, printNext } from "../output.ts";
 import { bytes, duration, table } from "../render.ts";
@@ -88,7 +89,7 @@ function weekText({ hosts }: FlowRecordsView, ends: readonly string[]): string {
   const rows = Array.from(same.values(), (copies) => {
     const latest = copies[0] as RecordedFlowView;
     const answered = copies.some((flow) => flow.answered) ? "yes" : "no";
-    const ages = [Math.max(...copies.map(({ firstMs }) => firstMs)), latest.lastMs].map((ms) => duration(ms));
+    const ages = [maxOf(copies.map(({ firstMs }) => firstMs)), latest.lastMs].map((ms) => duration(ms));
     return [placed(latest.from), placed(latest.to), serviceText(latest), answered, ...ages, verdictText(latest)];
   });
   const head = ["FROM", "TO", "SERVICE", "ANSWERED", "FIRST", "LAST", "POLICY"];

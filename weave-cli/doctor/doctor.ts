@@ -17,6 +17,7 @@ import { version } from "../../api/version.ts";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
+import { maxOf, pushAll } from "../../base/lists.ts";
 import { routerProgram } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
 import { atMost } from "../../host/serialize.ts";
@@ -124,16 +125,16 @@ async function packetFindings({ port, ways, range }: InspectOptions, report?: Re
   // With a wrong routing rule the containers' probes would be lost, and doctor would wrongly blame a firewall.
   const isMisrouted = findings.some(({ level }) => level === "fail");
   try {
-    findings.push(...(await hostProbeFindings(port, ways, report?.status)));
-    findings.push(...(await backupFilterFindings(port)));
+    pushAll(findings, await hostProbeFindings(port, ways, report?.status));
+    pushAll(findings, await backupFilterFindings(port));
     // The remaining checks need a router. The finding with the code `router` tells the user that they were skipped.
     if (report === undefined) return findings;
     if (isMisrouted) {
       const what = "the paths of containers were not checked, because a routing rule takes their packets";
       return [...findings, unchecked("firewall-forward", what, "correct the rule, and run weave doctor again")];
     }
-    findings.push(...(await containerFindings(report, range)));
-    if (report.status.ipam.mode === "bridged") findings.push(...(await ingressFindings(range)));
+    pushAll(findings, await containerFindings(report, range));
+    if (report.status.ipam.mode === "bridged") pushAll(findings, await ingressFindings(range));
   } catch (error) {
     const what = `the firewall was not checked: ${(error as Error).message}`;
     const next = isInUserNamespace
@@ -146,7 +147,7 @@ async function packetFindings({ port, ways, range }: InspectOptions, report?: Re
 
 /** @example "FAIL  disk  the disk of /var/lib/weave is full …\n      why: …\n      do:  …" */
 function doctorText({ findings, failures, warnings, unchecked: skipped }: DoctorView, isVerbose: boolean): string {
-  const width = Math.max(...findings.map(({ code }) => code.length));
+  const width = maxOf(findings.map(({ code }) => code.length));
   // Print the problems last, because a terminal shows the end of a long output.
   const rank = { ok: 0, unchecked: 1, warn: 2, fail: 2 };
   const problemsLast = findings.toSorted((a, b) => rank[a.level] - rank[b.level]);

@@ -12,6 +12,7 @@ import { dirname } from "node:path";
 import { defaultCniFolders, directTunnelBytes } from "../../api/defaults.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
+import { minOf } from "../../base/lists.ts";
 import { bridgeOf } from "../../host/devices/network-devices.ts";
 import { readSysctl } from "../../host/devices/sysctl.ts";
 import { readText } from "../../host/files/text-file.ts";
@@ -53,7 +54,10 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
   const { port, overlayMtu, range, ours, ways, seenAt } = options;
   const devices = await underlayDevices(ways.map(({ address }) => address));
   const tunnelBytes = directTunnelBytes[ways.some(({ address }) => isIPv6(address)) ? "ipv6" : "ipv4"];
-  const packetBytes = Math.min(overlayMtu + tunnelBytes, ...devices.map(({ mtu }) => mtu));
+  const packetBytes = minOf(
+    devices.map(({ mtu }) => mtu),
+    overlayMtu + tunnelBytes,
+  );
   const [kernel, listeners, overlapping, resources, state, waysFound] = await Promise.all([
     kernelFacts(),
     readListeners(),

@@ -9,6 +9,7 @@ import { networkInterfaces } from "node:os";
 import { parseIpv4 } from "../../base/address.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { familyOf } from "../../base/ip.ts";
+import { maxOf } from "../../base/lists.ts";
 import { readSysctl } from "../../host/devices/sysctl.ts";
 import { run } from "../../host/run.ts";
 import { atMost } from "../../host/serialize.ts";
@@ -69,7 +70,7 @@ async function largestTo(address: string, packetBytes: number): Promise<number |
   const tried = await Promise.all(
     [packetBytes, ...smaller].map(async (size) => ((await passes(address, size)) ? size : 0)),
   );
-  return Math.max(...tried) || undefined;
+  return maxOf(tried) || undefined;
 }
 
 /**

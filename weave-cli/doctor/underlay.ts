@@ -1,4 +1,6 @@
 /** Checks the underlay's ports, MTU and routes, and conflicts with other programs. Pure. */
+
+import { minOf } from "../../base/lists.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface UnderlayFacts {
@@ -91,7 +93,7 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
       `raise the MTU to ${underlayMtuMin} or more`,
     );
   if (small.length > 0) {
-    const fitting = Math.max(underlayMtuMin, Math.min(...small.map(({ mtu }) => mtu)) - tunnelBytes);
+    const fitting = Math.max(underlayMtuMin, minOf(small.map(({ mtu }) => mtu)) - tunnelBytes);
     const loss = fitting < 1_280 ? ". Containers have no IPv6 with an MTU below 1280" : "";
     return warn(
       code,
@@ -106,7 +108,7 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
       "the underlay's MTU was not checked, because this host has no default route and knows no other host",
       "run weave doctor again when a host is connected",
     );
-  const spare = Math.min(...devices.map(({ mtu }) => mtu)) - tunnelBytes;
+  const spare = minOf(devices.map(({ mtu }) => mtu)) - tunnelBytes;
   const more =
     spare >= overlayMtu + 500 ? `; --mtu ${spare} would allow larger packets, if you set it on all hosts` : "";
   return ok(code, `containers' MTU ${overlayMtu} fits the underlay (${shown(devices)})${more}`);

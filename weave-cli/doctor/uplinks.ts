@@ -5,6 +5,7 @@
 import type { UplinkView } from "../../api/status.ts";
 import { deadUplinkTexts } from "../../api/uplink-texts.ts";
 import { type IpFamily, ipFamilies, isIp } from "../../base/ip.ts";
+import { pushAll } from "../../base/lists.ts";
 import { routeOf, routeTo } from "../../host/netlink/route.ts";
 import { sendProbes } from "../../host/probe/probe.ts";
 import { readUplinks, type Uplink } from "../../host/underlay/uplinks.ts";
@@ -62,7 +63,7 @@ export async function backupFilterFindings(port: number): Promise<readonly Findi
   const findings: Finding[] = [];
   for (const family of ipFamilies)
     for (const backup of (await readUplinks(family)).uplinks.slice(1))
-      findings.push(...(await filterFindings(family, backup, port)));
+      pushAll(findings, await filterFindings(family, backup, port));
   return findings;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Checks the paths to other hosts: their MTU, whether TCP passes, and whether this host's kernel drops packets. Pure.
  */
-import { abridged } from "../../base/lists.ts";
+import { abridged, maxOf, minOf } from "../../base/lists.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface WayFacts {
@@ -77,7 +77,7 @@ function unmeasured(ways: readonly WayFacts[]): readonly Finding[] {
 
 function sizes({ ways, packetBytes, tunnelBytes }: WaysFacts): readonly Finding[] {
   const widths = ways.map(({ mtu = packetBytes }) => mtu);
-  const least = Math.min(...widths);
+  const least = minOf(widths);
   return ofThose(
     ways.filter((_, at) => (widths[at] as number) < packetBytes),
     (names) =>
@@ -132,7 +132,7 @@ function reversePaths(ways: readonly WayFacts[]): readonly Finding[] {
 
 function losses(ways: readonly WayFacts[]): readonly Finding[] {
   const lossy = ways.filter(({ lost = 0 }) => lost > lossMax);
-  const most = Math.round(100 * Math.max(...lossy.map(({ lost = 0 }) => lost)));
+  const most = Math.round(100 * maxOf(lossy.map(({ lost = 0 }) => lost)));
   return ofThose(lossy, (names) =>
     warn(
       "loss",

@@ -6,6 +6,7 @@
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { HostView } from "../../api/hosts.ts";
+import { maxOf } from "../../base/lists.ts";
 import { installation } from "../../host/program.ts";
 import { buildMap, linkText } from "../diagnosis/map.ts";
 import { labDown } from "../lab/down.ts";
@@ -156,7 +157,7 @@ export function closing({ keep, name: labName }: DemoOptions): string {
     [`${weave} lab exec${name} h1 -- weave host rm h3`, "remove a host from the mesh"],
     [`${weave} lab down${name}`, "remove the lab"],
   ] as const;
-  const width = Math.max(...tries.map(([line]) => line.length));
+  const width = maxOf(tries.map(([line]) => line.length));
   const shown = tries.map(([line, what]) => `  ${line.padEnd(width)}   ${what}`);
   return ["\nh1 runs again, and the lab stays up. Try:", ...shown].join("\n");
 }

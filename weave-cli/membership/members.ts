@@ -14,6 +14,7 @@ import { portMappingTexts } from "../../api/port-mapping.ts";
 import type { StatusView } from "../../api/status.ts";
 import { takeoverWaitText } from "../../api/takeover-wait.ts";
 import type { WeaveError } from "../../base/error.ts";
+import { pushAll } from "../../base/lists.ts";
 import { warnOfClocks } from "../doctor/clock.ts";
 import { note, type OutputOptions, print } from "../output.ts";
 import { duration, table } from "../render.ts";
@@ -373,7 +374,7 @@ export function membersText({
       ...termsCells(terms),
     ]);
     parts.push(table([["INVITATION", "BY", "HOSTS", "EXPIRES", ...termsHeadings], ...open]));
-    parts.push(...invitations.flatMap(excessText));
+    pushAll(parts, invitations.flatMap(excessText));
   }
   if (admission !== "invitation")
     return `${parts.join("\n\n")}\n\nevery host that ${admission === "open" ? "reaches this mesh" : "has the password"} can join, and becomes an admin when a command needs it`;

@@ -8,6 +8,7 @@ import type { MemberView } from "../../api/members.ts";
 import type { GrantView, HostSettings } from "../../api/mesh-file.ts";
 import { WeaveError } from "../../base/error.ts";
 import { isFields } from "../../base/json/values.ts";
+import { pushAll } from "../../base/lists.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { idOf, readPorts } from "../../features/publish/ports.ts";
 import { cliError } from "../error.ts";
@@ -104,7 +105,7 @@ class HostExport {
     this.#mesh = mesh;
     this.#grants = mesh.grants.filter((grant) => grant.host === member.key && isInEffect(grant, mesh));
     const confinement = member.networks?.map(({ name }) => name);
-    this.networks.push(...(confinement ?? []));
+    pushAll(this.networks, confinement ?? []);
     const fields = withoutEmpty({
       expose: this.#exposure(claimed),
       routes: this.#routes(claimed),

@@ -7,6 +7,7 @@ import { apiError } from "../../api/error.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
+import { pushAll } from "../../base/lists.ts";
 import { cliError } from "../error.ts";
 import { checkFile } from "./check.ts";
 import { type Exported, exportOf } from "./export.ts";
@@ -81,7 +82,7 @@ export async function applyFile(
     }
     const sent = new Set<Call>();
     for (const step of plan.steps) {
-      if (!sent.has(step.call)) warnings.push(...(await run(client, file, step)));
+      if (!sent.has(step.call)) pushAll(warnings, await run(client, file, step));
       sent.add(step.call);
       ran.push(step);
       done(step);

@@ -4,6 +4,7 @@
  */
 import { unacceptedGrant } from "../../api/network-limit.ts";
 import { isFields } from "../../base/json/values.ts";
+import { pushAll } from "../../base/lists.ts";
 import { hostLabel } from "../../features/policy/objects/owner-labels.ts";
 import { cliError } from "../error.ts";
 import { grantSteps } from "./grant-steps.ts";
@@ -122,8 +123,11 @@ function adminsPart(planning: Planning) {
     const withheld = grants.filter(isStep).filter(({ phase }) => !identity.isAccepted && phase === "open");
     withheldByName.set(name, withheld);
     // Keep the steps that only take access away. They are safe even if the host's key is not accepted.
-    items.push(...grants.filter((item) => !isStep(item) || !withheld.includes(item)));
-    if (identity.member.key !== mesh.self) items.push(...waitForHost(forHost), ...waitForLimit(forHost));
+    pushAll(
+      items,
+      grants.filter((item) => !isStep(item) || !withheld.includes(item)),
+    );
+    if (identity.member.key !== mesh.self) pushAll(items, [...waitForHost(forHost), ...waitForLimit(forHost)]);
   }
   const unaccepted = namedHosts(file).flatMap((name): readonly UnacceptedHost[] => {
     const identity = identityOf(file, mesh, name);

@@ -8,6 +8,7 @@ import { underlayText } from "../../api/host-path.ts";
 import type { PolicyEndView } from "../../api/policy.ts";
 import { WeaveError } from "../../base/error.ts";
 import { familyOf } from "../../base/ip.ts";
+import { pushAll } from "../../base/lists.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
@@ -225,11 +226,11 @@ function resultText({
   const target = port === undefined ? to : `${to.includes(":") ? `[${to}]` : to}:${port}`;
   const limit = verdict === "reachable" && port === undefined && policy ? " where policies allow it" : "";
   const lines = [`${from} -> ${target}${place && ` (${place})`}: ${verdict}${limit}`, reason];
-  if (path && cause === "no-path") lines.push(...alternatives(path));
+  if (path && cause === "no-path") pushAll(lines, alternatives(path));
   if (path && path.path !== "local" && (cause === null || cause === "no-answer")) lines.push(pathText(path));
   if (policy && (cause === null || cause === "policy"))
     lines.push("allowed" in policy ? verdictText(policy) : openingsText(policy));
-  else lines.push(...uncovered.flatMap(ownNetworkNotes));
+  else pushAll(lines, uncovered.flatMap(ownNetworkNotes));
   return lines.join("\n");
 }
 

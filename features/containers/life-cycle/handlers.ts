@@ -56,9 +56,9 @@ export function effectHandlers(deps: HandlerDeps): EffectHandlers {
 
 export function rowHandlers({ table, record }: Pick<HandlerDeps, "table" | "record">) {
   return {
-    propose: ([rows]) => table.put(...rows),
+    propose: ([rows]) => table.put(rows),
     advance: ([rows]) => table.putWithoutNotice(rows),
-    commit: ([rows]) => table.commit(...rows),
+    commit: ([rows]) => table.commit(rows),
     remove: ([ports]) => table.remove(ports),
     publish: ([row]) => record.publish(idOf(row)),
   } satisfies Partial<EffectHandlers>;

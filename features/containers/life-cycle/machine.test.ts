@@ -149,7 +149,7 @@ const startedIn = (outputs: readonly EndpointOutput[]) =>
 test("the requests of one container wait for each other, and for no other container or inspection", () => {
   const { table } = hostWith();
   const other = rowOf("web", "10.32.0.3");
-  table.put(second, other);
+  table.put([second, other]);
   const machine = new EndpointMachine(table);
   const requests: readonly Request[] = [
     { kind: "refresh", runtime: "podman", id: "db" },

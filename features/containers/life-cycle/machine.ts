@@ -3,6 +3,8 @@
  * repeats the jobs that have not succeeded. Like the protocols' state machines, it does no I/O (base/machine.ts). It
  * reads the endpoint table, which only its own effects change.
  */
+
+import { pushAll } from "../../../base/lists.ts";
 import { type EventOutput, event, type Machine, type Wake } from "../../../base/machine.ts";
 import { type Millis, never } from "../../../base/time.ts";
 import { identityOf, sandboxOf } from "../../../host/containers/attachment.ts";
@@ -113,7 +115,7 @@ export class EndpointMachine implements Machine<EndpointInput, EndpointOutput, E
     const name = isJob(request) ? nameOf(request) : undefined;
     const equal = this.#waiting.find((waiting) => isJob(waiting.request) && nameOf(waiting.request) === name);
     if (equal === undefined) this.#waiting.push({ request, callers });
-    else equal.callers.push(...callers);
+    else pushAll(equal.callers, callers);
   }
 
   #enqueueDueJobs(now: Millis): void {

@@ -26,6 +26,7 @@ import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../../api/error.ts";
 import type { Cidr } from "../../../base/address.ts";
 import { ignoreError } from "../../../base/ignored-errors.ts";
+import { pushAll } from "../../../base/lists.ts";
 import { event } from "../../../base/machine.ts";
 import {
   dockerPartOf,
@@ -77,7 +78,7 @@ export function* attach(rows: Rows, request: Attach): Steps<EndpointRow> {
   const granted: Cidr[] = [];
   try {
     for (const requested of joining.addressRequests)
-      granted.push(...(yield* effect("allocate", owner, requestIn(network, requested), joining.leaseKey)));
+      pushAll(granted, yield* effect("allocate", owner, requestIn(network, requested), joining.leaseKey));
     yield* effect("checkCaller");
     const key = { containerId: joining.id, interface: joining.interface, hostInterface: port };
     const facts = factsOf(rows.ofContainer(key)[0] ?? { name: identityOf(key) });

@@ -251,7 +251,7 @@ export class DirectionRules {
     const span = group.span(family);
     if (span === null) return "none";
     const intervals = this.#intervals[family];
-    return areTogether(intervals, ...span) ? intervalAt(intervals, span[0]) : "several";
+    return areTogether(intervals, span[0], span[1]) ? intervalAt(intervals, span[0]) : "several";
   }
 
   /**

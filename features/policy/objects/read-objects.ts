@@ -33,6 +33,7 @@ const Pod = onlyFieldsOf({
   labels: LabelMap,
   uid: Text,
   addresses: Addresses,
+  // biome-ignore lint/plugin: The list is a constant.
   ports: optionalListOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), 1_000),
   // The annotation is validated only when the pod starts. If an invalid value made the router refuse the whole object,
   // the pod's author could keep later changes of its labels from taking effect.

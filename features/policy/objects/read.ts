@@ -40,6 +40,7 @@ const NumberOrName = v.custom<number | string>(
 );
 const Port = v.pipe(
   onlyFieldsOf({
+    // biome-ignore lint/plugin: The list is a constant.
     protocol: v.optional(oneOf(...protocols), "TCP"),
     port: v.optional(NumberOrName),
     endPort: v.optional(PortNumber),

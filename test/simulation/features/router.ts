@@ -190,7 +190,7 @@ export class FeatureRouter {
       for (const [at, row] of rows.entries()) if (this.#isAlive) this.#runtimes?.changed(before[at], row);
     };
     const put = table.put.bind(table);
-    table.put = (...rows) => observed((all) => put(...all))(rows);
+    table.put = (rows) => observed(put)([rows].flat());
     table.putWithoutNotice = observed(table.putWithoutNotice.bind(table));
     return table;
   }
