@@ -185,6 +185,15 @@ const hexDigits = "64 hexadecimal digits";
 export const publicKey = v.pipe(v.string(hexDigits), v.regex(/^[0-9a-f]{64}$/, hexDigits));
 export const RecoveryKey = v.object({ fingerprint: about(publicKey, "The public half of the key.") });
 
+/** What a new admin reports after it has taken over from other admins. */
+export const SuccessionView = v.object({
+  warnings: about(
+    v.array(v.string()),
+    "Hosts whose records exceeded a limit and were lost, and what to do about them.",
+  ),
+});
+export const NewRecoveryKey = v.object({ ...RecoveryKey.entries, ...SuccessionView.entries });
+
 const node = { key: about(publicKey, "The key of the node's router."), name: about(word, "The name of its Node.") };
 
 export const NodeRequest = v.object({ ...node, cluster: word });

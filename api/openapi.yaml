@@ -613,8 +613,13 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
-                required: [changed]
+                properties:
+                  warnings:
+                    type: array
+                    items: {type: string}
+                    description: Hosts whose records exceeded a limit and were lost, and what to do about them.
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [warnings, changed]
         default:
           description: Failure, RECOVERY_PHRASE_WRONG, PEER_UNKNOWN, NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -630,7 +635,11 @@ paths:
                 type: object
                 properties:
                   fingerprint: {type: string, pattern: "^[0-9a-f]{64}$", description: The public half of the key.}
-                required: [fingerprint]
+                  warnings:
+                    type: array
+                    items: {type: string}
+                    description: Hosts whose records exceeded a limit and were lost, and what to do about them.
+                required: [fingerprint, warnings]
         default:
           description: Failure, MESH_HAS_PASSWORD, NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}

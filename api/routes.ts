@@ -37,10 +37,12 @@ import {
   InvitedView,
   InviteRequest,
   MembersView,
+  NewRecoveryKey,
   NodeRequest,
   RecoverRequest,
   RecoveryKey,
   RenameRequest,
+  SuccessionView,
   VouchRequest,
 } from "./members.ts";
 import { settingsRoutes } from "./mesh-file.ts";
@@ -254,12 +256,12 @@ export const routes = {
   "POST /v1/members/recover": {
     summary: "Make this host an admin, with the recovery phrase",
     request: RecoverRequest,
-    answer: ChangeView,
+    answer: withChanged(SuccessionView),
     errors: ["RECOVERY_PHRASE_WRONG", "PEER_UNKNOWN", "NOT_A_MEMBER"],
   },
   "POST /v1/members/recovery-key": {
     summary: "Replace the recovery key, and make this host the only admin. The new phrase is in the state directory",
-    answer: RecoveryKey,
+    answer: NewRecoveryKey,
     errors: ["MESH_HAS_PASSWORD", "NOT_A_MEMBER"],
   },
   "PUT /v1/members/recovery-key": {

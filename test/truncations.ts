@@ -40,7 +40,6 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "mesh/connections/stored-targets.ts targetsMax",
     "mesh/known-mesh.ts peersMax",
     "mesh/members/founding.ts targetsMax",
-    "mesh/members/succession.ts inheritedMax",
   ],
   "A later round or a repeated message handles the rest.": [
     "datapath/kernel/route-probes.ts urgentAtOnce",

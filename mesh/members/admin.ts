@@ -11,7 +11,7 @@ import { adminForNotices, decidingAdmin } from "./deciding-admin.ts";
 import { isHostName } from "./host-name.ts";
 import { invitationKeys, isInvited } from "./invitation.ts";
 import type { MemberRecords } from "./member-records.ts";
-import { type AdminRequest, done, type MembersReply, type NamedPeer, refused } from "./members-types.ts";
+import { type AdminRequest, done, doneWith, type MembersReply, type NamedPeer, refused } from "./members-types.ts";
 import type { Membership, OpenInvitation } from "./membership.ts";
 import { isNoticeOf, type Notice } from "./notice.ts";
 import {
@@ -30,9 +30,18 @@ import {
   type InvitationsStatement,
   invitationsMax,
   isDeferred,
+  keyOf,
   type Statement,
+  statementsMax,
 } from "./statement.ts";
-import { formerMembersOf, releaseSeconds, successionOf } from "./succession.ts";
+import {
+  formerMembersOf,
+  lossWarnings,
+  releaseSeconds,
+  type Succession,
+  successionOf,
+  withinLimits,
+} from "./succession.ts";
 import { fitsRecord, isSameNetwork, noTerms, strictestOf, type Terms } from "./terms.ts";
 
 /** A snapshot of this host's state, on which one `Admin` action works. */
@@ -121,9 +130,9 @@ export class Admin {
 
   /**
    * Writes the first records under a new recovery key, which make this host the only admin.
-   * All hosts keep the membership state that they have in `before`.
+   * All hosts keep the membership state that they have in `before`; the reply warns of those that do not fit.
    */
-  replaceRecoveryKey(recoveryKey: Identity, before: Membership): void {
+  replaceRecoveryKey(recoveryKey: Identity, before: Membership): MembersReply {
     const { present, seconds } = this.#context;
     const others = before.appointments().flatMap(({ value }) => (value.peer === this.#self ? [] : value));
     // The other admins get dismissals, which record that they were admins. Hosts accept the address records that an
@@ -131,10 +140,24 @@ export class Admin {
     const dismissals = others.map(({ peer }) => appointmentOf(peer, before.nameOf(peer), true, seconds));
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment(before)]);
     const dismissed = new Set(others.map(({ peer }) => peer));
-    const succession = successionOf(before, { self: this.#self, dismissed, present, seconds });
+    const succession = { self: this.#self, dismissed, present, seconds };
     // This host needs a statement about itself only if it is a cluster's node: an appointment cannot name the cluster.
     const isNeeded = ({ peer, terms }: HostStatement) => peer !== this.#self || terms.cluster !== undefined;
-    this.#sign([...formerMembersOf(before, seconds), ...succession].filter(isNeeded));
+    const statements = [...formerMembersOf(before, seconds), ...successionOf(before, succession)].filter(isNeeded);
+    const omitted = this.#inherit(before, statements, succession);
+    // If the mesh has had `adminsMax` admins, this host's appointment displaces one dismissal.
+    const displaced = dismissals.filter(({ peer }) => !this.#membership.wasAdmin(peer));
+    return doneWith([...lossWarnings(omitted, this.#membership), ...displaced.map(displacedAdminWarning)]);
+  }
+
+  /** Signs as many of a succession's statements as the limits allow, and returns the others. */
+  #inherit(before: Membership, statements: readonly HostStatement[], succession: Succession): readonly HostStatement[] {
+    const { records } = this.#context.mesh.records.usage(this.#self);
+    const isAbout = (peer: PeerKey) =>
+      this.#membership.statementsAbout(peer).some(({ statement }) => statement.author === this.#self);
+    const { kept, omitted } = withinLimits(before, statements, succession, { records, isAbout });
+    this.#sign(kept);
+    return omitted;
   }
 
   /**
@@ -372,6 +395,8 @@ export class Admin {
     if (host.peer === this.#self)
       return refused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
     if (this.#membership.isAdmin(host.peer)) return mustBeDismissed(host);
+    const ejection = this.#ejectionOf(host, host.releaseSeconds, keepsToken);
+    if (!this.#hasRoomFor([ejection])) return noRoomToEject;
     let cancelled = done;
     // Cancel the invitation before the ejection: after a crash in between, the host must not rejoin under a new key.
     for (const { statement } of keepsToken ? [] : this.#membership.statementsAbout(host.peer)) {
@@ -382,7 +407,7 @@ export class Admin {
       ?.statement.value;
     // A repeated ejection must not extend the quarantine of the host's addresses.
     if (!own?.ejected || own.releaseSeconds > host.releaseSeconds || own.keepsToken !== keepsToken)
-      this.#sign([this.#ejectionOf(host, host.releaseSeconds, keepsToken)]);
+      this.#sign([ejection]);
     return cancelled.ok
       ? done
       : refused(cancelled.code, `${host.name} is ejected, but its token is still valid: ${cancelled.message}`);
@@ -417,14 +442,15 @@ export class Admin {
     this.#context.write(recoveryKey, [this.#ownAppointment()]);
     const dismissed = new Set(dismiss.filter((peer) => this.#membership.isAdmin(peer)));
     if (dismissed.size === 0) return done;
-    this.#sign(successionOf(this.#membership, { self: this.#self, dismissed, present, seconds }));
+    const succession = { self: this.#self, dismissed, present, seconds };
+    const omitted = this.#inherit(this.#membership, successionOf(this.#membership, succession), succession);
     const cancelled = this.#membership.cancelledOfOthers(dismissed);
     if (cancelled.length > 0) this.#sign([this.#invitationsWith((open) => open, cancelled)]);
     const dismissals = [...dismissed].map((peer) => appointmentOf(peer, this.#membership.nameOf(peer), true, seconds));
     // This host's appointment is signed last, so that it is the newest record. If two admins dismiss each other on two
     // sides of a partition, the one that acted later then remains an admin.
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
-    return done;
+    return doneWith(lossWarnings(omitted, this.#membership));
   }
 
   get #mayAppointItself(): boolean {
@@ -455,7 +481,20 @@ export class Admin {
     return changedInvitations(this.#membership.invitationsOf(this.#self), moment, change, cancelled);
   }
 
+  /** Whether this admin can sign the statements without displacing its oldest ones, which may be admissions. */
+  #hasRoomFor(statements: readonly Statement[]): boolean {
+    const { records } = this.#context.mesh;
+    const added = statements.filter(
+      (statement) => statement.kind === "host" && records.at(keyOf(this.#self, statement)).length === 0,
+    );
+    // The last record stays free for this admin's invitations.
+    return added.length === 0 || records.usage(this.#self).records + added.length < statementsMax;
+  }
+
   #sign(statements: readonly Statement[]): void {
+    // Only automatic ejections and departures get this far without room. Their hosts stay listed, and
+    // `weave host rm` then reports the limit.
+    if (!this.#hasRoomFor(statements)) return;
     this.appointByPassword();
     this.#context.write(this.#context.identity, statements);
   }
@@ -473,6 +512,14 @@ const full = refused(
   "ADMIN_FULL",
   `this admin has admitted ${admissionsMax} hosts, which is its limit: make another host an admin with weave recover`,
 );
+const noRoomToEject = refused(
+  "ADMIN_FULL",
+  `this admin has reached its limit of ${statementsMax} records: run the command on another admin, or make one with weave recover`,
+);
+
+function displacedAdminWarning({ name }: NamedPeer): string {
+  return `the mesh has had ${adminsMax} admins, which is its limit, so it has forgotten that ${name} was one. The addresses that ${name} assigned may have lost their owners: check weave status ipam`;
+}
 
 function renamed(statement: HostStatement, name: string): HostStatement {
   if (name === statement.name) return statement;

@@ -36,7 +36,7 @@ export interface MembersOperations {
   /** Returns the mesh's address range, or undefined if the mesh is not founded or this host has not joined it. */
   range(): Cidr | undefined;
   status(): MembersStatus;
-  request(body: MembersRequest): Promise<unknown>;
+  request(body: MembersRequest): Promise<{ readonly ok: true; readonly warnings?: readonly string[] }>;
   isReachable(peer: PeerKey): boolean;
   /**
    * Returns the key of the host that the user named. `isEjected` says that the name is that of an ejected host.
@@ -169,14 +169,18 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       // This host succeeds the dismissed admins, so it must have the address ring. Of a dismissed admin's address
       // records, all hosts keep only those that the successor has.
       if (dismiss.length > 0) assertHasRing(parts);
-      return declare({ kind: "recover", recoveryKey, dismiss: dismiss.map((peer) => parts.peerKeyOf(peer)) });
+      const body = { kind: "recover", recoveryKey, dismiss: dismiss.map((peer) => parts.peerKeyOf(peer)) } as const;
+      return changing(
+        () => declaredIn(parts.status()),
+        async () => ({ warnings: (await parts.request(body)).warnings ?? [] }),
+      );
     },
     "POST /v1/members/recovery-key": async () => {
       assertHasRing(parts);
       const { phrase, recoveryKey } = newRecoveryPhrase(crypto, random);
-      await parts.request({ kind: "replace-key", recoveryKey });
+      const { warnings = [] } = await parts.request({ kind: "replace-key", recoveryKey });
       parts.storePhrase(phrase);
-      return { fingerprint: recoveryKey.key };
+      return { fingerprint: recoveryKey.key, warnings };
     },
     "PUT /v1/members/recovery-key": async ({ fingerprint }) => {
       if (fingerprint === parts.status().recoveryKey) return { changed: false };

@@ -81,10 +81,15 @@ export type AdminRequest =
   | { readonly kind: "recover"; readonly recoveryKey: Identity | undefined; readonly dismiss: readonly PeerKey[] };
 
 export type MembersReply =
-  | { readonly ok: true; readonly done: true }
+  /** `warnings` tell the user what the request has lost, although it succeeded. */
+  | { readonly ok: true; readonly done: true; readonly warnings?: readonly string[] }
   | { readonly ok: false; readonly code: string; readonly message: string };
 
 export const done: MembersReply = { ok: true, done: true };
+
+export function doneWith(warnings: readonly string[]): MembersReply {
+  return warnings.length === 0 ? done : { ok: true, done: true, warnings };
+}
 
 export function refused(code: string, message: string): MembersReply {
   return { ok: false, code, message };

@@ -1,11 +1,12 @@
 /** Tests with forged records which keys may sign each membership record, and which hosts a token admits or ejects. */
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
+import { RecordSet } from "../../gossip/record-set.ts";
 import { contentBytesMax, encodeRecords, signRecord } from "../../gossip/signed-record.ts";
 import { Admin } from "./admin.ts";
 import { adminForCluster, clusterNameRefusal, foundingCluster } from "./clusters.ts";
@@ -30,8 +31,9 @@ import {
   invitationsMax,
   membersKindName,
   type Statement,
+  statementsMax,
 } from "./statement.ts";
-import { formerMembersOf, releaseSeconds, successionOf } from "./succession.ts";
+import { formerMembersOf, lossWarnings, releaseSeconds, successionOf, withinLimits } from "./succession.ts";
 import { type GrantedNetwork, noTerms, strictestOf, type Terms } from "./terms.ts";
 import { ejection, Host, inviteOn, joined, recoveryKey, unixMs } from "./testing/host.ts";
 
@@ -911,34 +913,159 @@ test.each([
   expect(statements.map((one) => one.peer).filter((key) => key !== keys.former.key)).toEqual(ejected);
 });
 
-const crowd = { signer: "second" as Name, isPresent: false, isEjected: true, successor: "self" as Name };
+/** One host of each kind that a successor may have to leave out, from the most important to the least. */
+const fates = {
+  member: {},
+  lockedOut: { ejected: true },
+  timedOut: { ejected: true, keepsToken: true },
+  left: { left: true },
+} satisfies Record<string, Partial<HostStatement>>;
 
+const crowd = {
+  host: "member" as keyof typeof fates,
+  others: "member" as keyof typeof fates,
+  count: 16_384,
+  /** The age of the host's statement in seconds, relative to those of the others. */
+  age: 1,
+  signer: "second" as Name,
+  isPresent: false,
+  hasPassword: false,
+  successor: "self" as Name,
+  ownRecords: 0,
+  replacesOwn: false,
+};
+
+/** Whether a successor keeps its statement about the host, although a dismissed admin has signed many others. */
+function isKept(given: typeof crowd): boolean {
+  const { membership } = meshWith(...(given.hasPassword ? [["recoveryKey", about()] as const] : []));
+  const recordOf = (author: PeerKey, value: HostStatement) => ({ author, value, version: 1 }) as MemberRecord;
+  const others = Array.from({ length: given.count }, (_, at) =>
+    about({ peer: numberedKey(at), ...fates[given.others] }),
+  );
+  const own = about({ ...fates[given.host], at: seconds - given.age });
+  membership.update([
+    ...others.map((other) => recordOf(keys.second.key, other)),
+    recordOf(keys[given.signer].key, own),
+  ]);
+  const present = new Set(given.isPresent ? [peer] : []);
+  const context = { self: keys[given.successor].key, dismissed: new Set([keys.second.key]), present, seconds };
+  const signed = { records: given.ownRecords, isAbout: () => given.replacesOwn };
+  return withinLimits(membership, [...others, own], context, signed).kept.includes(own);
+}
+
+testVariants("only invented members crowd out a member that only a dismissed admin has signed", isKept, crowd, false, [
+  ["count", 16_383, true],
+  ["others", "lockedOut", true],
+  ["others", "left", true],
+  ["host", "lockedOut", true],
+  ["signer", "self", true],
+  ["isPresent", true, true],
+  ["successor", "host", true],
+]);
 testVariants(
-  "a stolen admin's invented members crowd out what only that admin has signed",
-  ({ signer, isPresent, isEjected, successor }: typeof crowd) => {
-    const { membership } = meshWith();
-    const recordOf = (author: PeerKey, value: HostStatement) => ({ author, value, version: 1 }) as MemberRecord;
-    const invented = Array.from({ length: 16_384 }, (_, at) =>
-      recordOf(keys.second.key, about({ peer: numberedKey(at), ejected: !isEjected })),
-    );
-    membership.update([...invented, recordOf(keys[signer].key, about({ ejected: isEjected }))]);
-    const present = new Set(isPresent ? [peer] : []);
-    return successionOf(membership, {
-      self: keys[successor].key,
-      dismissed: new Set([keys.second.key]),
-      present,
-      seconds,
-    }).some((one) => one.peer === peer);
-  },
-  crowd,
+  "among former hosts, a user's ejections stay first, and then the newest",
+  isKept,
+  { ...crowd, host: "timedOut", others: "left" },
   false,
   [
-    ["signer", "self", true],
-    ["isPresent", true, true],
-    ["successor", "host", true],
-    ["isEjected", false, true],
+    ["host", "lockedOut", true],
+    ["age", -1, true],
   ],
 );
+testVariants(
+  "a host that lost its admission with an earlier dismissal goes first",
+  isKept,
+  { ...crowd, host: "lockedOut", others: "left", signer: "former" },
+  false,
+  [["signer", "second", true]],
+);
+testVariants(
+  "an ejection that overrides an admission by password stays before all others",
+  isKept,
+  { ...crowd, host: "timedOut", others: "lockedOut" },
+  false,
+  [["hasPassword", true, true]],
+);
+testVariants(
+  "a successor signs no more than all hosts keep",
+  isKept,
+  { ...crowd, count: 1, ownRecords: statementsMax - 2 },
+  false,
+  [
+    ["ownRecords", statementsMax - 3, true],
+    ["replacesOwn", true, true],
+    ["others", "left", true],
+    ["isPresent", true, true],
+  ],
+);
+
+test.each([
+  ["member", "member", []],
+  ["member", "orphan", ["no longer members"]],
+  ["lockedOut", "member", ["members again"]],
+  ["lockedOut", "ejected", []],
+  ["lockedOut", "orphan", ["forgotten"]],
+] as const)("an omitted statement (%s) about a host that ends up as %s warns of %j", (fate, state, phrases) => {
+  const { membership } = meshWith(...states[state](noTerms));
+  expect(lossWarnings([about(fates[fate])], membership)).toEqual(phrases.map((text) => expect.stringContaining(text)));
+});
+
+test.each<[string, Signed[], RegExp]>([
+  ["a member", [["second", about()]], /no longer members: .*\bhost\b.* weave join/],
+  ["a departure", [["second", about(fates.left)]], /forgotten that these hosts left or were ejected: host\./],
+  [
+    "an ejection in a mesh with a password",
+    [
+      ["recoveryKey", about()],
+      ["second", about(fates.lockedOut)],
+    ],
+    /members again: host\. Eject/,
+  ],
+])("a successor that has no room for %s dismisses the admin, and says what it lost", (_, records, warning) => {
+  const admin = new Host(1, { found: recoveryKey });
+  admin.members.step(0, { kind: "merge", payload: encodeRecords([...meshWith(...records).mesh.records.records()]) });
+  pretendToHaveSigned(statementsMax);
+  const outputs = admin.members.step(0, {
+    kind: "request",
+    request: 1,
+    body: { kind: "recover", recoveryKey, dismiss: [keys.second.key] },
+  });
+  const told = expect.stringMatching(warning);
+  expect(outputs.find((output) => output.kind === "reply")?.reply).toMatchObject({
+    ok: true,
+    warnings: expect.arrayContaining([told]),
+  });
+  expect(outputs).toContainEqual(expect.objectContaining({ name: "succession-incomplete", facts: { warning: told } }));
+  expect(admin.members.isAdmin(keys.second.key)).toBe(false);
+});
+
+test("a new recovery key reports the members that it has no room for", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  joined(4, inviteOn(admin, 1, {}), admin);
+  pretendToHaveSigned(statementsMax);
+  admin.request({ kind: "replace-key", recoveryKey: keys.other });
+  expect(admin.sent.findLast((output) => output.kind === "reply")?.reply).toMatchObject({
+    ok: true,
+    warnings: [expect.stringContaining("no longer members")],
+  });
+});
+
+test.each([
+  [statementsMax - 2, "done", "ejected"],
+  [statementsMax - 1, "ADMIN_FULL", "member"],
+])("an admin with %i records never displaces an admission by an ejection: %s", (count, code, state) => {
+  const [byUser, automatic] = [meshWith(["second", about()]), meshWith(["second", about()])];
+  pretendToHaveSigned(count);
+  expect(codeOf(byUser.admin().answer({ kind: "eject", peer, name: "host", releaseSeconds: 0 }))).toBe(code);
+  automatic.admin().ejectGone([peer]);
+  expect([byUser, automatic].map(({ membership }) => membership.standingOf(peer).state)).toEqual([state, state]);
+});
+
+/** Signing that many records would take seconds. */
+function pretendToHaveSigned(records: number): void {
+  const usage = vi.spyOn(RecordSet.prototype, "usage").mockReturnValue({ records, bytes: 0 });
+  onTestFinished(() => usage.mockRestore());
+}
 
 const vouch = { isMember: false, isForSelf: true, ejects: false };
 

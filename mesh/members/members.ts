@@ -541,22 +541,33 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     // An admin writes policies and approvals for all networks. So a user who makes this host an admin accepts all
     // networks, and the host's own limit ends.
     if (body.kind === "replace-key") {
-      this.#create(body.recoveryKey.key, (admin) => admin.replaceRecoveryKey(body.recoveryKey, mesh.membership));
-      return this.#raiseLimit(undefined);
+      const { recoveryKey } = body;
+      return this.#recovered(
+        this.#create(recoveryKey.key, (admin) => admin.replaceRecoveryKey(recoveryKey, mesh.membership)),
+      );
     }
     const reply = this.#adminOf(mesh).answer(body);
     if (reply.ok && body.kind === "recover" && body.dismiss.length > 0) this.#outputs.unshift({ kind: "sign-again" });
-    return reply.ok && body.kind === "recover" ? this.#raiseLimit(undefined) : reply;
+    return body.kind === "recover" ? this.#recovered(reply) : reply;
+  }
+
+  /** Completes a request that makes this host an admin. Its warnings are logged too, because a program may have sent it. */
+  #recovered(reply: MembersReply): MembersReply {
+    if (!reply.ok) return reply;
+    for (const warning of reply.warnings ?? []) this.#outputs.push(event("warn", "succession-incomplete", { warning }));
+    this.#raiseLimit(undefined);
+    return reply;
   }
 
   /** Changes to a new recovery key. `sign` writes its first records, which are stored together with the key. */
-  #create(recoveryKey: PeerKey, sign: (admin: Admin) => void): void {
+  #create<Reply>(recoveryKey: PeerKey, sign: (admin: Admin) => Reply): Reply {
     const mesh = this.#emptyMesh(recoveryKey);
-    sign(this.#adminOf(mesh, (signer, statements) => mesh.write(this.#unixMs, signer, statements)));
+    const reply = sign(this.#adminOf(mesh, (signer, statements) => mesh.write(this.#unixMs, signer, statements)));
     this.#endNext(keyNotFound);
     this.#outputs.push({ kind: "sign-again" });
     this.#changeTo(mesh);
     for (const payload of payloadsOf(mesh.records.records())) this.#outputs.push({ kind: "publish", payload });
+    return reply;
   }
 
   #acceptKey(request: number, recoveryKey: PeerKey): MembersReply | undefined {

@@ -38,9 +38,9 @@ export const adminsMax = 256;
 const adminsLimit = { group: "admins", records: adminsMax, bytes: 65_536 };
 /**
  * The maximum number of statements by one admin. Beyond it the oldest are lost, so an admin stops admitting hosts at
- * half of this number, and always has room to eject.
+ * half of this number, which leaves room to eject them, and signs no new record at this number.
  */
-const statementsMax = 131_072;
+export const statementsMax = 131_072;
 export const admissionsMax = statementsMax / 2;
 /**
  * The most keys that one invitation for a cluster or for ephemeral hosts admits in its life. The limit keeps a thief of

@@ -175,7 +175,9 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
         note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase, and leaves this host an admin`);
         phrase ??= await readPhrase(options);
       }
-      await client.call("POST /v1/members/recover", { ...(phrase !== undefined && { phrase }), dismiss: [peer] });
+      warnOfLosses(
+        await client.call("POST /v1/members/recover", { ...(phrase !== undefined && { phrase }), dismiss: [peer] }),
+      );
       await send();
       if (hasPhrase) note(reviewAdvice);
       return { changed: true };
@@ -257,6 +259,7 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
   const client = new WeaveClient();
   if (options.new === true) {
     const key = await client.call("POST /v1/members/recovery-key");
+    warnOfLosses(key);
     forgetPassword();
     const status = await client.call("GET /v1/status");
     const file = recoveryPhraseFile(status.router.stateDirectory);
@@ -276,17 +279,22 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
     print({ json }, answer, () => "this host uses the new recovery key");
   } else {
     const hasPhrase = (await client.call("GET /v1/members")).admission === "invitation";
-    const { changed } = await client.call("POST /v1/members/recover", {
+    const answer = await client.call("POST /v1/members/recover", {
       ...(hasPhrase && { phrase: await readPhrase(options) }),
       dismiss,
     });
-    print({ json }, { changed, ...(await client.call("GET /v1/members")) }, (members) =>
+    warnOfLosses(answer);
+    print({ json }, { ...answer, ...(await client.call("GET /v1/members")) }, (members) =>
       dismiss.length === 0
         ? "this host is an admin"
         : `this host is an admin, and dismissed ${dismiss.join(" ")}\n\n${membersText(members)}\n\n${reviewAdvice}`,
     );
   }
   await warnIfAdminNode(client);
+}
+
+function warnOfLosses({ warnings }: { readonly warnings: readonly string[] }): void {
+  for (const warning of warnings) note(`weave: warning: ${warning}`);
 }
 
 /**
