@@ -28,6 +28,8 @@ export interface RunPaths {
   readonly supervisorPid: string;
   /** The lock file that `weave launch` holds until its router is ready. */
   readonly launchLock: string;
+  /** The file that names the step at which a starting router is. It is absent once the router is ready. */
+  readonly startStep: string;
   /** The file that says why the router's last start failed, as a `Problem` in JSON. It is absent after a success. */
   readonly failure: string;
   /** The file with the settings that a command passes to the next start of the router (launch-orders.ts). */
@@ -52,6 +54,7 @@ export function runPaths(environment: Readonly<Record<string, string | undefined
     routerPid: `${directory}/router.pid`,
     supervisorPid: `${directory}/supervisor.pid`,
     launchLock: `${directory}/launch.lock`,
+    startStep: `${directory}/start-step`,
     failure: `${directory}/failure.json`,
     orders: `${directory}/orders.json`,
     datapathFlags: `${directory}/datapath.env`,

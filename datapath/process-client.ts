@@ -11,6 +11,7 @@ import { connect, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { WeaveError } from "../base/error.ts";
 import { fallBackTo, ignoreError } from "../base/ignored-errors.ts";
+import { whileProgressing } from "../base/process-progress.ts";
 import { isServed } from "../base/unix-socket.ts";
 import { type FromProcess, readEvent, type ToProcess } from "./process-messages.ts";
 import { encodeBatch, MessageReader } from "./process-stream.ts";
@@ -26,8 +27,8 @@ const reasonLengthMax = 200;
 const unsentBytesMax = 2 << 20;
 /** How long a datapath process that was told to stop may keep its connection open. */
 const stopWithinMs = 5_000;
-const connectRetryMs = 25;
-const startPatienceMs = 10_000;
+/** How long a datapath process that has been started may make no progress. */
+export const startIdleMsMax = 10_000;
 /**
  * When a datapath process is started, a log file of more than this many bytes is renamed to `<name>.1`. One process
  * writes at most 4 MiB, so both files stay small.
@@ -61,7 +62,6 @@ export interface ProcessEvents {
 export async function ensureProcess(options: ProcessOptions): Promise<{ readonly started: boolean }> {
   if (await isServed(options.socket)) return { started: false };
   const child = spawnDetached(options);
-  const deadline = performance.now() + startPatienceMs;
   let exit: string | undefined;
   child.on("error", (error) => {
     exit = error.message;
@@ -69,20 +69,17 @@ export async function ensureProcess(options: ProcessOptions): Promise<{ readonly
   child.on("exit", (code, signal) => {
     exit = `it ended with ${signal ?? `code ${code}`}`;
   });
-  while (!(await isServed(options.socket))) {
-    if (exit === undefined && performance.now() > deadline) exit = "it does not answer";
-    if (exit !== undefined) {
-      const facts = { socket: options.socket, logFile: options.logFile };
-      const said = lastLineOf(options.logFile);
-      throw new WeaveError(
-        "DATAPATH_NOT_STARTED",
-        `the datapath process did not start: ${exit}${said && `; it said: ${said}`}`,
-        facts,
-      );
-    }
-    await new Promise((resolve) => setTimeout(resolve, connectRetryMs));
-  }
-  return { started: true };
+  const pids = () => (child.pid === undefined ? [] : [child.pid]);
+  const outcome = await whileProgressing({ pids, idleMsMax: startIdleMsMax }, async () =>
+    (await isServed(options.socket)) ? true : exit,
+  );
+  if (outcome.ok && outcome.value === true) return { started: true };
+  const said = lastLineOf(options.logFile);
+  throw new WeaveError(
+    "DATAPATH_NOT_STARTED",
+    `the datapath process did not start: ${outcome.ok ? outcome.value : `it ${outcome.error}`}${said && `; it said: ${said}`}`,
+    { socket: options.socket, logFile: options.logFile },
+  );
 }
 
 /**

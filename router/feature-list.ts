@@ -13,9 +13,13 @@ export class FeatureList implements AttachHooks {
     this.#report = report;
   }
 
-  /** Starts the features one after the other. An exception ends the launch, and no later feature begins. */
-  async begin(): Promise<void> {
+  /**
+   * Starts the features one after the other, and tells `onNext` the name of each beforehand. An exception ends the
+   * launch, and no later feature begins.
+   */
+  async begin(onNext?: (name: string) => void): Promise<void> {
     for (const feature of this.all) {
+      onNext?.(feature.name);
       await feature.begin?.();
       this.#report(event("debug", "module-begun", { module: feature.name }));
     }

@@ -71,6 +71,7 @@ import { watchStalls } from "./process/stalls.ts";
 import { Servers } from "./servers.ts";
 import { FullDisk } from "./state/full-disk.ts";
 import { assertSameRole, recordRole, roleOf } from "./state/role.ts";
+import { announceStep } from "./state/run-directory.ts";
 import { openStateDirectory, readHardwareFacts } from "./state/state-dir.ts";
 import { copyValues, exchangeValues, valueFilesIn } from "./state/value-copies.ts";
 
@@ -96,6 +97,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   kube?.assertInPod();
   await assertUnanswered(paths.socket);
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
+  announceStep(paths, "reading its state");
   await assertRangeFree(config);
   const state = openStateDirectory({
     path: config.stateDirectory,
@@ -135,6 +137,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const rowFiles = rowFilesIn(paths.endpoints);
   const isRouted = ipam.ownership() !== undefined;
   recordRole(config, paths);
+  announceStep(paths, "setting up the host's network");
   const network = await bringUpNetwork(settings, rowFiles.read(), { isRouted, isNode: config.expectPolicy });
   const endpoints = new EndpointTable(rowFiles, network.endedPorts);
   for (const warning of config.warnings) log.logger.warn(warning);
@@ -343,7 +346,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     longestStallMs: () => stalls.longestMs(),
   });
 
-  await list.begin();
+  await list.begin((name) => announceStep(paths, `starting its part "${name}"`));
   // Other programs may have changed the kernel before a feature began to watch it.
   announceUnknownChanges();
   startTasks(

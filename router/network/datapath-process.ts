@@ -8,10 +8,11 @@
  */
 import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { RunPaths } from "../../api/paths.ts";
 import { WeaveError } from "../../base/error.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
+import { whileProgressing } from "../../base/process-progress.ts";
+import { isServed } from "../../base/unix-socket.ts";
 import {
   ensureProcess,
   killProcess,
@@ -19,19 +20,19 @@ import {
   type ProcessEvents,
   type ProcessOptions,
   processFlags,
+  startIdleMsMax,
 } from "../../datapath/process-client.ts";
 import { overlayTap } from "../../host/devices/tap.ts";
 import { run } from "../../host/run.ts";
+import { mainPidOf } from "../../host/system/unit-pid.ts";
 import { userOfUdpPort } from "../../host/underlay/port-holder.ts";
 import type { RouterConfig } from "../config/config.ts";
 import type { Drive } from "../drive.ts";
 import type { RouterLog } from "../process/log.ts";
 import { DatapathSupervision, type ProcessConnection } from "./datapath-supervision.ts";
 
-const unitPatienceMs = 10_000;
 /** How long to wait for a datapath process in another pod, whose image may have to be pulled first. */
 const elsewherePatienceMs = 300_000;
-const pollMs = 25;
 
 /**
  * Connects to the datapath process, and starts one first if none runs.
@@ -54,12 +55,13 @@ async function openDatapath(
   writeFileSync(unit.flagsFile, `WEAVE_DATAPATH_FLAGS=${processFlags(options).join(" ")}\n`, { mode: 0o600 });
   const isElsewhere = unit.name === "";
   if (!isElsewhere) await run("systemctl", ["start", unit.name], { timeoutMs: 30_000 });
-  const patienceMs = isElsewhere ? elsewherePatienceMs : unitPatienceMs;
-  for (const deadline = performance.now() + patienceMs; ; await sleep(pollMs)) {
-    const connection = await ProcessClient.connect(options.socket, events).catch((error: Error) => error);
-    if (!(connection instanceof Error)) return { connection, started: true };
-    if (performance.now() > deadline) throw connection;
-  }
+  const progress = {
+    pids: async () => (isElsewhere ? [] : [(await mainPidOf(unit.name)) ?? []].flat()),
+    idleMsMax: isElsewhere ? elsewherePatienceMs : startIdleMsMax,
+  };
+  // Whatever the outcome, the attempt to connect tells whether a process serves the socket, and if not, why.
+  await whileProgressing(progress, async () => (await isServed(options.socket)) || undefined);
+  return { connection: await ProcessClient.connect(options.socket, events), started: true };
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The files that a router leaves in the run directory for the `weave` command: its process id, and why the last start
- * failed. Both are only hints; the API socket shows whether a router runs.
+ * The files that a router leaves in the run directory for the `weave` command: its process id, how far its start
+ * has come, and why the last start failed. All are only hints; the API socket shows whether a router runs.
  */
 
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -17,9 +17,18 @@ export function announce(paths: RunPaths): void {
   writeFileSync(paths.routerPid, `${process.pid}\n`);
 }
 
+/** Tells a waiting command which step of the start begins now. `step` completes the phrase "the router is". */
+export function announceStep(paths: RunPaths, step: string): void {
+  try {
+    writeFileSync(paths.startStep, step);
+  } catch {
+    ignoreError("start-step-is-only-a-hint");
+  }
+}
+
 /** Removes the last failure and the launch orders (the options from `weave launch`). A restart reads weave.conf. */
 export function announceReady(paths: RunPaths): void {
-  for (const file of [paths.failure, paths.orders]) rmSync(file, { force: true });
+  for (const file of [paths.startStep, paths.failure, paths.orders]) rmSync(file, { force: true });
 }
 
 /**
@@ -32,7 +41,8 @@ export function withdraw(paths: RunPaths): void {
 
 /** Removes the files of a killed router. Call it only when no router runs. */
 export function clearLeftOver(paths: RunPaths): void {
-  for (const file of [paths.routerPid, paths.supervisorPid, paths.socket, paths.orders]) rmSync(file, { force: true });
+  for (const file of [paths.routerPid, paths.supervisorPid, paths.socket, paths.orders, paths.startStep])
+    rmSync(file, { force: true });
 }
 
 /**
@@ -56,6 +66,7 @@ export function announceFailure(paths: RunPaths, error: WeaveError): void {
   try {
     mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
     writeFileSync(paths.failure, `${JSON.stringify(problemOf(error))}\n`);
+    rmSync(paths.startStep, { force: true });
   } catch {
     // The failure is still reported on standard error and by the exit status.
     ignoreError("launch-failure-is-on-stderr");

@@ -67,7 +67,7 @@ export const weave: Network = {
     const { exec, lookUp } = inside(lab);
     // The routers of several labs start at once, perhaps on a busy machine.
     const deadline = performance.now() + 300_000;
-    await startHosts(lab, hostsOf(lab), deadline);
+    await startHosts(lab, hostsOf(lab), 300_000);
     await awaitConnections(lab, deadline);
     for (const host of hostsOf(lab)) await attachContainers(host);
     const addressOf = (host: string, name: string) => lookUp(`${host}c1`, linkLocalAddress, name);

@@ -4,7 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { ContainerView, DetachedView } from "../../api/containers.ts";
@@ -12,11 +12,14 @@ import type { Problem } from "../../api/error.ts";
 import { launchOptions } from "../../api/launch-options.ts";
 import type { ReportView } from "../../api/report.ts";
 import type { IpamView, StatusView, TargetView } from "../../api/status.ts";
+import { slowDown } from "../../base/testing/slow-down.ts";
+import { readText } from "../../host/files/text-file.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { type RunResult, run } from "../../host/run.ts";
 import { exitStatuses } from "../../weave-cli/exit-code.ts";
 import { labRun } from "../../weave-cli/lab/exec.ts";
-import { recordOf } from "../../weave-cli/lab/process.ts";
+import { awaitRouter, processesOf, startRouter } from "../../weave-cli/lab/host-process.ts";
+import { commandLineOf, recordOf, withDescendants } from "../../weave-cli/lab/process.ts";
 import { hostNamed, type LabHost, readLab } from "../../weave-cli/lab/state.ts";
 import { isAlive } from "../../weave-cli/service/processes.ts";
 import { othersRemembered } from "../package/remembered.ts";
@@ -166,6 +169,68 @@ describe("launch", () => {
       expect.stringMatching(/^3 .*ROUTER_ALREADY_RUNNING/),
     ]);
     await done("stop");
+  });
+
+  describe("on an overloaded machine", () => {
+    const idleMsMax = 4_000;
+    const supervisorFile = () => join(h1.folder, "run/supervisor.pid");
+
+    /** Starts the router as `weave launch`, `weave join` and `weave set` do, but with a shorter limit. */
+    async function start() {
+      const module = (name: string) => `await import("${join(weave, "../weave-cli/service", name)}")`;
+      const script = `const { startRouter } = ${module("router-service.ts")};
+        const { readSettings } = ${module("stored-settings.ts")};
+        await startRouter({ configuration: readSettings(), arguments: [] }, ${idleMsMax});`;
+      // Not `node -e`, because the router inherits Node's options.
+      const file = join(h1.folder, "start.mjs");
+      await writeFile(file, script);
+      const command = mesh.start("h1", process.execPath, file);
+      const findRouter = async () => {
+        const supervisor = await recordOf(Number(readText(supervisorFile())));
+        return supervisor && (await withDescendants([supervisor]))[1]?.pid;
+      };
+      return { command, router: await until(findRouter, { what: "the router's process", everyMs: 10 }) };
+    }
+
+    test("a slow router gets far longer than the limit, and the user sees its progress", async () => {
+      const { command, router } = await start();
+      await slowDown(router, idleMsMax / 8, 2.5 * idleMsMax);
+      expect([await command.ended, command.stderr()]).toEqual([
+        0,
+        expect.stringMatching(/starting after \d\d s: it is/),
+      ]);
+      expect((await json<StatusView>("status")).router.pid).toBe(router);
+      await done("stop");
+    });
+
+    test("a router that is stuck is ended, and the error says what to do", async () => {
+      const { command, router } = await start();
+      process.kill(router, "SIGSTOP");
+      expect(await command.ended).toBe(1);
+      expect(command.stderr()).toMatch(/made no progress for 4 s while .* weave logs.*repeat the command/);
+      expect(isAlive(router)).toBe(false);
+      await done("stop");
+    });
+
+    test("the same holds for the router of a lab host", async () => {
+      const start = async () => {
+        await startRouter(await readLab(mesh.name), h1);
+        const isRouter = async ({ pid }: { pid: number }) => (await commandLineOf(pid)).join().includes("router/main");
+        return until(
+          async () => {
+            for (const found of await processesOf(h1, "router")) if (await isRouter(found)) return found.pid;
+            return undefined;
+          },
+          { what: "the router's process", everyMs: 10 },
+        );
+      };
+      const router = await start();
+      const ready = async () => awaitRouter(await readLab(mesh.name), h1, idleMsMax);
+      process.kill(router, "SIGSTOP");
+      await expect(ready()).rejects.toThrow("made no progress for 4 s");
+      await Promise.all([ready(), slowDown(router, idleMsMax / 8, 2 * idleMsMax)]);
+      await done("stop");
+    });
   });
 
   test("the removal of the package ends a router and a datapath process that hang", async () => {

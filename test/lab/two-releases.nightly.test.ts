@@ -48,7 +48,7 @@ test("an upgraded router reads the older state, and keeps the older datapath pro
   const host = hostNamed(upgraded, "h1");
   await labKill(lab.name, "h1", "router");
   await startRouter(upgraded, host);
-  await awaitRouter(upgraded, host, performance.now() + 60_000);
+  await awaitRouter(upgraded, host);
   await awaitConnections(upgraded, performance.now() + 60_000);
   expect([await runsPrevious("h1", "router"), await runsPrevious("h1", "datapath")]).toEqual([false, true]);
   expect(await lab.ok("h1", weave, "ps")).toContain(lab.address("h1c1"));

@@ -7,10 +7,12 @@
 import { readFileSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { usesMax } from "../../api/defaults.ts";
+import { runPaths } from "../../api/paths.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
+import { whileProgressing } from "../../base/process-progress.ts";
+import { readText } from "../../host/files/text-file.ts";
 import { installation, isProgram } from "../../host/program.ts";
 import { runInBackground } from "../../host/run.ts";
 import { labError } from "./error.ts";
@@ -107,34 +109,47 @@ export async function startRouter(lab: Lab, host: LabHost): Promise<void> {
 }
 
 /**
- * Waits until the host's router answers. `deadline` is a value of `performance.now()`.
- * @throws LAB_NOT_READY with the last line of the router's log, at the deadline or as soon as its process has ended
+ * Waits until the host's router answers, for as long as it makes progress.
+ * @throws LAB_NOT_READY with the last line of the router's log, when it has made no progress for `idleMsMax` or as soon
+ * as its process has ended
  */
-export async function awaitRouter(lab: Lab, host: LabHost, deadline: number, signal?: AbortSignal): Promise<void> {
+export async function awaitRouter(lab: Lab, host: LabHost, idleMsMax = 60_000, signal?: AbortSignal): Promise<void> {
   const client = clientOf(host);
+  const { startStep } = runPaths({ WEAVE_RUN_DIR: join(host.folder, "run") });
+  const progress = {
+    async pids() {
+      // Prefer the launched process: it is not recognizable as a router until `nsenter` and the launcher have run.
+      const launched = launchedOf.get(host.netns);
+      const processes = launched && (await isAlive(launched)) ? [launched] : await processesOf(host, "router");
+      return processes.map(({ pid }) => pid);
+    },
+    step: () => readText(startStep) || "loading its program",
+    idleMsMax,
+  };
+  let answer = "";
   let ended = false;
-  for (;;) {
-    const answer = await client.call("GET /v1/version").then(
+  const outcome = await whileProgressing(progress, async () => {
+    answer = await client.call("GET /v1/version").then(
       () => "ready",
       (error: Error) => error.message,
     );
-    if (answer === "ready") return;
-    const launched = launchedOf.get(host.netns);
+    if (answer === "ready") return "ready";
     // `ended` was set in the previous round, so the API is tried once more after the launched process has ended. That
     // process may have left another one running as the router.
-    if (ended || performance.now() > deadline) {
-      const said = await lastLineOf(consoleLog(host));
-      const how = ended ? "its process ended" : answer;
-      throw labError(
-        "LAB_NOT_READY",
-        `the router of ${host.name} did not become ready: ${how}; the last line of its log: ${said || "none"}`,
-        { lab: lab.name, what: host.name, answer, log: consoleLog(host) },
-      );
-    }
+    if (ended) return "ended";
     signal?.throwIfAborted();
+    const launched = launchedOf.get(host.netns);
     ended = launched !== undefined && !(await isAlive(launched));
-    await sleep(30);
-  }
+    return undefined;
+  });
+  if (outcome.ok && outcome.value === "ready") return;
+  const said = await lastLineOf(consoleLog(host));
+  const how = outcome.ok ? "its process ended" : `it ${outcome.error} while ${progress.step()}`;
+  throw labError(
+    "LAB_NOT_READY",
+    `the router of ${host.name} did not become ready: ${how}; the last line of its log: ${said || "none"}`,
+    { lab: lab.name, what: host.name, answer, log: consoleLog(host) },
+  );
 }
 
 export function hostEnvironment(lab: Lab, host: LabHost): Readonly<Record<string, string>> {

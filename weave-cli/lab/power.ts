@@ -35,6 +35,7 @@ export async function labKill(name: string, hostName: string, victim: Victim): P
 export interface LabStartOptions {
   /** Whether to wait, too, until all hosts of the lab are connected. */
   readonly connected?: boolean;
+  /** How long the router may make no progress, and how long the hosts then have to connect. The default is 60 s. */
   readonly timeoutMs?: number;
 }
 
@@ -46,14 +47,14 @@ export interface LabStartOptions {
 export async function labStart(name: string, hostName: string, options: LabStartOptions = {}): Promise<void> {
   const lab = await readLab(name);
   const host = hostNamed(lab, hostName);
-  const deadline = performance.now() + (options.timeoutMs ?? 60_000);
+  const { timeoutMs = 60_000 } = options;
   if (!(await isUp(host))) {
     // If the holder (the idle process that keeps the host's namespaces) was killed, remove the remaining namespaces.
     await powerOff(lab, host);
     await powerOn(lab, host);
   }
-  await startHosts(lab, [host], deadline);
+  await startHosts(lab, [host], timeoutMs);
   // A host that is ejected, or fenced because another host has its identity, starts too, but attaches no containers.
   await attachContainers(host).catch(ignoring("NOT_A_MEMBER")).catch(ignoring("ROUTER_FENCED"));
-  if (options.connected === true) await awaitConnections(lab, deadline);
+  if (options.connected === true) await awaitConnections(lab, performance.now() + timeoutMs);
 }

@@ -19,16 +19,20 @@ import { isDialable, isLinked } from "./underlay.ts";
 export interface LabUpOptions extends LabRequest {
   /** Called with a short sentence at the start of each step. */
   readonly onProgress?: (text: string) => void;
-  /** The time limit for the whole start. The default is 60 s, plus 5 s for each host. */
+  /**
+   * How long a starting router may make no progress, and how long the routers then have to connect. The default is 60 s,
+   * plus 5 s for each host.
+   */
   readonly timeoutMs?: number;
   /** Aborts the start. The lab is then removed, and afterwards the promise rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
+const reminderEveryMs = 30_000;
+
 /** @throws LAB_NOT_READY, the errors of `buildLab` and of attaching a container, or the reason of an aborted signal */
 export async function labUp(options: LabUpOptions): Promise<LabView> {
-  const { onProgress = () => {}, timeoutMs, signal, ...request } = options;
-  const deadline = performance.now() + (timeoutMs ?? 60_000 + 5_000 * request.hosts);
+  const { onProgress = () => {}, timeoutMs = 60_000 + 5_000 * options.hosts, signal, ...request } = options;
   signal?.throwIfAborted();
   onProgress(`making ${request.hosts} hosts (${request.topology})`);
   const lab = await buildLab(request);
@@ -37,9 +41,10 @@ export async function labUp(options: LabUpOptions): Promise<LabView> {
     const founder = founderOf(lab);
     const how = founder && `: weave launch and weave invite on ${founder.name}, weave join TOKEN on the others`;
     onProgress(`starting routers${how ?? ""}`);
-    await startHosts(lab, hostsOf(lab), deadline, signal);
+    const reminder = setInterval(() => onProgress("the routers are still starting"), reminderEveryMs);
+    await startHosts(lab, hostsOf(lab), timeoutMs, signal).finally(() => clearInterval(reminder));
     onProgress("waiting for connections");
-    await awaitConnections(lab, deadline, signal);
+    await awaitConnections(lab, performance.now() + timeoutMs, signal);
     if (lab.containers > 0) onProgress("attaching containers");
     for (const host of hostsOf(lab)) {
       signal?.throwIfAborted();
@@ -56,13 +61,13 @@ export async function labUp(options: LabUpOptions): Promise<LabView> {
 export async function startHosts(
   lab: Lab,
   hosts: readonly LabHost[],
-  deadline: number,
+  idleMsMax: number,
   signal?: AbortSignal,
 ): Promise<void> {
   const start = async (host: LabHost) => {
     await ensureLine(lab, host);
     await startRouter(lab, host);
-    await awaitRouter(lab, host, deadline, signal);
+    await awaitRouter(lab, host, idleMsMax, signal);
   };
   const founder = founderOf(lab);
   if (founder && !existsSync(tokenFile(lab.name))) {

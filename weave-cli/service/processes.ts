@@ -5,6 +5,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunPaths } from "../../api/paths.ts";
+import { whileProgressing } from "../../base/process-progress.ts";
 import { readText } from "../../host/files/text-file.ts";
 import { isProgram } from "../../host/program.ts";
 import { signalProcess } from "../../host/run.ts";
@@ -34,8 +35,8 @@ export function hasLostSupervisor(paths: RunPaths): boolean {
 }
 
 /**
- * Ends the router and its supervisor, and kills them if they still run after `patienceMs`. The datapath process
- * continues.
+ * Ends the router and its supervisor, and kills them if they take longer than `patienceMs`. Time in which they wait
+ * for a CPU does not count. The datapath process continues.
  * @param options.exitingPid a router that is already exiting. It removes its PID file some time before it exits.
  * @throws ROUTER_DOES_NOT_END
  */
@@ -48,7 +49,12 @@ export async function endRouterProcesses(
   // Signal only the supervisor if one runs, because it passes the signal on to the router.
   if (pids[0] !== undefined) signalProcess(pids[0], "SIGTERM");
   const isExiting = exitingPid !== undefined && !pids.includes(exitingPid) && runs(exitingPid, "router/main");
-  const hung = await survivorsOf(isExiting ? [...pids, exitingPid] : pids, patienceMs);
+  // An id is never checked again once its process has ended, because the kernel may give it to another process.
+  let hung = isExiting ? [...pids, exitingPid] : pids;
+  await whileProgressing({ pids: () => hung, idleMsMax: patienceMs, cpuMsMax: patienceMs }, () => {
+    hung = hung.filter(isAlive);
+    return hung.length === 0 || undefined;
+  });
   if (hung.length === 0) return;
   note("weave: warning: killing the router, because it hangs");
   // Kill the supervisor's whole process group, which includes a router that hangs before it has written its PID file.

@@ -1,7 +1,6 @@
 /** Starts and ends the router: under systemd or, without systemd, under the supervisor (`router/supervisor.sh`). */
 
 import { mkdirSync, rmSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { isProblem } from "../../api/error.ts";
 import type { LaunchOrders } from "../../api/launch-orders.ts";
@@ -10,19 +9,20 @@ import type { StatusView } from "../../api/status.ts";
 import { WeaveError } from "../../base/error.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { parseJson } from "../../base/json/values.ts";
+import { whileProgressing } from "../../base/process-progress.ts";
+import type { Millis } from "../../base/time.ts";
 import { placeFile } from "../../host/files/place-file.ts";
 import { readText } from "../../host/files/text-file.ts";
 import { installation, routerProgram } from "../../host/program.ts";
 import { run, runInBackground } from "../../host/run.ts";
 import { cliError } from "../error.ts";
+import { note } from "../output.ts";
 import { endRouterProcesses, hasLostSupervisor, isAlive, supervisorPid } from "./processes.ts";
 import { storeWithProxy } from "./stored-proxy.ts";
-import { controlRouterUnit, isSystemd } from "./systemd.ts";
+import { controlRouterUnit, isSystemd, routerUnitPid } from "./systemd.ts";
 
 /** The time limit for leaving the mesh and cleaning up. Docker takes up to a second to disconnect each container. */
 export const cleanUpMsMax = 300_000;
-const readySeconds = 60;
-const pollMs = 50;
 const supervisorLog = "/var/log/weave/supervisor.log";
 
 /** Returns the status of the running router, or undefined if no router runs. */
@@ -60,29 +60,31 @@ export async function offline(words: readonly string[], input = ""): Promise<voi
 /**
  * Starts the router, and replaces a running router; the datapath process continues. Stores the configuration when the
  * router is ready. After a failure no router runs, and nothing is stored.
+ * @param idleMsMax how long the router may make no progress. A router that is only slow gets as long as it needs.
  * @throws the router's error, LAUNCH_FAILED, LAUNCH_TIMEOUT, SETUP_NOT_POSSIBLE
  */
-export async function startRouter(orders: LaunchOrders): Promise<StatusView> {
+export async function startRouter(orders: LaunchOrders, idleMsMax: Millis = 60_000): Promise<StatusView> {
   const paths = runPaths(process.env);
   await endRouter();
-  rmSync(paths.failure, { force: true });
+  for (const file of [paths.failure, paths.startStep]) rmSync(file, { force: true });
   placeFile(paths.orders, 0o600, JSON.stringify(orders));
   try {
     if (isSystemd()) await controlRouterUnit("start");
-    const status = await awaitReady(isSystemd() ? undefined : await startSupervisor());
+    const status = await awaitReady(isSystemd() ? undefined : await startSupervisor(), idleMsMax);
     storeWithProxy(orders.configuration);
     return status;
   } catch (error) {
-    await endRouter();
-    for (const file of [paths.orders, paths.token]) rmSync(file, { force: true });
+    await endRouter(error instanceof WeaveError && error.code === "LAUNCH_TIMEOUT");
+    for (const file of [paths.orders, paths.token, paths.startStep]) rmSync(file, { force: true });
     throw error;
   }
 }
 
-async function endRouter(): Promise<void> {
+async function endRouter(isStuck = false): Promise<void> {
   const paths = runPaths(process.env);
   // Leave a router in the foreground alone, because it belongs to the program that started it.
-  if (supervisorPid(paths) !== undefined || hasLostSupervisor(paths)) await endRouterProcesses(paths);
+  if (supervisorPid(paths) !== undefined || hasLostSupervisor(paths))
+    await endRouterProcesses(paths, isStuck ? { patienceMs: 0 } : {});
   if (isSystemd()) await controlRouterUnit("stop");
 }
 
@@ -106,22 +108,38 @@ function startSupervisor(): Promise<number> {
   });
 }
 
-/** Waits until the router answers. `supervisor` is the supervisor's process id, or undefined under systemd. */
-async function awaitReady(supervisor: number | undefined): Promise<StatusView> {
+/**
+ * Waits until the router answers, and reports its progress if that takes long. `supervisor` is the supervisor's process
+ * id, or undefined under systemd.
+ */
+async function awaitReady(supervisor: number | undefined, idleMsMax: Millis): Promise<StatusView> {
   const log = supervisor === undefined ? "journalctl -u weave" : supervisorLog;
-  const client = new WeaveClient({ timeoutMs: 5_000 });
-  for (const deadline = performance.now() + 1_000 * readySeconds; performance.now() < deadline; await sleep(pollMs)) {
+  const step = () => readText(runPaths(process.env).startStep) || "loading its program";
+  const began = performance.now();
+  using _progress = setInterval(() => {
+    const seconds = Math.round((performance.now() - began) / 1_000);
+    note(`weave: the router is still starting after ${seconds} s: it is ${step()}`);
+  }, idleMsMax / 4);
+
+  let pid = supervisor;
+  const pids = async () => {
+    // systemd restarts a router that has crashed, which then has another process id.
+    if (supervisor === undefined && (pid === undefined || !isAlive(pid))) pid = await routerUnitPid();
+    return pid === undefined ? [] : [pid];
+  };
+  const client = new WeaveClient({ timeoutMs: idleMsMax });
+  const ready = await whileProgressing({ pids, step, idleMsMax }, async () => {
     const status = await client.call("GET /v1/status").catch(fallBackTo(undefined, "starting-router-is-asked-again"));
     if (status !== undefined) return status;
     const hasEnded = supervisor !== undefined && !isAlive(supervisor);
     const reason = lastFailure();
     if (reason !== undefined) throw reason;
     if (hasEnded) throw cliError("LAUNCH_FAILED", `the router ended before it was ready; see ${log}`, { log });
-  }
-  throw cliError("LAUNCH_TIMEOUT", `the router is not ready after ${readySeconds} s; see ${log} and weave logs`, {
-    log,
-    seconds: readySeconds,
+    return undefined;
   });
+  if (ready.ok) return ready.value;
+  const text = `the router was stopped, because it ${ready.error} while ${step()}. Look for the cause in weave logs, ${log} and dmesg, then repeat the command`;
+  throw cliError("LAUNCH_TIMEOUT", text, { log, step: step() });
 }
 
 /** Returns the error with which the router's last start failed, or undefined if it did not fail. */

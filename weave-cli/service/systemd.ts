@@ -6,6 +6,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { placeFile } from "../../host/files/place-file.ts";
 import { installation } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
+import { mainPidOf } from "../../host/system/unit-pid.ts";
 import { cliError } from "../error.ts";
 
 const unitFolder = "/etc/systemd/system";
@@ -42,6 +43,11 @@ export async function controlRouterUnit(action: "start" | "stop"): Promise<void>
 export async function isRouterUnit(state: "active" | "enabled"): Promise<boolean> {
   if (!isSystemd()) return false;
   return (await run("systemctl", [`is-${state}`, routerUnit], { acceptStatus: [0, 1, 3, 4] })).status === 0;
+}
+
+/** Returns the process id of the router's unit, or undefined if it has no process or systemd does not answer. */
+export function routerUnitPid(): Promise<number | undefined> {
+  return mainPidOf(routerUnit);
 }
 
 /** Whether systemd is starting the router, or waits to do so after a crash. */
