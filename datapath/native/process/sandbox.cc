@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include <cstddef>
+#include <cstdio>
 #include <vector>
 
 #include "descriptors.h"
@@ -119,11 +120,32 @@ bool hasCapabilities() {
   return (sets[0].permitted | sets[0].effective | sets[1].permitted | sets[1].effective) != 0;
 }
 
+bool dropCapabilities() {
+  __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
+  const __user_cap_data_struct none[2] = {};
+  return syscall(__NR_capset, &header, none) == 0;
+}
+
+// Whether root is the only user of this user namespace, as in a lab that an ordinary user has started. Each line of
+// uid_map has the first id inside, the first id outside, and the number of ids (user_namespaces(7)).
+bool isOnlyUser() {
+  FILE *map = fopen("/proc/self/uid_map", "re");
+  if (map == nullptr) return false;
+  unsigned first = 0;
+  unsigned second = 0;
+  const int ranges = fscanf(map, "%*u %*u %u %*u %*u %u", &first, &second);
+  fclose(map);
+  return ranges == 1 && first == 1;
+}
+
 }  // namespace
 
 std::string enterSandbox(int routeSocket) {
-  // When root changes to another user, the kernel clears all capabilities.
-  if (geteuid() == 0) {
+  if (geteuid() == 0 && isOnlyUser()) {
+    // There is no other user to change to. The filter still denies every call that could make use of the user id.
+    if (!dropCapabilities()) return failure("drop all capabilities");
+  } else if (geteuid() == 0) {
+    // When root changes to another user, the kernel clears all capabilities.
     if (setgroups(0, nullptr) < 0) return failure("leave all groups");
     if (setresgid(ownId, ownId, ownId) < 0) return failure("change the group");
     if (setresuid(ownId, ownId, ownId) < 0) return failure("change the user");
