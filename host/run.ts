@@ -8,7 +8,7 @@
  * new /sys, which hides the cgroups from container runtimes.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, type StdioOptions, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import type { Server, Socket } from "node:net";
@@ -184,12 +184,14 @@ export function runResident(
 /**
  * Runs a program in the foreground: it shares this process's standard streams, and gets the signals that this process
  * receives meanwhile. Returns its exit status, or 128 plus the signal's number if a signal ended it, as shells do.
+ * The program inherits the listening socket of `server` as descriptor 3, and this process closes its own copy.
  * @throws HOST_COMMAND_MISSING
  */
 export async function runInForeground(
   command: string,
   args: readonly string[],
   environment: Readonly<Record<string, string>> = {},
+  server?: Server,
 ): Promise<number> {
   let child: ChildProcess | undefined;
   const passed = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
@@ -200,7 +202,11 @@ export async function runInForeground(
   // Install the handlers before the program starts, because its first output may prompt someone to send a signal.
   for (const signal of passed) process.on(signal, pass);
   try {
-    child = spawn(command, args, { stdio: "inherit", env: { ...process.env, ...environment } });
+    // Node has no public way to get the descriptor of a server.
+    const sockets = server === undefined ? [] : [(server as Server & { _handle: { fd: number } })._handle.fd];
+    const stdio: StdioOptions = ["inherit", "inherit", "inherit", ...sockets];
+    child = spawn(command, args, { stdio, env: { ...process.env, ...environment } });
+    server?.close();
     await started(child, command);
     const [status, signal] = await once(child, "exit");
     return status ?? 128 + constants.signals[signal as NodeJS.Signals];

@@ -60,6 +60,7 @@ const long = [
   "test/lab/repair",
   "test/lab/confined-server",
   "test/lab/tutorial",
+  "test/lab/lab-without-root",
   "test/lab/joining",
   "test/lab/bad-links",
   "test/lab/fast-path",

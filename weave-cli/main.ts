@@ -58,7 +58,8 @@ async function run(): Promise<number> {
   program.commandsGroup("Try weave:");
   if (needLab.includes(first)) {
     const { addLab } = await import("./lab-command/lab.ts");
-    addLab(program);
+    const { prepareLabCommand } = await import("./lab-command/prepare.ts");
+    addLab(program).hook("preAction", prepareLabCommand);
   } else program.command("lab").summary("Run a mesh of virtual hosts on this machine");
   program.addOption(new Option("-V, --version", "the same as weave version").hideHelp());
   if (["", "-h", "--help"].includes(first)) listOnlyEverydayCommands();

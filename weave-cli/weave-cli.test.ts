@@ -42,7 +42,7 @@ test("a host is forgotten by the target as given, by id and by name, and one tha
 
 test("the hints after weave lab name a command that the shell finds", () => {
   const text = closing({ name: "x", keep: true, map: false, json: false });
-  const [, command = ""] = /^ {2}(\S+) lab down --name x/m.exec(text) ?? [];
+  const [, command = ""] = /^ {2}(?:sudo )?(\S+) lab down --name x/m.exec(text) ?? [];
   expect(spawnSync("sh", ["-c", `command -v ${command}`]).status).toBe(0);
 });
 

@@ -34,6 +34,7 @@ cp -r build/map "$tree/build/"
 cp -r README.md CHANGELOG.md LICENSE docs "$tree/"
 install -m 755 weave "$tree/"
 install -D -t "$tree/router" router/supervisor.sh
+install -D -t "$tree/weave-cli/lab" weave-cli/lab/namespaces.sh
 ./weave man "$tree/man" >&2
 "$(echo node_modules/node-linux-*/bin/node)" deploy/package/bundle.ts "$tree" "$architecture" >&2
 chmod -R u=rwX,go=rX "$tree"

@@ -8,6 +8,7 @@ import { delimiter, join } from "node:path";
 import type { HostView } from "../../api/hosts.ts";
 import { maxOf } from "../../base/lists.ts";
 import { installation } from "../../host/program.ts";
+import { isInUserNamespace } from "../../host/system/user-namespace.ts";
 import { buildMap, linkText } from "../diagnosis/map.ts";
 import { labDown } from "../lab/down.ts";
 import { labError } from "../lab/error.ts";
@@ -147,7 +148,9 @@ async function playRound({ name, signal }: Stage, to: string, expected: HostView
 /** Suggests commands to try next. */
 export function closing({ keep, name: labName }: DemoOptions): string {
   const name = nameFlag(labName);
-  const weave = typedCommand();
+  // Only root sees root's labs.
+  const isSudo = process.env["SUDO_USER"] !== undefined && !isInUserNamespace;
+  const weave = `${isSudo ? "sudo " : ""}${typedCommand()}`;
   if (!keep) return `\nThe lab is removed. To keep it: ${weave} lab --keep${name}`;
   const tries = [
     [`${weave} lab exec${name} h2 -- weave status`, "list the hosts"],

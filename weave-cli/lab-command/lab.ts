@@ -3,7 +3,6 @@ import { type Command, Option } from "commander";
 import { type CommandText, command } from "../commands/command.ts";
 import { buildMap, linkText } from "../diagnosis/map.ts";
 import { labDown } from "../lab/down.ts";
-import { labError } from "../lab/error.ts";
 import { labExec } from "../lab/exec.ts";
 import { parseHostKinds } from "../lab/host-kinds.ts";
 import { layouts } from "../lab/layout.ts";
@@ -24,6 +23,7 @@ import {
   topologies,
   type Underlay,
   underlays,
+  unknownLab,
 } from "../lab/state.ts";
 import { labUp } from "../lab/up.ts";
 import { note, type OutputOptions, print } from "../output.ts";
@@ -62,13 +62,13 @@ const natHelp =
 const layoutHelp =
   "connect hosts as in a cloud or on a laptop. KIND is cloud (a private address behind a 1:1 NAT), two-cards (a public and a private card), vagrant (a NAT and a host-only network) or two-uplinks (two default routes, each behind a NAT). Hosts of one kind share its private network";
 
-/** Adds the command `lab` and its subcommands to the program. */
-export function addLab(program: Command): void {
+/** Adds the command `lab` and its subcommands to the program, and returns it. */
+export function addLab(program: Command): Command {
   const lab = command(program, {
     usage: "lab",
     summary: "Run a mesh of virtual hosts on this machine",
     details:
-      "Without a subcommand: starts an encrypted mesh of a server and two hosts behind NATs, connects their containers by name, cuts a link, and switches the server off.",
+      "Without a subcommand: starts an encrypted mesh of a server and two hosts behind NATs, connects their containers by name, cuts a link, and switches the server off.\n\nA lab needs no root where user namespaces are allowed. Each user sees only their own labs, so if you start one with sudo, use sudo for its other commands too.",
     examples: [
       ["lab", "a demonstration"],
       ["lab --map", "with a map in the browser"],
@@ -86,6 +86,7 @@ export function addLab(program: Command): void {
   addRoam(lab);
   addLinks(lab);
   addExec(lab);
+  return lab;
 }
 
 function addLife(lab: Command): void {
@@ -143,8 +144,7 @@ function addLife(lab: Command): void {
     ],
   }).action(async (options: NamedOptions) => {
     const { name } = options;
-    if (!(await labDown(name)))
-      throw labError("LAB_UNKNOWN", `there is no lab ${name}; see weave lab ls`, { lab: name });
+    if (!(await labDown(name))) throw unknownLab(name);
     print(options, { done: true }, () => "");
   });
   command(lab, {

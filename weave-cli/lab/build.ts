@@ -5,6 +5,9 @@
 import { randomBytes } from "node:crypto";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { netnsOfName } from "../../host/netns.ts";
+import { runInBackground } from "../../host/run.ts";
+import { isInUserNamespace } from "../../host/system/user-namespace.ts";
 import { atOnce } from "./at-once.ts";
 import { clearLab, labDown } from "./down.ts";
 import { invalidArgument, labError } from "./error.ts";
@@ -21,6 +24,7 @@ import {
   labFolder,
   labNames,
   nameFlag,
+  switchNetns,
   writeLab,
 } from "./state.ts";
 import { isDialable, makeSwitch } from "./underlay.ts";
@@ -31,7 +35,7 @@ export type LabRequest = Omit<Lab, "places" | "createdAt">;
 
 /**
  * Builds the lab, and removes it again if that fails.
- * @throws LAB_INVALID_ARGUMENT, LAB_NOT_ROOT, LAB_EXISTS, HOST_COMMAND_FAILED
+ * @throws LAB_INVALID_ARGUMENT, LAB_EXISTS, HOST_COMMAND_FAILED
  */
 export async function buildLab(request: LabRequest): Promise<Lab> {
   const lab: Lab = { ...request, createdAt: Date.now() };
@@ -40,6 +44,7 @@ export async function buildLab(request: LabRequest): Promise<Lab> {
   try {
     await writeFiles(lab);
     await makeSwitch(lab);
+    if (isInUserNamespace) await keepUserNamespace(lab);
     await atOnce(hostsOf(lab), (host) => powerOn(lab, host));
     return lab;
   } catch (error) {
@@ -61,6 +66,14 @@ async function register(lab: Lab): Promise<void> {
   await clearLab(lab.name);
   await writeLab(lab);
   await makeMountPoints();
+}
+
+/**
+ * Starts an idle process through which later commands find the user namespace (`namespaces.sh`), even if all hosts are
+ * powered off. It runs in the switch's network namespace, so `labDown` kills it.
+ */
+async function keepUserNamespace(lab: Lab): Promise<void> {
+  await runInBackground("sleep", ["infinity"], { netns: netnsOfName(switchNetns(lab)), workingDirectory: "/" });
 }
 
 async function writeFiles(lab: Lab): Promise<void> {
@@ -115,7 +128,6 @@ function check(lab: Lab): void {
     );
   }
   if (lab.natTimeoutSeconds !== undefined) bounded(lab.natTimeoutSeconds, 1, 86_400, "seconds of NAT timeout");
-  if (process.geteuid?.() !== 0) throw labError("LAB_NOT_ROOT", "a lab makes network namespaces: run it as root");
 }
 
 /** Returns the hosts that no chain of control connections can link to the first host. */

@@ -16,8 +16,8 @@ export const labErrors = {
   LAB_HOST_DOWN: "refused",
   /** A router, a connection or the lock of labs did not become ready in time. Facts: lab, what, log. */
   LAB_NOT_READY: "failed",
-  /** A lab needs root. */
-  LAB_NOT_ROOT: "forbidden",
+  /** This user cannot start a lab on this machine. The message gives the reason and a command that helps. */
+  LAB_NOT_POSSIBLE: "unavailable",
 } satisfies ErrorKinds;
 
 export function labError(code: keyof typeof labErrors, message: string, facts: Facts = {}): WeaveError {

@@ -4,7 +4,7 @@
  * socket that was created in the machine's namespace and stays there. The proxy ends with the host.
  */
 import { once } from "node:events";
-import type { AddressInfo } from "node:net";
+import type { AddressInfo, Server } from "node:net";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import type { MapLinkView } from "../../api/mesh-map.ts";
@@ -35,9 +35,20 @@ export async function labMapLink(lab: string, member: string): Promise<MapLinkVi
   return { ...link, url: url.href };
 }
 
-async function openDoor(host: LabHost, mapPort: string): Promise<Door> {
-  const server = createServer().listen(0, "127.0.0.1");
+/** Holds the descriptor of a listening socket, which a command in a user namespace gets from its parent outside. */
+export const inheritedSocketVariable = "WEAVE_LAB_MAP_SOCKET";
+
+/** Returns a server that listens on a free port of the machine's loopback interface. */
+export async function listenOnMachine(): Promise<Server> {
+  const inherited = process.env[inheritedSocketVariable];
+  const place = inherited === undefined ? { port: 0, host: "127.0.0.1" } : { fd: Number(inherited) };
+  const server = createServer().listen(place);
   await once(server, "listening");
+  return server;
+}
+
+async function openDoor(host: LabHost, mapPort: string): Promise<Door> {
+  const server = await listenOnMachine();
   const { port } = server.address() as AddressInfo;
   const pid = await runInBackground(
     process.execPath,

@@ -18,6 +18,7 @@
 
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { WeaveError } from "../../base/error.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { parseJson } from "../../base/json/values.ts";
 import { invalidArgument, labError } from "./error.ts";
@@ -140,13 +141,14 @@ export async function readLab(name: string): Promise<Lab> {
   checkLabName(name);
   const lab = await readJson<Lab>(join(labFolder(name), "lab.json"));
   if (lab !== undefined) return lab;
-  throw labError(
-    "LAB_UNKNOWN",
-    `there is no lab ${name}; weave lab ls shows those that are up, weave lab up${nameFlag(name)} makes it`,
-    {
-      lab: name,
-    },
-  );
+  throw unknownLab(name);
+}
+
+/** Returns an error with the code LAB_UNKNOWN. */
+export function unknownLab(name: string): WeaveError {
+  const remedy = `weave lab ls lists your labs, and weave lab up${nameFlag(name)} creates this one`;
+  const users = "A lab that was started with sudo is visible only with sudo, and the other way round";
+  return labError("LAB_UNKNOWN", `there is no lab ${name}; ${remedy}. ${users}`, { lab: name });
 }
 
 export const labNameDefault = "weave";

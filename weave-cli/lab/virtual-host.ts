@@ -62,9 +62,9 @@ export async function powerOn(lab: Lab, host: LabHost): Promise<void> {
     await writeSysctls({ "net/ipv4/ip_forward": "1" }, netnsOfName(host.netns));
   const holder = await startHolder(host);
   await mountOwnPlaces(lab, host, holder);
-  await run("nsenter", [`--target=${holder.pid}`, "--uts", "--", "tee", "/proc/sys/kernel/hostname"], {
-    input: host.name,
-  });
+  // Only the machine's root may write this file, and not every distribution installs the program `hostname`.
+  const setName = 'echo "$0" >/proc/sys/kernel/hostname || hostname "$0"';
+  await run("nsenter", [`--target=${holder.pid}`, "--uts", "--", "sh", "-c", setName, host.name]);
   await atOnce(host.containers, (container) => makeContainer(container.netns));
   await writeHolder(host, holder);
 }
