@@ -44,7 +44,7 @@ export const AttachRequest = v.object({
   labels: v.optional(
     about(
       labels,
-      "Labels for policies, in addition to those in Docker or podman. Policies ignore a container of another runtime if it has no labels. If absent, the labels do not change.",
+      "Labels for policies, in addition to those in Docker or podman. Policies ignore a container of another runtime if it has no labels. If absent, the labels do not change. Weave's own labels, such as `weave.egress`, are rejected.",
     ),
   ),
   names: v.optional(

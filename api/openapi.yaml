@@ -2939,7 +2939,8 @@ components:
           type: object
           additionalProperties: {type: string}
           description: Labels for policies, in addition to those in Docker or podman. Policies ignore a container of another
-            runtime if it has no labels. If absent, the labels do not change.
+            runtime if it has no labels. If absent, the labels do not change. Weave's own labels, such as
+            `weave.egress`, are rejected.
         names:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}

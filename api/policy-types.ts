@@ -23,6 +23,8 @@ export interface PodObject {
   readonly ports: readonly NamedPort[];
   /** The annotation `weave.route`, unchecked, and cut after `routeLengthMax` + 1 characters. */
   readonly route?: string | undefined;
+  /** The key of another annotation that is reserved for weave, if the pod has any. One is enough to reject the pod. */
+  readonly strayAnnotation?: string | undefined;
   /**
    * Addresses that the container may use although its host does not own them, such as floating addresses.
    * This field and the next two are set only for containers outside Kubernetes.

@@ -7,6 +7,7 @@ import type { HttpReply } from "../api/routes.ts";
 import { type Cidr, formatCidr, parseAddressWithPrefix, subnetOf } from "../base/address.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { familyOf, ipOf, parseIpOrPrefix } from "../base/ip.ts";
+import { routesNeedDefaultNetwork } from "../features/containers/container-routes.ts";
 import type { Gateways } from "../features/containers/gateway.ts";
 import type { Joining } from "../features/containers/life-cycle/requests.ts";
 import { type AddressOwner, portOf } from "../features/containers/owners.ts";
@@ -15,7 +16,7 @@ import { displayName } from "../features/containers/record-entry.ts";
 import { defaultNetworkName } from "../features/networks/network.ts";
 import { recordTag } from "../host/containers/attachment.ts";
 import { filterBridgedFrames } from "../host/devices/bridged-frames.ts";
-import { bridgeOf } from "../host/devices/network-devices.ts";
+import { bridgeOf, defaultNetwork } from "../host/devices/network-devices.ts";
 import { macLeftByChain } from "./chain-result.ts";
 import { assertAvailable, checkInterface } from "./check.ts";
 import { collectInterfaces } from "./collect.ts";
@@ -156,8 +157,7 @@ async function attach(
   if (gateways.ipv4 !== undefined || gateways.ipv6 !== undefined) await filterBridgedFrames();
   const routes = routesBy(gateways, network, source);
   const joining = joiningOf(invocation, network, netns, source, routes);
-  const pod = (network.name ?? defaultNetworkName) === defaultNetworkName ? joining.spec?.pod : undefined;
-  const podRoutes = pod === undefined ? undefined : await overlay.podRoutes(pod, signal);
+  const podRoutes = await podRoutesFor(joining, overlay, signal);
   const attachment = await overlay.containers.join({ ...joining, spec: { ...joining.spec, podRoutes } }, signal);
   void takeMacOfChain(invocation, overlay).catch(() => ignoreError("mac-of-cni-chain-is-optional"));
   const { hostInterface, hostMac, mac, ipv6 } = attachment;
@@ -177,6 +177,22 @@ async function attach(
     routes,
     dns: network.dns ?? source.dns,
   };
+}
+
+/**
+ * Returns the routes of the pod's annotation `weave.route` if the interface is on the default network, which alone has
+ * routes.
+ * @throws ROUTE_REFUSED if the pod has the annotation and is not on that network, and as `Overlay.podRoutes`
+ */
+async function podRoutesFor(
+  { id, network = defaultNetworkName, spec = {} }: Joining,
+  overlay: CniOverlay,
+  signal: AbortSignal,
+): Promise<readonly string[] | undefined> {
+  const routes = spec.pod === undefined ? undefined : await overlay.podRoutes(spec.pod, signal);
+  if (routes === undefined || network === defaultNetworkName) return routes;
+  if (overlay.endpoints.all().some((row) => row.containerId === id && row.network === defaultNetwork)) return undefined;
+  throw routesNeedDefaultNetwork(spec.name ?? id, "annotation");
 }
 
 function joiningOf(

@@ -20,6 +20,7 @@ import {
 } from "../base/json/schema.ts";
 import { isFields } from "../base/json/values.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
+import { assertLabelsTakeEffect } from "../features/containers/weave-labels.ts";
 import { isNetworkName } from "../features/networks/network.ts";
 import { overlayBridge } from "../host/devices/bridge.ts";
 import { parseAllowedAddress, unicastMac } from "../host/spoofing/allowed-address.ts";
@@ -102,12 +103,13 @@ export type CniNetwork = Readonly<ReturnType<typeof networkOf>>;
 /**
  * Reads the network's settings for this container. `runtimeConfig` takes precedence over `args`, and both take
  * precedence over CNI_ARGS, the oldest form.
- * @throws FIELD_INVALID
+ * @throws FIELD_INVALID, API_REQUEST_INVALID
  */
 export function networkOf({ config, arguments: given }: Invocation) {
   const { ipam, args, runtimeConfig: runtime, ...network } = read(Network, config);
   const ips = [runtime.ips, args.cni.ips].find((list) => list.length > 0);
-  const labels = args.cni.labels.map(({ key, value }) => [key, value] as const);
+  const labels = Object.fromEntries(args.cni.labels.map(({ key, value }) => [key, value]));
+  assertLabelsTakeEffect(labels, "cni");
   return {
     ...network,
     ...ipam,
@@ -115,7 +117,7 @@ export function networkOf({ config, arguments: given }: Invocation) {
     routes: [...network.routes, ...ipam.routes],
     addresses: ips ?? read(Ips, given.get("IP")?.match(/[^,]+/g) ?? [], "IP"),
     mac: (runtime.mac ?? args.cni.mac ?? read(Mac, given.get("MAC"), "MAC"))?.toLowerCase(),
-    labels: labels.length === 0 ? undefined : Object.fromEntries(labels),
+    labels: args.cni.labels.length === 0 ? undefined : labels,
     /** The plugin `bandwidth` will limit the rate at which the container sends. */
     isShaped: Number(runtime.bandwidth["egressRate"]) > 0,
   };

@@ -11,6 +11,7 @@ import {
   type PolicyObject,
   routeLengthMax,
 } from "../api/policy-types.ts";
+import { isWeaveLabel } from "../host/runtimes/container-labels.ts";
 import type { Named } from "./mirror.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { ClusterNetworkPolicy, KubeObject, NetworkPolicy, Pod } from "./objects.ts";
@@ -25,7 +26,11 @@ export function keepPod({ metadata, spec, status = {} }: Pod): Named<PodObject> 
   const isPod = spec.hostNetwork !== true && phase !== "Succeeded" && phase !== "Failed";
   const addresses = podIPs.map(({ ip }) => ip);
   const route = metadata.annotations?.["weave.route"]?.slice(0, routeLengthMax + 1);
-  const object = { namespace, name, uid, labels, addresses, ports: namedPorts(spec), ...(route && { route }) };
+  const strayAnnotation = Object.keys(metadata.annotations ?? {}).find(
+    (key) => isWeaveLabel(key) && key !== "weave.route",
+  );
+  const annotations = { ...(route && { route }), ...(strayAnnotation && { strayAnnotation }) };
+  const object = { namespace, name, uid, labels, addresses, ports: namedPorts(spec), ...annotations };
   return { name: `${namespace}/${name}`, object: isPod ? object : undefined };
 }
 

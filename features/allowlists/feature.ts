@@ -12,7 +12,7 @@ import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { forgetConnections } from "../../host/filter/tracked-connections.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
-import { type Allowlist, allowlistOf, egressLabel } from "../containers/allowlist.ts";
+import { type Allowlist, allowlistOf, assertEnforceable, egressLabel } from "../containers/allowlist.ts";
 import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import { resolutionsMax } from "../dns/resolutions.ts";
@@ -115,10 +115,8 @@ export class HostAllowlists implements Feature {
       throw refusal(
         "which must hold from the container's start. Create the container on a network with the driver weave",
       );
-    if (row.allowed?.length)
-      throw refusal("so it cannot send from further addresses. Remove weave.allow-address or --allow-address");
-    if (this.#deps.names.servedDomain() === undefined && allowlist.some((entry) => "name" in entry))
-      throw refusal("whose names need weave's DNS server. Launch the router without --no-dns, or list only addresses");
+    const hasDns = this.#deps.names.servedDomain() !== undefined;
+    assertEnforceable(row.name ?? row.containerId, { allowlist, allowed: row.allowed }, hasDns);
   }
 
   /**

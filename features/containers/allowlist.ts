@@ -80,6 +80,28 @@ export function assertNoOtherNetworks(name: string, others: readonly string[]): 
   throw apiError("NETWORK_REFUSED", text, { container: name });
 }
 
+/**
+ * Refuses an allowlist that the container's other settings or the router's options would make ineffective.
+ * @param hasDns whether this host runs weave's DNS server
+ * @throws NETWORK_REFUSED
+ */
+export function assertEnforceable(
+  name: string,
+  {
+    allowlist,
+    allowed,
+  }: { readonly allowlist?: Allowlist | undefined; readonly allowed?: readonly string[] | undefined },
+  hasDns: boolean,
+): void {
+  if (allowlist === undefined) return;
+  const refusal = (text: string) =>
+    apiError("NETWORK_REFUSED", `${name} has the label ${egressLabel}, ${text}`, { container: name });
+  if (allowed?.length)
+    throw refusal("so it cannot send from further addresses. Remove weave.allow-address or --allow-address");
+  if (!hasDns && allowlist.some((entry) => "name" in entry))
+    throw refusal("whose names need weave's DNS server. Launch the router without --no-dns, or list only addresses");
+}
+
 /** Returns the warning of `weave status` about a running container whose label `weave.egress` has no effect. */
 export function unenforcedWarning(name: string): string {
   return `the container ${name} has the label ${egressLabel}, which has no effect, because the container has no interface of its own on a network with the driver weave. Create it again with --network weave`;

@@ -13,8 +13,11 @@ import type { EndpointRow } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
 import { interfaceFor } from "./placement.ts";
 import type { Settings } from "./settings.ts";
+import { assertLabelsTakeEffect } from "./weave-labels.ts";
 
+/** Returns the settings that the request changes. @throws API_REQUEST_INVALID if it has one of weave's own labels */
 export function changesOf({ namespace, labels, names, routes, allowedAddresses }: AttachRequest): Settings {
+  assertLabelsTakeEffect(labels, "attach");
   return { namespace, labels, names, routes, allowed: allowedAddresses };
 }
 
@@ -22,7 +25,7 @@ export function changesOf({ namespace, labels, names, routes, allowedAddresses }
  * Returns the network that the request is about. If the request changes settings and names no network, that is a
  * network that the container is already on: labelling a container of a separate network must not put it on the default
  * network.
- * @throws NETWORK_UNKNOWN
+ * @throws NETWORK_UNKNOWN, and as `changesOf`
  */
 export async function networkMeant(
   networks: Networks,

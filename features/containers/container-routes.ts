@@ -18,8 +18,9 @@ export function checkRoutes(routes: readonly string[] | undefined, network: stri
   routes?.forEach(destinationsOf);
 }
 
-export function routesNeedDefaultNetwork(container: string): Error {
-  const reason = `${container} has the label weave.route, but only the network ${defaultNetworkName} has routes. Put it on that network, or remove the label`;
+/** Returns the error for a container that has `weave.route` and is only on separate networks. */
+export function routesNeedDefaultNetwork(container: string, kind: "label" | "annotation" = "label"): Error {
+  const reason = `${container} has the ${kind} weave.route, but only the network ${defaultNetworkName} has routes. Put it on that network, or remove the ${kind}`;
   return apiError("ROUTE_REFUSED", reason, { container });
 }
 

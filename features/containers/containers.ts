@@ -28,7 +28,7 @@ import { declareClosedPorts } from "./closed-ports.ts";
 import { idMeant } from "./container-id.ts";
 import { type ContainerKernel, containerKernel as realKernel } from "./container-kernel.ts";
 import { ContainerNames, withName } from "./container-names.ts";
-import { checkRoutes, destinationsOf } from "./container-routes.ts";
+import { checkRoutes, destinationsOf, routesNeedDefaultNetwork } from "./container-routes.ts";
 import type { RuntimeAdapter } from "./container-spec.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
 import { changeOfLabels, labelledIn, settingsIn } from "./descriptions.ts";
@@ -190,6 +190,9 @@ export class Containers implements Feature {
     const changes = changesOf(request);
     const description = container.labels && (await this.stored.describe(container, changes));
     const settings = description ? settingsIn(description) : changes;
+    const networks = [network.number, ...this.#table.ofContainer({ containerId: id }).map((row) => row.network)];
+    if (description?.fromLabels.routes?.length && settings.routes?.length && !networks.includes(defaultNetwork))
+      throw routesNeedDefaultNetwork(container.name);
     const labelled = description
       ? labelledIn(description)
       : changeOfLabels(request.container.split("/").at(-1) ?? "", changes);

@@ -2,10 +2,11 @@
 import { apiError } from "../../api/error.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
-import { composeProject, weavePrefix } from "../../host/runtimes/container-labels.ts";
+import { composeProject, isWeaveLabel } from "../../host/runtimes/container-labels.ts";
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import { type Allowlist, egressLabel, parseAllowlist } from "./allowlist.ts";
 import { destinationsOf } from "./container-routes.ts";
+import { assertLabelsTakeEffect, type WeaveLabel } from "./weave-labels.ts";
 
 /** A container's settings. An absent field means that the setting is not given. */
 export interface Settings {
@@ -33,7 +34,6 @@ export interface Settings {
 }
 
 const namespaceLengthMax = 63;
-const settingLabels = ["namespace", "name", "route", "allow-address", "egress"].map((flag) => weavePrefix + flag);
 
 /**
  * Reads the settings from a container's labels. Labels that are invalid in Kubernetes' syntax are hidden from policies.
@@ -42,15 +42,11 @@ const settingLabels = ["namespace", "name", "route", "allow-address", "egress"].
  * @throws API_REQUEST_INVALID, ROUTE_INVALID if a label that starts with `weave.` is wrong
  */
 export function settingsOf(labels: Readonly<Record<string, string>>, all = labels): Settings {
+  assertLabelsTakeEffect(labels, "container");
   const entries = Object.entries(labels);
-  const invalid = (key: string, wanted: string) =>
+  const invalid = (key: WeaveLabel, wanted: string) =>
     apiError("API_REQUEST_INVALID", `the label ${key}=${labels[key]} is not valid. Use ${wanted}`, { field: key });
-  const unknown = entries.find(([key]) => key.startsWith(weavePrefix) && !settingLabels.includes(key));
-  if (unknown !== undefined)
-    throw apiError("API_REQUEST_INVALID", `unknown label ${unknown[0]}. Use one of ${settingLabels.join(", ")}`, {
-      field: unknown[0],
-    });
-  const listAt = (key: string) => labels[key]?.split(/[\s,]+/).filter((text) => text !== "");
+  const listAt = (key: WeaveLabel) => labels[key]?.split(/[\s,]+/).filter((text) => text !== "");
 
   const namespace = labels["weave.namespace"] ?? namespaceOfProject(labels[composeProject]);
   if (namespace !== undefined && !isNamespace(namespace))
@@ -63,7 +59,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
   const destinations = listAt(egressLabel);
   const ignored = Object.entries(all).filter(([key, value]) => !Object.hasOwn(labels, key) && isLabelValue(value));
   // No policy can name an invalid key, so such a label needs no warning.
-  const withValidKey = entries.filter(([key]) => !key.startsWith(weavePrefix) && isLabelKey(key));
+  const withValidKey = entries.filter(([key]) => !isWeaveLabel(key) && isLabelKey(key));
   const selectable = withValidKey.filter(([, value]) => isLabelValue(value));
   const unselectable = withValidKey.filter(([, value]) => !isLabelValue(value)).map(([key]) => key);
   return {

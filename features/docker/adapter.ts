@@ -44,6 +44,8 @@ export interface StartingContainer extends ContainerSpec {
    * if the container was created on a network of another driver.
    */
   readonly multicastNetwork: string | undefined;
+  /** The labels of the network that the container is joining. Docker does not pass them to `CreateNetwork`. */
+  readonly networkLabels: Readonly<Record<string, string>>;
 }
 
 /** A container as it was last inspected. */
@@ -245,7 +247,8 @@ export class DockerAdapter implements RuntimeAdapter {
     const given = this.files.dnsServersOf(container.id);
     const resolvers = await this.resolversFor(given);
     const dnsServers = this.#chosenServers(given);
-    return { ...spec, resolvers, dnsServers, multicastNetwork: spec.isForeign ? undefined : first?.on.id };
+    const multicastNetwork = spec.isForeign ? undefined : first?.on.id;
+    return { ...spec, resolvers, dnsServers, multicastNetwork, networkLabels: labelsIn(network.Labels) };
   }
 
   /**

@@ -18,6 +18,7 @@ import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import { isPinned, mainRoutesOf } from "../containers/host-routes.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { type AddressOwner, ownerBy } from "../containers/owners.ts";
+import { assertLabelsTakeEffect } from "../containers/weave-labels.ts";
 import type { StartingContainer } from "./adapter.ts";
 import { interfacePrefix, ipv6For, isDefault, ownerFor, ownerOf } from "./addresses.ts";
 import { refusal, unsupported } from "./error.ts";
@@ -146,6 +147,7 @@ export async function joinEndpoint(request: PluginRequest, overlay: DockerOverla
   // Refuse the start if the labels are unknown, because they may name routes that the container must have.
   if (container === undefined && wasUp)
     throw refusal("Docker did not report the container's labels in time. Start it again");
+  assertLabelsTakeEffect(container?.networkLabels, "network");
   if (container?.labels?.[egressLabel] !== undefined)
     assertNoOtherNetworks(
       container.name,

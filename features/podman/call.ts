@@ -13,6 +13,7 @@ import { type Fields, isFields, parseJson, shown } from "../../base/json/values.
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { unicastMac } from "../../host/spoofing/allowed-address.ts";
 import type { AddressOwner } from "../containers/owners.ts";
+import { assertLabelsTakeEffect } from "../containers/weave-labels.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 
 export interface PodmanNetwork {
@@ -57,6 +58,7 @@ export const NetworkJson = fieldsOf({
   driver: optionalText,
   options: v.optional(atLeastFieldsOf({ network: optionalText, subnet: optionalText, ip_range: optionalText }), {}),
   ipam_options: v.optional(fieldsOf({ driver: optionalText }), {}),
+  labels: optionalObject,
   subnets: optionalListOf(Subnet),
   routes: optionalListOf(v.unknown()),
   network_dns_servers: optionalListOf(v.unknown()),
@@ -102,10 +104,11 @@ export function inputOf(text: string): Fields {
 
 /**
  * Parses a podman network, either from `podman network create` or as podman has stored it.
- * @throws FIELD_INVALID, PODMAN_UNSUPPORTED
+ * @throws FIELD_INVALID, PODMAN_UNSUPPORTED, API_REQUEST_INVALID
  */
 export function networkOf(given: Fields): PodmanNetwork {
   const network = read(NetworkJson, given);
+  assertLabelsTakeEffect(network.labels, "network");
   const { options } = network;
   const [first, ...more] = network.subnets;
   const ipamDriver = network.ipam_options.driver ?? "host-local";

@@ -12,17 +12,18 @@ import { optionalObject } from "../../base/json/schema.ts";
 import type { Fields } from "../../base/json/values.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
-import { weavePrefix } from "../../host/runtimes/container-labels.ts";
+import { isWeaveLabel } from "../../host/runtimes/container-labels.ts";
 import { podmanProgram } from "../../host/runtimes/podman.ts";
-import { allowlistOf, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
+import { allowlistOf, assertEnforceable, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { interfaceTable } from "../containers/allowlist-guards.ts";
-import type { Reported } from "../containers/descriptions.ts";
+import { type Reported, settingsIn } from "../containers/descriptions.ts";
 import { checkedAddress } from "../containers/dns-name.ts";
 import type { Gateways } from "../containers/gateway.ts";
 import type { Joining } from "../containers/life-cycle/requests.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { namespaceOf } from "../containers/plugin-namespace.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
+import { settingsOf } from "../containers/settings.ts";
 import { leaseKeyOn } from "../containers/stored-containers.ts";
 import type { Feature } from "../feature.ts";
 import { defaultNetworkName } from "../networks/network.ts";
@@ -157,10 +158,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
       "the router cannot read this container's labels, because `podman ps --all` does not list it for root. " +
         "Run the router on podman's host, and choose podman's storage in /etc/containers/storage.conf, not with --root",
     );
-  // Validate weave's labels now, which is the last chance to fail the start. If podman's log lacks the `create` event,
-  // the labels are read after the start, and an invalid one leaves the container's bridge port blocked.
-  if (created && Object.keys(created.labels ?? {}).some((key) => key.startsWith(weavePrefix)))
-    await overlay.containers.stored.describe(created).catch(unlessImageIsUnknown);
+  await checkLabels(parts, setup, created);
   // Create the network again if necessary, because it may have been removed from the mesh since podman stored it.
   const subnet = await overlay.ensureNetwork(network.name, network.subnet, signal);
   const addressRequests = addressRequestsFor(subnet, setup);
@@ -206,6 +204,23 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
 }
 
 /**
+ * Validates weave's labels during `setup`, which is the last chance to fail the start. If podman's log lacks the
+ * `create` event, the labels are read after the start, and an invalid one leaves the container's bridge port blocked.
+ * @throws as `describe`, `ContainerNames.ofTexts` and `assertEnforceable`
+ */
+async function checkLabels({ overlay, domain }: Parts, setup: Setup, created: Reported | undefined): Promise<void> {
+  const { stored, names } = overlay.containers;
+  const labels = created?.labels ?? {};
+  const description =
+    created && Object.keys(labels).some(isWeaveLabel)
+      ? await stored.describe(created).catch(unlessImageIsUnknown)
+      : stored.get(setup.owner.container)?.description;
+  const settings = description ? settingsIn(description) : settingsOf(labels);
+  names.ofTexts(settings.names ?? [], "settings");
+  assertEnforceable(setup.names[0] ?? "", settings, domain !== undefined);
+}
+
+/**
  * Keeps a container with an allowlist (`weave.egress`) off the networks of podman's own drivers. netavark connects
  * networks in random order, and tells a plugin only about its own. So if such a network is connected already, the start
  * fails. If it is connected later, rules inside the container block it
@@ -246,7 +261,7 @@ async function createdOf({ overlay, adapter }: Parts, setup: Setup): Promise<Rep
  * Ignores HOST_IMAGE_UNKNOWN. The `create` event names the image by its tag, which may be gone; the router later asks
  * for the image by its id.
  */
-function unlessImageIsUnknown(error: unknown): void {
+function unlessImageIsUnknown(error: unknown): undefined {
   if (!(error instanceof WeaveError && error.code === "HOST_IMAGE_UNKNOWN")) throw error;
 }
 

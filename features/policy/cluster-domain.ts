@@ -10,6 +10,7 @@ import type { Millis } from "../../base/time.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import type { DirectoryChange } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
+import { ineffectivePodLabelError } from "../containers/weave-labels.ts";
 import type { Compiled } from "./compiler/compile.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { type Guarded, groupGuard } from "./group-guard.ts";
@@ -149,7 +150,21 @@ export class ClusterDomain implements PolicyDomain {
   }
 
   warnings(): readonly string[] {
-    return this.hasLostObjects ? [objectsUnknown] : this.#labelWarnings;
+    return this.hasLostObjects ? [objectsUnknown] : [...this.#labelWarnings, ...this.#ineffectiveLabelWarnings()];
+  }
+
+  /**
+   * Warns of ineffective labels that could not be rejected: those that were added to a running pod, and those of a
+   * static pod, which starts before its object is known.
+   */
+  #ineffectiveLabelWarnings(): ReadonlySet<string> {
+    const warnings = this.#rows().flatMap((row) => {
+      const tag = row.pod ?? this.objects.podWith(judgedAddresses(row));
+      const pod = tag === undefined ? undefined : this.objects.objectOf(tag);
+      const error = pod && ineffectivePodLabelError(pod);
+      return pod && error ? `pod ${pod.namespace}/${pod.name}: ${error.message}` : [];
+    });
+    return new Set(warnings);
   }
 
   /** Waits until it is known which policies select the pod. @throws POLICY_POD_UNKNOWN */

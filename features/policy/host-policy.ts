@@ -23,6 +23,7 @@ import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { allowlistOf } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
+import { ineffectivePodLabelError } from "../containers/weave-labels.ts";
 import type { EndpointChange } from "../feature.ts";
 import { ClusterDomain } from "./cluster-domain.ts";
 import { type PolicyDeps, type PolicyKernel, realKernel } from "./deps.ts";
@@ -299,16 +300,20 @@ export class HostPolicy {
   /**
    * Waits until a new pod's Kubernetes object has arrived. A pod without a known uid does not wait, because a static
    * pod must start without the API server, and some runtimes pass no uid.
-   * @throws POLICY_POD_UNKNOWN
+   * @throws POLICY_POD_UNKNOWN, API_REQUEST_INVALID if one of the pod's labels or annotations would have no effect
    */
   async admit({ pod }: Attachment, signal?: AbortSignal): Promise<void> {
-    if (pod !== undefined) await this.#cluster.awaitObject(pod, signal);
+    if (pod === undefined) return;
+    await this.#cluster.awaitObject(pod, signal);
+    const object = this.#cluster.objects.objectOf(pod);
+    const error = object && ineffectivePodLabelError(object);
+    if (error !== undefined) throw error;
   }
 
   /** Returns the pod's annotation `weave.route`, after waiting for the pod's object. @throws POLICY_POD_UNKNOWN */
   async routeOf(pod: PodTag, signal: AbortSignal): Promise<string | undefined> {
     await this.#cluster.awaitObject(pod, signal);
-    return this.#cluster.objects.routeOf(pod);
+    return this.#cluster.objects.objectOf(pod)?.route;
   }
 
   /**

@@ -23,6 +23,14 @@ export const composeService = `${composePrefix}service`;
 const composeProofs = ["container-number", "config-hash", "image"].map((name) => composePrefix + name);
 
 /**
+ * Whether a label's key is reserved for weave. A key with a slash is not: in Kubernetes' syntax it starts with the
+ * domain of another project, as in `weave.works/app`. Case is ignored, so that `Weave.egress` counts as a misspelling.
+ */
+export function isWeaveLabel(key: string): boolean {
+  return key.toLowerCase().startsWith(weavePrefix) && !key.includes("/");
+}
+
+/**
  * Returns the container's labels without those that it inherited from its image. The runtime is asked about the image
  * only if the container has labels.
  * @throws HOST_IMAGE_UNKNOWN, HOST_IMAGE_REFUSED
@@ -41,7 +49,7 @@ export async function ownLabelsOf(
   // Refuse an image with a `weave.` label, rather than ignore the label. An inherited label cannot be told from an
   // equal label that the user has set, so the user's would be lost too, such as the namespace that confines the
   // container.
-  const label = Object.keys(ofImage).find((key) => key.startsWith(weavePrefix));
+  const label = Object.keys(ofImage).find(isWeaveLabel);
   if (label === undefined) return withoutInherited(labels, ofImage);
   const text = `the image of ${name} has the label ${shown(label)}, and an image must not choose a container's policies, routes or names. Build the image without labels that start with "${weavePrefix}", and set them with --label`;
   throw hostError("HOST_IMAGE_REFUSED", text, { container: name, image, label });

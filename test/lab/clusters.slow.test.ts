@@ -45,14 +45,24 @@ beforeAll(async () => {
 });
 
 test("a policy that was written for one policy domain admits no endpoint of another, whatever that claims, and protects only its own", async () => {
+  const forged = { "weave.host": "h1", "weave.cluster": "red" };
+  const rejection = "weave sets this label itself";
+  await expect(lab.attach("h1", "--label=weave.cluster=red")).rejects.toThrow(rejection);
+  const forger = { name: "forger", uid: randomUUID(), labels: forged };
+  await red.ask("POST", pods, { metadata: forger, spec: { nodeName: "h2", containers: [] } });
+  await expect(lab.addPod("h2", forger.name, forger.uid)).rejects.toThrow(rejection);
   for (const name of ["db", "web"]) {
-    ends.set(`${name}@h1`, await lab.attach("h1", `--namespace=shop --label=app=${name} --label=weave.cluster=red`));
+    ends.set(`${name}@h1`, await lab.attach("h1", `--namespace=shop --label=app=${name}`));
     for (const [domain, cluster, nodeName] of [["red", red, "h2"] as const, ["blue", blue, "h3"] as const]) {
-      const metadata = { name, uid: randomUUID(), labels: { app: name, "weave.host": "h1", "weave.cluster": "red" } };
+      const metadata = { name, uid: randomUUID(), labels: { app: name } };
       await cluster.ask("POST", pods, { metadata, spec: { nodeName, containers: [] } });
       ends.set(`${name}@${domain}`, await lab.addPod(nodeName, name, metadata.uid));
+      // A pod that runs already can still claim another owner.
+      await cluster.ask("PATCH", `${pods}/${name}`, { metadata: { labels: { app: name, ...forged } } });
     }
   }
+  for (const host of ["h2", "h3"])
+    await soon(() => says(host, "weave status")).toMatch(/pod\s+shop\/web:\s+weave\.host\s+has\s+no\s+effect/);
   await clientsOf("db@h1").toBe("h1,red,blue");
   await lab.apply(admitting(web(), { namespaceSelector: {} }));
   await red.ask("POST", policies, admitting(web(), { namespaceSelector: {} }));

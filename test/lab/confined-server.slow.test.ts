@@ -59,9 +59,12 @@ test("a policy that names a host refuses the same labels on another one", async 
   [shop, cache, spy] = await Promise.all([
     attach(home, "shop_back", "site", ...asSite),
     attach(office, "shop_back", "cache"),
-    attach(vps, "shop_back", "spy", ...asSite, `--label=weave.host=${home}`),
+    attach(vps, "shop_back", "spy", ...asSite),
     attach(vps, "weave", "proxy"),
   ]);
+  await expect(attach(vps, "shop_back", "forger", ...asSite, `--label=weave.host=${home}`)).rejects.toThrow(
+    "weave sets this label itself",
+  );
   await Promise.all([reaches(shop, db), reaches(spy, cache), site.becomes(vps, machine, siteAddressOf(office))]);
   expect(await spy.pings(db.address)).toBe(false);
   await hasKernelPath(true);

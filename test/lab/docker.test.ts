@@ -128,6 +128,20 @@ test("the labels of an image choose no policy, and a container with a wrong labe
   expect(await once("-l weave.routes=default busybox")).toContain("unknown label weave.routes");
 });
 
+test("a label that would restrict nothing is rejected: in weave attach, and on a network", async () => {
+  const label = "--label weave.egress=example.org";
+  expect(await says("h2", `weave attach ${label} other`)).toContain(
+    "weave.egress has no effect as a label of weave attach",
+  );
+  await sh("h2", `docker network create -d weave --ipam-driver weave ${label} jobs`);
+  expect(await says("h2", "docker run --rm --network jobs busybox true")).toContain(
+    "weave.egress has no effect as a label of a network",
+  );
+  await sh("h2", "docker run -d --name unrouted -l weave.route=default busybox");
+  expect(await says("h2", "weave attach --network jobs unrouted")).toContain("only the network weave has routes");
+  await sh("h2", "docker rm -f unrouted; docker network rm jobs");
+});
+
 test("a policy covers a container's addresses on all networks", async () => {
   await Promise.all(
     hosts.map((host) =>

@@ -176,6 +176,12 @@ describe("podman", () => {
     await sh("h2", "podman commit -q --change LABEL=weave.namespace=jail plain sly");
     expect(await once("-l weave.namespace=jail sly", "true")).toMatch(/image of .* has the label .*weave\.namespace/);
     expect(await once(`-l weave.rout=default ${webImage}`, "true")).toContain("unknown label weave.rout.");
+    expect(await once(`-l weave.name=a..b ${webImage}`, "true")).toContain("a..b");
+    const spoofing = "-l weave.egress=192.0.2.1 -l weave.allow-address=10.32.9.1";
+    expect(await once(`${spoofing} ${webImage}`, "true")).toContain("Remove weave.allow-address");
+    expect(await says("h2", "podman network create -d weave --label weave.egress=db jobs")).toContain(
+      "weave.egress has no effect as a label of a network",
+    );
   });
 
   test("a port that was closed when the router ended opens after its restart", async () => {

@@ -8,7 +8,7 @@ import { type Prefix, rangeOf } from "../../../base/ip.ts";
 import { differenceOf } from "../../../base/ip-ranges.ts";
 import { fieldError } from "../../../base/json/read.ts";
 import { type Fields, isFields, shown } from "../../../base/json/values.ts";
-import { weavePrefix } from "../../../host/runtimes/container-labels.ts";
+import { isWeaveLabel } from "../../../host/runtimes/container-labels.ts";
 import { clusterLabel, hostLabel, namesOnlyHosts } from "./owner-labels.ts";
 import { blockPeerOf, deniedPeerOf, directions, type Policy, type Port, type Rule } from "./policy.ts";
 import { type Selector, selectorOf } from "./selector.ts";
@@ -159,9 +159,8 @@ function mistakeAboutPods({ requirements }: Selector, path: string): string | un
   );
   if (isForPods && /^spec\.(podSelector|subject)/.test(path))
     return `selects nothing, because only pods have the label ${clusterLabel}, and these policies protect no pods. Apply the policy in that cluster with kubectl`;
-  // Finds weave's own settings among the keys, but not in a selector for Kubernetes pods, which can have any label. A
-  // key with a slash belongs to another project.
-  const isSetting = (key: string) => key.startsWith(weavePrefix) && !key.includes("/") && !isOwnerLabel(key);
+  // Finds weave's own settings among the keys, but not in a selector for Kubernetes pods, which can have any label.
+  const isSetting = (key: string) => isWeaveLabel(key) && !isOwnerLabel(key);
   const setting = isForPods ? undefined : requirements.find(({ key }) => isSetting(key))?.key;
   if (setting === undefined) return undefined;
   const remedy =

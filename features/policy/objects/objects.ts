@@ -258,9 +258,9 @@ export class Objects implements Cluster {
     return uids !== undefined && (this.#clusterPolicyObjects.size === 0 || uids.every(hasNamespace));
   }
 
-  /** The annotation `weave.route` of a pod. */
-  routeOf(pod: PodTag): string | undefined {
-    return this.#podObjects.get(this.#sharing.get(pod)?.at(-1) ?? "")?.route;
+  /** The pod's object as it was reported, with its annotations and without the labels that weave sets. */
+  objectOf(pod: PodTag): PodObject | undefined {
+    return this.#podObjects.get(this.#sharing.get(pod)?.at(-1) ?? "");
   }
 
   /** The pod of this host that has the tag. */

@@ -35,9 +35,10 @@ const Pod = onlyFieldsOf({
   addresses: Addresses,
   // biome-ignore lint/plugin: The list is a constant.
   ports: optionalListOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), 1_000),
-  // The annotation is validated only when the pod starts. If an invalid value made the router refuse the whole object,
+  // The annotations are validated only when the pod starts. If an invalid value made the router refuse the whole object,
   // the pod's author could keep later changes of its labels from taking effect.
   route: v.fallback(v.optional(v.string()), undefined),
+  strayAnnotation: v.fallback(v.optional(v.string()), undefined),
 });
 const Policy = onlyFieldsOf({ metadata: onlyFieldsOf({ namespace: Text, name: Text }), spec: Spec });
 const ClusterPolicy = onlyFieldsOf({ metadata: onlyFieldsOf({ name: Text }), spec: Spec });

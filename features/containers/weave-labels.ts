@@ -1,0 +1,121 @@
+/**
+ * All of weave's labels, and what each does in every place where a user can write it (docs/reference/labels.md). A
+ * label either takes effect there or is rejected, because a user who believes that a container is restricted is worse
+ * off than one whose container does not start. Pure.
+ */
+import { apiError } from "../../api/error.ts";
+import type { PodObject } from "../../api/policy-types.ts";
+import { escapeControls } from "../../base/printable.ts";
+import { isWeaveLabel } from "../../host/runtimes/container-labels.ts";
+
+/** The places where a user can write a label, each as it is named in an error. */
+const places = {
+  container: "as a label of a container",
+  attach: "as a label of weave attach",
+  cni: "in args.cni.labels",
+  podLabel: "as a label of a pod",
+  podAnnotation: "as an annotation of a pod",
+  network: "as a label of a network",
+};
+export type LabelPlace = keyof typeof places;
+
+const takesEffect = true;
+/** For each place, `takesEffect`, or else what the user should do instead. */
+type Uses = Readonly<Record<LabelPlace, typeof takesEffect | string>>;
+
+const labelEachContainer = "Create the network without it, and set it on each container";
+const useNetworkPolicy = "Remove it, and restrict the pod with a NetworkPolicy";
+const useOwnNamespace = "Remove it, and create the pod in that Kubernetes namespace";
+const useService = "Remove it, and name the pod with a Service";
+const useAllowAddresses = "Remove it, and set allowAddresses in the CNI configuration";
+const setByWeave = "Remove it, because weave sets this label itself";
+const reserved: Uses = {
+  container: setByWeave,
+  attach: setByWeave,
+  cni: setByWeave,
+  podLabel: setByWeave,
+  podAnnotation: setByWeave,
+  network: setByWeave,
+};
+
+export const weaveLabels = {
+  "weave.namespace": {
+    container: takesEffect,
+    attach: "Use --namespace instead, or the API's field namespace",
+    cni: "Remove it, and set K8S_POD_NAMESPACE in CNI_ARGS",
+    podLabel: useOwnNamespace,
+    podAnnotation: useOwnNamespace,
+    network: labelEachContainer,
+  },
+  "weave.name": {
+    container: takesEffect,
+    attach: "Use --name instead, or the API's field names",
+    cni: "Remove it, and name the container with weave dns add",
+    podLabel: useService,
+    podAnnotation: useService,
+    network: labelEachContainer,
+  },
+  "weave.route": {
+    container: takesEffect,
+    attach: "Use --route instead, or the API's field routes",
+    cni: "Remove it, and run weave attach --route NETWORK CONTAINER",
+    podLabel: "Make it an annotation of the pod",
+    podAnnotation: takesEffect,
+    network: labelEachContainer,
+  },
+  "weave.egress": {
+    container: takesEffect,
+    attach:
+      "It must hold from the container's start, so create the container with this label on a Docker or podman network with the driver weave",
+    cni: "Remove it and restrict the container with a policy, or use a Docker or podman network with the driver weave",
+    podLabel: useNetworkPolicy,
+    podAnnotation: useNetworkPolicy,
+    network: labelEachContainer,
+  },
+  "weave.allow-address": {
+    container: takesEffect,
+    attach: "Use --allow-address instead, or the API's field allowedAddresses",
+    cni: useAllowAddresses,
+    podLabel: useAllowAddresses,
+    podAnnotation: useAllowAddresses,
+    network: labelEachContainer,
+  },
+  "weave.host": reserved,
+  "weave.cluster": reserved,
+} satisfies Readonly<Record<string, Uses>>;
+export type WeaveLabel = keyof typeof weaveLabels;
+
+const usesByKey: ReadonlyMap<string, Uses> = new Map(Object.entries(weaveLabels));
+
+/**
+ * Returns an error for the first of these keys that belongs to weave and would have no effect in this place. Returns
+ * undefined if there is none.
+ */
+function ineffectiveLabelError(keys: readonly string[], place: LabelPlace): Error | undefined {
+  const key = keys.find((candidate) => isWeaveLabel(candidate) && usesByKey.get(candidate)?.[place] !== takesEffect);
+  if (key === undefined) return undefined;
+  const remedy = usesByKey.get(key)?.[place];
+  const message =
+    remedy === undefined
+      ? `unknown label ${escapeControls(key)}. ${remedyForUnknown(place)}`
+      : `${key} has no effect ${places[place]}. ${remedy}`;
+  return apiError("API_REQUEST_INVALID", message, { field: key });
+}
+
+/** Rejects weave's labels that would have no effect in this place. @throws API_REQUEST_INVALID */
+export function assertLabelsTakeEffect(labels: object | undefined, place: LabelPlace): void {
+  const error = ineffectiveLabelError(Object.keys(labels ?? {}), place);
+  if (error !== undefined) throw error;
+}
+
+/** Returns an error if one of weave's labels is among a pod's labels or annotations, and has no effect there. */
+export function ineffectivePodLabelError({ labels, strayAnnotation }: PodObject): Error | undefined {
+  const annotations = strayAnnotation === undefined ? [] : [strayAnnotation];
+  return ineffectiveLabelError(Object.keys(labels), "podLabel") ?? ineffectiveLabelError(annotations, "podAnnotation");
+}
+
+function remedyForUnknown(place: LabelPlace): string {
+  const usable = [...usesByKey].filter(([, uses]) => uses[place] === takesEffect).map(([key]) => key);
+  if (usable.length > 0) return `Use one of ${usable.join(", ")}`;
+  return `Remove or rename it, because no key that starts with "weave." has an effect ${places[place]}`;
+}
