@@ -277,6 +277,11 @@ export class Containers implements Feature {
     return granted(this.#deps.request, owner, requested, signal, leaseKey);
   }
 
+  /** See `VanishedContainers.markAbandoned`. */
+  markAbandoned(owner: AddressOwner): void {
+    this.#vanished.markAbandoned(owner);
+  }
+
   #makeRoom(owner: AddressOwner, requests: readonly AddressRequest[], leaseKey: string | undefined): Promise<void> {
     const wanted = requests.flatMap((requested) =>
       requested.kind === "exact" ? requested.address.address : this.stored.leasedTo(leaseKey),

@@ -35,14 +35,25 @@ export class VanishedContainers {
   /** For each port that has addresses but no interface in a container, the time at which that was first noticed. */
   #missingSince: ReadonlyMap<string, Millis> = new Map();
   /**
-   * The owners that held addresses at the router's launch. Among Docker's addresses, `makeRoom` releases only theirs,
-   * because Docker itself releases the addresses that it has allocated since.
+   * The owners whose addresses Docker may never release: those from before the router's launch, and those passed to
+   * `markAbandoned`. Among Docker's addresses, `makeRoom` releases only theirs, because any other may be for a container
+   * that is starting. The set is first filled just before this router's first allocation, when IPAM has surely read
+   * its store.
    */
-  readonly #older: ReadonlySet<string>;
+  #abandoned: Set<string> | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#older = new Set(deps.ipam().allocations.map(({ owner }) => owner.container));
+  }
+
+  /** Lets `makeRoom` release the addresses of this owner of Docker's, unless its interface is in a container. */
+  markAbandoned({ container }: AddressOwner): void {
+    const holders = this.#holders();
+    this.#abandoned = holders.intersection(this.#abandoned?.add(container) ?? holders);
+  }
+
+  #holders(): Set<string> {
+    return new Set(this.#deps.ipam().allocations.map(({ owner }) => owner.container));
   }
 
   /** Makes the table agree with the kernel's interfaces. */
@@ -91,10 +102,12 @@ export class VanishedContainers {
 
   /** Releases these addresses now if their holders are gone, as after a power failure. */
   async makeRoom(claimant: AddressOwner, wanted: readonly Ipv4[]): Promise<void> {
+    this.#abandoned ??= this.#holders();
     for (const address of wanted) {
       const { state } = this.#deps.ipam().explainAddress(address);
       if (state.kind !== "here" || state.owner.container === claimant.container || isKept(state.owner)) continue;
-      if (!isDockers(state.owner) || this.#older.has(state.owner.container)) await this.#releaseIfGone([state.owner]);
+      if (!isDockers(state.owner) || this.#abandoned.has(state.owner.container))
+        await this.#releaseIfGone([state.owner]);
     }
   }
 

@@ -123,16 +123,37 @@ export async function requestAddress(
   if (options.RequestAddressType === gatewayKey) return { Address: `${text}/${text?.includes(":") ? 128 : 32}` };
   if (id.startsWith(ipv6Pools)) return { Address: requestIpv6Address(id, text, overlay) };
   const { pool, part } = await subnetsOf(id, overlay, signal);
-  const owner = ownerFor(toHex(overlay.random.bytes(6)));
   const network = separateNetworkOf(pool, overlay);
   const leaseKey = text === undefined ? await leaseKeyOfStarting(overlay, network, options[nameKey]) : undefined;
-  const { ipv4, ipv6 } = await overlay.allocate(owner, addressRequestOf(text, pool, part), signal, leaseKey);
+  const { ipv4, ipv6 } = await allocateOnce(addressRequestOf(text, pool, part), leaseKey, overlay, signal);
   const given = { address: ipv4.address, prefixLength: pool.prefixLength };
   if (ipv6 !== undefined) overlay.latestIpv6.set(ipv6Pools + id, ipv6For(given, overlay));
   // On the network `weave`, return a /32 if separate networks exist. Their subnets lie inside that of `weave`, and
   // Docker refuses an address whose subnet overlaps a route of the container (network-routes.ts).
   const isSingle = isDefault(ipv4, overlay) && overlay.routes.separateSubnets().length > 0;
   return { Address: formatCidr(isSingle ? { ...given, prefixLength: 32 } : given) };
+}
+
+/**
+ * Allocates an address. If the request is for a fixed or leased address that is still pending (call-order.ts), it is a
+ * repeat, and gets that address again. A repeated request for just any address cannot be told from another container's,
+ * so it gets a second address, which the sweep releases.
+ */
+function allocateOnce(
+  requested: AddressRequest,
+  leaseKey: string | undefined,
+  overlay: DockerOverlay,
+  signal: AbortSignal,
+): ReturnType<Overlay["allocate"]> {
+  const { calls, containers } = overlay;
+  const [wanted] = requested.kind === "exact" ? [requested.address.address] : containers.stored.leasedTo(leaseKey);
+  return calls.forAddress(wanted, async () => {
+    const holder = ownerOf(wanted, overlay);
+    const owner = holder && calls.isPending(holder) ? holder : ownerFor(toHex(overlay.random.bytes(6)));
+    const given = await overlay.allocate(owner, requested, signal, leaseKey);
+    calls.beginPending(owner);
+    return given;
+  });
 }
 
 /**
@@ -193,12 +214,19 @@ async function ensureNetworkOf(pool: Cidr, overlay: DockerOverlay, signal: Abort
 /**
  * Handles Docker's call `ReleaseAddress`. An unknown address is not an error, because the router releases the addresses
  * of vanished containers itself.
+ *
+ * The call may be late, and another container may have the address by now. So an address is kept if it has an
+ * interface, or is about to get one. If that interface is only a leftover, the next request for the address removes it.
  */
-export async function releaseAddress(request: PluginRequest, overlay: Overlay): Promise<object> {
-  const owner = ownerOf(parseIpv4(request.Address ?? ""), overlay);
-  // Keep an address that still has an interface. Docker may release a stale endpoint's address late, when another
-  // container already has it.
-  if (owner !== undefined && overlay.endpoints.get(portOf(owner)) === undefined) await overlay.release(owner);
+export async function releaseAddress(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
+  const address = parseIpv4(request.Address ?? "");
+  const owner = ownerOf(address, overlay);
+  if (owner === undefined) return {};
+  await overlay.calls.awaitPending(owner);
+  await overlay.calls.forAddress(address, async () => {
+    if (overlay.endpoints.get(portOf(owner)) === undefined) await overlay.release(owner);
+    else overlay.containers.markAbandoned(owner);
+  });
   return {};
 }
 

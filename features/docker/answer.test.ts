@@ -1,14 +1,23 @@
 /** Requests of Docker that are refused or may be repeated. Real Docker is in test/lab/docker.test.ts. */
+import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { seededRandom } from "../../base/random.ts";
+import type { Clock } from "../../base/time.ts";
 import type { AddressOwner } from "../containers/owners.ts";
-import { answerDocker } from "./answer.ts";
+import { answerDocker, answers } from "./answer.ts";
+import { CallOrder } from "./call-order.ts";
 import type { DockerOverlay } from "./plugin.ts";
 import { PoolLock } from "./pool-lock.ts";
 
 const range = parseCidr("10.32.0.0/12") as Cidr;
 const signal = new AbortController().signal;
+const clock = {
+  after(ms, run) {
+    const timer = setTimeout(run, ms).unref();
+    return () => clearTimeout(timer);
+  },
+} as Clock;
 
 /** With the addresses that the test's Docker holds, and nothing else. */
 function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[], isRouted = false): DockerOverlay {
@@ -18,6 +27,7 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
     mtu: 1_400,
     ipv6Prefix: () => Uint8Array.of(0xfd, ...new Uint8Array(11)),
     pools: new PoolLock(),
+    calls: new CallOrder(clock, () => {}),
     latestIpv6: new Map(),
     networks: { get: () => ({ number: 0 }), separate: () => [{ name: "db", subnet: parseCidr("10.46.16.0/20") }] },
     routes: { separateSubnets: () => [] },
@@ -35,7 +45,7 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
         1,
       ),
     endpoints: { all: () => [], get: () => undefined },
-    containers: { stored: { hasIdleLease: () => false } },
+    containers: { stored: { hasIdleLease: () => false, leasedTo: () => [] } },
   } as unknown as DockerOverlay;
 }
 
@@ -106,6 +116,45 @@ test("networks that Docker creates at the same time each get the IPv6 pool of th
   expect([...answers, await create("10.37.0.0/16")]).toEqual([{}, {}, {}, {}]);
 });
 
+/** The calls of a network's life that test/simulation/runtimes/repeated-calls.test.ts does not make. */
+const networkCalls: readonly (readonly [call: string, request: object])[] = [
+  ["IpamDriver.RequestPool", { Pool: pool.Pool }],
+  ["IpamDriver.RequestPool", { V6: true }],
+  ["NetworkDriver.CreateNetwork", { IPv4Data: [pool], IPv6Data: [{ Pool: "fd00::a21:0/112" }] }],
+  ["NetworkDriver.DiscoverNew", { DiscoveryType: 1 }],
+  ["NetworkDriver.EndpointOperInfo", { EndpointID: "e" }],
+  ["NetworkDriver.ProgramExternalConnectivity", { EndpointID: "e" }],
+  ["NetworkDriver.RevokeExternalConnectivity", { EndpointID: "e" }],
+  ["NetworkDriver.DiscoverDelete", { DiscoveryType: 1 }],
+  ["NetworkDriver.DeleteNetwork", { NetworkID: "n" }],
+  ["IpamDriver.ReleasePool", { PoolID: pool.Pool }],
+];
+
+test("each call of a network's life gets the same response when it is repeated, without waiting for a lock", async () => {
+  const overlay = overlayWith([]);
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  for (const [call, request] of [...networkCalls, ...networkCalls]) {
+    const ask = () => answerDocker(call, request, overlay, signal);
+    const [first, ...repeats] = [...(await Promise.all([ask(), ask()])), await ask()];
+    expect(first).not.toHaveProperty("Err");
+    expect(repeats).toEqual([first, first]);
+  }
+});
+
+test("a repeated RequestPool takes the lock if Docker hung up on the first", async () => {
+  const overlay = overlayWith([]);
+  const ask = (request: object, own = signal) => answerDocker("IpamDriver.RequestPool", request, overlay, own);
+  await Promise.all([ask({ Pool: pool.Pool }, AbortSignal.abort()), ask({ Pool: pool.Pool })]);
+  expect(await ask({ V6: true })).toMatchObject({ Pool: "fd00::a21:0/112" });
+});
+
+test("no call lacks a test that repeats it", () => {
+  const simulated = readFileSync("test/simulation/runtimes/repeated-calls.test.ts", "utf8");
+  const isTested = (call: string) => simulated.includes(`"${call}"`) || networkCalls.some(([own]) => own === call);
+  expect(Object.keys(answers).filter((call) => !isTested(call))).toEqual([]);
+});
+
 test("a mesh that routes has no segment for Docker's network", async () => {
   const answer = await answerDocker("NetworkDriver.CreateNetwork", { NetworkID: "n" }, overlayWith([], true), signal);
   expect(answer).toMatchObject({ Err: expect.stringContaining("weave attach") });
@@ -118,10 +167,16 @@ test("an address goes back once, and only one that Docker was given", async () =
   };
   const held = [others];
   const overlay = overlayWith(held);
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
   const given = await answerDocker("IpamDriver.RequestAddress", { PoolID: "10.32.0.0/12" }, overlay, signal);
   expect(given).toMatchObject({ Address: "10.32.0.2/12" });
-  for (const Address of ["10.32.0.2", "10.32.0.2", "10.32.0.9"])
-    expect(await answerDocker("IpamDriver.ReleaseAddress", { Address }, overlay, signal)).toEqual({});
+  for (const Address of ["10.32.0.2", "10.32.0.2", "10.32.0.9"]) {
+    const releasing = answerDocker("IpamDriver.ReleaseAddress", { Address }, overlay, signal);
+    // The first release waits in case the address is about to get an interface.
+    await vi.runAllTimersAsync();
+    expect(await releasing).toEqual({});
+  }
   expect(held).toEqual([others]);
 });
 

@@ -7,7 +7,7 @@ import { WeaveError } from "../../base/error.ts";
 import { read } from "../../base/json/read.ts";
 import { isFields } from "../../base/json/values.ts";
 import { addressSpace, releaseAddress, releasePool, requestAddress, requestPool } from "./addresses.ts";
-import { createEndpoint, deleteEndpoint, endpointInfo, joinEndpoint, leaveEndpoint } from "./endpoints.ts";
+import { createEndpoint, deleteEndpoint, endpointInfo, inOrder, joinEndpoint, leaveEndpoint } from "./endpoints.ts";
 import { refusal } from "./error.ts";
 import { createNetwork } from "./network-options.ts";
 import type { DockerOverlay } from "./plugin.ts";
@@ -34,15 +34,16 @@ export const driverDescription: ReadonlyMap<string, object> = new Map<string, ob
   ],
 ]);
 
-const answers: Readonly<Record<string, Answer>> = {
+/** The handler of each call. Any call may arrive twice or late (features/docker/README.md#repeated-and-late-calls). */
+export const answers: Readonly<Record<string, Answer>> = {
   "NetworkDriver.CreateNetwork": createNetwork,
   // Do not delete the mesh's network, because Docker on other hosts may still use it.
   "NetworkDriver.DeleteNetwork": nothing,
-  "NetworkDriver.CreateEndpoint": createEndpoint,
+  "NetworkDriver.CreateEndpoint": inOrder(createEndpoint),
   "NetworkDriver.EndpointOperInfo": endpointInfo,
-  "NetworkDriver.Join": joinEndpoint,
+  "NetworkDriver.Join": inOrder(joinEndpoint),
   "NetworkDriver.Leave": leaveEndpoint,
-  "NetworkDriver.DeleteEndpoint": deleteEndpoint,
+  "NetworkDriver.DeleteEndpoint": inOrder(deleteEndpoint),
   "NetworkDriver.ProgramExternalConnectivity": nothing,
   "NetworkDriver.RevokeExternalConnectivity": nothing,
   "NetworkDriver.DiscoverNew": nothing,

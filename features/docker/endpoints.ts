@@ -1,13 +1,15 @@
 /**
  * The router as Docker's network plugin (libnetwork's remote network driver). An endpoint is a container's interface.
  * Docker has the plugin create it before the container has a network namespace. Later Docker itself moves the interface
- * there, and adds the addresses. This file keeps no state: an interface's row names its endpoint. A network has the
- * same name in Docker and in the mesh (features/docker/README.md#networks-by-name).
+ * there, and adds the addresses. This file keeps no state: an interface's row names its endpoint, and has what a
+ * repeated call needs (features/docker/README.md#repeated-and-late-calls). A network has the same name in Docker and in
+ * the mesh (features/docker/README.md#networks-by-name).
  */
 
 import { type Cidr, formatCidr, type Ipv4, parseAddressWithPrefix, parseIpv4, subnetOf } from "../../base/address.ts";
 import { ipOf } from "../../base/ip.ts";
 import { wrongValue } from "../../base/json/read.ts";
+import type { Fields } from "../../base/json/values.ts";
 import { dockerPartOf, type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
@@ -37,6 +39,18 @@ const ranks = Array.from({ length: 16 }, (_, rank) => rank);
 const hostsNetns = "/proc/self/ns/net";
 const interfaceNameOption = "com.docker.network.endpoint.ifname";
 
+type Handler = (request: PluginRequest, overlay: DockerOverlay, signal: AbortSignal) => Promise<object>;
+
+/** Makes a handler wait for the earlier calls that concern the same endpoint or the same address. */
+export function inOrder(handler: Handler): Handler {
+  return (request, overlay, signal) =>
+    overlay.calls.forEndpoint(request.EndpointID ?? "", () => {
+      const address =
+        addressOf(request.Interface) ?? (rowOf(request, overlay) ?? rivalOf(request, overlay)?.row)?.addresses[0];
+      return overlay.calls.forAddress(address?.address, () => handler(request, overlay, signal));
+    });
+}
+
 /**
  * Handles `CreateEndpoint`: creates the container's veth pair, with both ends in the host's namespace.
  * @throws FIELD_INVALID, DOCKER_REFUSED, NETWORK_REFUSED
@@ -46,12 +60,6 @@ export async function createEndpoint(
   overlay: DockerOverlay,
   signal: AbortSignal,
 ): Promise<object> {
-  if (request.Options[interfaceNameOption] !== undefined)
-    throw unsupported(
-      "interfaces of weave cannot be renamed",
-      `--driver-opt ${interfaceNameOption}`,
-      "`interface_name`",
-    );
   const wanted = request.Interface;
   const given = addressOf(wanted);
   // A /32 means an address on the network `weave` (network-routes.ts), so restore that network's prefix length.
@@ -62,6 +70,13 @@ export async function createEndpoint(
     const text = wanted.Address;
     throw refusal(`the address ${text} is not allocated on this host. Start the container again`);
   }
+  overlay.calls.endPending(owner);
+  if (request.Options[interfaceNameOption] !== undefined)
+    throw unsupported(
+      "interfaces of weave cannot be renamed",
+      `--driver-opt ${interfaceNameOption}`,
+      "`interface_name`",
+    );
   const { network, mtu, asksIpv6 } = await networkOf(request, address && subnetOf(address), overlay, signal);
   const givenIpv6 = wanted.AddressIPv6;
   const hasIpv6 = givenIpv6 !== undefined;
@@ -73,24 +88,23 @@ export async function createEndpoint(
   // Open the firewall now: Docker may have started after the router, and drops forwarded traffic that no rule accepts.
   await overlay.assureForwarding();
   const mac = wanted.MacAddress;
-  // A repeated call must not replace an interface that Docker has moved already.
-  const row =
-    rowOf(request, overlay) ??
-    (await overlay.containers.join(
-      {
-        id: owner.container,
-        netns: hostsNetns,
-        interface: owner.interface,
-        network,
-        mtu,
-        addressRequests: [address === undefined ? { kind: "default" } : { kind: "exact", address }],
-        leaseKey: address === undefined ? await leaseKeyOfStarting(overlay, network) : undefined,
-        ipv6: hasIpv6 || asksIpv6 || overlay.networks.hasIpv6(network) ? undefined : [],
-        extras: { waitsAs: waitingName(owner), mac: mac?.toLowerCase() },
-        runtime: { kind: "docker", endpoint: endpointOf(request) },
-      },
-      signal,
-    ));
+  // If the address has an interface already, this returns it unchanged.
+  const row = await overlay.containers.join(
+    {
+      id: owner.container,
+      netns: hostsNetns,
+      interface: owner.interface,
+      network,
+      mtu,
+      addressRequests: [address === undefined ? { kind: "default" } : { kind: "exact", address }],
+      leaseKey: address === undefined ? await leaseKeyOfStarting(overlay, network) : undefined,
+      ipv6: hasIpv6 || asksIpv6 || overlay.networks.hasIpv6(network) ? undefined : [],
+      extras: { waitsAs: waitingName(owner), mac: mac?.toLowerCase() },
+      runtime: { kind: "docker", endpoint: endpointOf(request) },
+    },
+    signal,
+  );
+  if (dockerPartOf(row)?.endpoint !== endpointOf(request)) await addRival(row, request, overlay);
   const [ipv4] = row.addresses;
   const [ipv6] = row.ipv6;
   // Return only the addresses that Docker did not supply, and never the MAC. Tools that recreate containers copy a MAC
@@ -102,6 +116,28 @@ export async function createEndpoint(
       ...(ipv6 !== undefined && !hasIpv6 && { AddressIPv6: isSingle ? `${ipOf(ipv6)}/128` : ipv6 }),
     },
   };
+}
+
+/**
+ * Records an endpoint whose address already has the interface of another endpoint. One of the two is left from an
+ * abandoned start, but only `Join` shows which.
+ * @throws DOCKER_REFUSED if a container has joined the interface
+ */
+async function addRival(row: EndpointRow, request: PluginRequest, overlay: Overlay): Promise<void> {
+  const { NetworkID, EndpointID, Interface } = request;
+  if (sandboxOf(row) !== undefined)
+    throw refusal(`another container has the address ${Interface.Address}. Stop that one, or choose another address`);
+  if (rivalOf(request, overlay) !== undefined) return;
+  const rivals = [...(dockerPartOf(row)?.rivals ?? []), { NetworkID, EndpointID, Interface }];
+  await overlay.containers.lifeCycle.run({ kind: "report", ports: { [row.hostInterface]: { rivals } } });
+}
+
+/** If the request's endpoint is a rival, creates the interface anew with that endpoint's own settings, such as its MAC. */
+async function promoteRival(request: PluginRequest, overlay: DockerOverlay, signal: AbortSignal): Promise<void> {
+  const rival = rivalOf(request, overlay);
+  if (rival === undefined) return;
+  await overlay.containers.leave(ownerBy(rival.row), { keepsAddresses: true });
+  await createEndpoint({ ...request, ...rival.created }, overlay, signal);
 }
 
 /**
@@ -134,19 +170,48 @@ async function networkOf(
 }
 
 /**
- * Handles `Join`, Docker's last call before the container starts. It applies the container's labels, and so opens the
- * port. While dockerd itself starts, its API does not report labels, and the port stays closed until it does.
+ * Handles `Join`, Docker's last call before the container starts. A repeated call gets the first response and changes
+ * nothing, because the router cannot know which of the responses Docker uses.
  * @throws DOCKER_REFUSED, and the errors of wrong labels
  */
-export async function joinEndpoint(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
+export async function joinEndpoint(
+  request: PluginRequest,
+  overlay: DockerOverlay,
+  signal: AbortSignal,
+): Promise<object> {
+  const { lifeCycle } = overlay.containers;
+  const known = rivalOf(request, overlay)?.row ?? existingRowOf(request, overlay);
+  // Docker can also move an interface back to the host and join it again. The sweep then erases the first response.
+  if (known.inside) await lifeCycle.run({ kind: "sweep", owners: [ownerBy(known)], releasesAddresses: false });
+  const answered = dockerPartOf(rowOf(request, overlay) ?? {})?.sandbox;
+  if (answered?.response !== undefined && answered.key === request.SandboxKey) {
+    await overlay.egressPorts.hold();
+    return answered.response;
+  }
+  const { row, sandbox } = await prepareStart(request, overlay, signal);
+  const response = answerToJoin(row, sandbox, overlay);
+  await lifeCycle.run({ kind: "report", ports: { [row.hostInterface]: { sandbox: { ...sandbox, response } } } });
+  return response;
+}
+
+/**
+ * Applies the container's labels, and so opens the port. While dockerd itself starts, its API does not report labels,
+ * and the port stays closed until it does.
+ */
+async function prepareStart(
+  request: PluginRequest,
+  overlay: DockerOverlay,
+  signal: AbortSignal,
+): Promise<{ readonly row: EndpointRow; readonly sandbox: Sandbox }> {
   const { adapter, containers, egressPorts } = overlay;
-  const before = existingRowOf(request, overlay);
-  const port = before.hostInterface;
   const wasUp = adapter.isUp;
   const container = await adapter.containerOfEndpoint(request.NetworkID ?? "", endpointOf(request));
   // Refuse the start if the labels are unknown, because they may name routes that the container must have.
   if (container === undefined && wasUp)
     throw refusal("Docker did not report the container's labels in time. Start it again");
+  await promoteRival(request, overlay, signal);
+  const before = existingRowOf(request, overlay);
+  const port = before.hostInterface;
   assertLabelsTakeEffect(container?.networkLabels, "network");
   if (container?.labels?.[egressLabel] !== undefined)
     assertNoOtherNetworks(
@@ -175,7 +240,7 @@ export async function joinEndpoint(request: PluginRequest, overlay: DockerOverla
     // response.
     egressPorts.hold(),
   ]);
-  return answerToJoin(row, dockerPartOf(row)?.sandbox ?? sandbox, overlay);
+  return { row, sandbox: dockerPartOf(row)?.sandbox ?? sandbox };
 }
 
 /**
@@ -251,7 +316,7 @@ function egressNetworkOf({ ownNetworks }: StartingContainer): string | undefined
 /**
  * Builds the response to `Join`. It tells Docker which interface to move into the container, and which routes to add.
  */
-function answerToJoin(row: EndpointRow, { rank, routes, hasMulticast }: Sandbox, overlay: DockerOverlay): object {
+function answerToJoin(row: EndpointRow, { rank, routes, hasMulticast }: Sandbox, overlay: DockerOverlay): Fields {
   const onLink = [
     routeToServer(rank),
     ...(hasMulticast ? groupDestinations : []),
@@ -283,6 +348,8 @@ function routeToServer(rank: number): string {
  */
 export async function deleteEndpoint(request: PluginRequest, overlay: Overlay): Promise<object> {
   const row = rowOf(request, overlay);
+  // Leave a contested interface to `Join` or to the sweep, because the rival may be the endpoint that is starting.
+  if (row && dockerPartOf(row)?.rivals) return {};
   const own = ownerByEndpoint(request);
   if (row === undefined || row.containerId === own.container) await overlay.containers.leave(own);
   else await overlay.containers.leave(ownerBy(row), { keepsAddresses: true });
@@ -313,6 +380,15 @@ export async function endpointInfo(request: PluginRequest, overlay: DockerOverla
 function rowOf(request: PluginRequest, { endpoints }: Overlay): EndpointRow | undefined {
   const endpoint = endpointOf(request);
   return endpoints.all().find((row) => dockerPartOf(row)?.endpoint === endpoint);
+}
+
+/** Finds the row that lists the request's endpoint as a rival, and the fields of that endpoint's `CreateEndpoint`. */
+function rivalOf(request: PluginRequest, { endpoints }: Overlay) {
+  for (const row of endpoints.all()) {
+    const created = dockerPartOf(row)?.rivals?.find(({ EndpointID }) => EndpointID === request.EndpointID);
+    if (created !== undefined) return { row, created };
+  }
+  return undefined;
 }
 
 /** Returns the row of the request's endpoint. @throws DOCKER_REFUSED if there is none */

@@ -4,6 +4,7 @@ import type { Overlay } from "../containers/overlay.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import type { FeatureContext } from "../feature.ts";
 import { DockerAdapter } from "./adapter.ts";
+import { CallOrder } from "./call-order.ts";
 import { type EgressKernel, EgressPorts } from "./egress-ports.ts";
 import { FirstQueries } from "./first-queries.ts";
 import { MulticastRoutes } from "./multicast-routes.ts";
@@ -17,6 +18,7 @@ export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "
   readonly egressPorts: EgressPorts;
   readonly routes: NetworkRoutes;
   readonly pools: PoolLock;
+  readonly calls: CallOrder;
   readonly firstQueries: FirstQueries;
   /**
    * For each pool, the IPv6 address derived from its last IPv4 allocation. Docker's request for an IPv6 address does
@@ -50,6 +52,7 @@ export function dockerOverlay(
     routes,
     firstQueries: new FirstQueries(overlay, adapter, context.event),
     pools: new PoolLock(),
+    calls: new CallOrder(context.clock, (owner) => overlay.containers.markAbandoned(owner)),
     latestIpv6: new Map(),
   };
 }

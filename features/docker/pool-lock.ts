@@ -23,24 +23,36 @@ export class PoolLock {
   latest: Pool | undefined;
   readonly #serialize = oneAtATime();
   #end = () => {};
+  /** The results of `begin` for the pools that hold the lock or wait for it, keyed by the pool's id. */
+  readonly #begun = new Map<string, Promise<void>>();
 
   /**
    * Resolves when this pool holds the lock. If `signal` has aborted by then, because Docker hung up, it resolves
-   * without the lock.
+   * without the lock. A repeated request shares the lock of the first.
    */
-  begin(pool: Pool, signal: AbortSignal): Promise<void> {
-    return new Promise((begun) => {
-      void this.#serialize(async () => {
-        if (signal.aborted) return begun();
+  async begin(pool: Pool, signal: AbortSignal): Promise<void> {
+    const earlier = this.#begun.get(pool.id);
+    if (earlier !== undefined) {
+      await earlier;
+      // The first request has no lock if Docker hung up on it.
+      return this.#begun.get(pool.id) === earlier ? undefined : this.begin(pool, signal);
+    }
+    const begun = Promise.withResolvers<void>();
+    this.#begun.set(pool.id, begun.promise);
+    void this.#serialize(async () => {
+      if (!signal.aborted) {
         const { promise, resolve } = Promise.withResolvers<void>();
         const timer = setTimeout(resolve, lockMsMax).unref();
         this.latest = pool;
         this.#end = resolve;
-        begun();
+        begun.resolve();
         await promise;
         clearTimeout(timer);
-      });
+      }
+      this.#begun.delete(pool.id);
+      begun.resolve();
     });
+    return begun.promise;
   }
 
   /**

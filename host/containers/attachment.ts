@@ -63,6 +63,8 @@ const SandboxSchema = v.object({
   hasMulticast: v.boolean(),
   /** The namespace did not exist yet at `Join`, so the container started before the DNS server could listen in it. */
   isDnsLate: v.boolean(),
+  /** The reply to `Join`, which a repeated call gets too. Absent until that call has succeeded. */
+  response: v.optional(v.record(v.string(), v.unknown())),
 });
 
 /** The fields of an attachment that are specific to its container runtime. */
@@ -84,6 +86,19 @@ const RuntimeSchema = v.variant("kind", [
      * `containerId` is a generated value.
      */
     container: text,
+    /**
+     * Further endpoints that Docker has created for the same address, each with the fields of its `CreateEndpoint`.
+     * Only one endpoint is not left from an abandoned start, and `Join` shows which. Absent from then on.
+     */
+    rivals: v.optional(
+      v.array(
+        v.object({
+          NetworkID: text,
+          EndpointID: text,
+          Interface: v.object({ Address: text, AddressIPv6: text, MacAddress: text }),
+        }),
+      ),
+    ),
     /** Absent before Docker's call `Join`. */
     sandbox: v.optional(SandboxSchema),
   }),

@@ -108,6 +108,17 @@ test("a late call from Docker does not change an interface that a container has 
   expect([table.all(), only("plug")]).toEqual([before, []]);
 });
 
+test("a repeated call from podman leaves an open interface with its routes, unless the namespace is another", async () => {
+  const inside = { name: "second", netns: "/db", identity: "of db" };
+  const { lifeCycle, table, only } = hostWith({ ...second, runtime: { kind: "podman" }, inside });
+  const before = table.all();
+  const request: Attach = { ...attachSecond, joining: { ...attachSecond.joining, runtime: { kind: "podman" } } };
+  await lifeCycle.run(request);
+  expect([table.all(), only("plug")]).toEqual([before, []]);
+  await lifeCycle.run({ ...request, namespace: { netns: "/db", identity: "of its successor" } });
+  expect(only("plug")).toHaveLength(1);
+});
+
 test.each([
   ["waits for the routes", {}, ["192.0.2.0/24"], "plugged"],
   ["needs no routes", {}, [], "open"],

@@ -94,6 +94,8 @@ export interface Observed
   readonly runtimeNames?: readonly RowName[] | undefined;
   /** The container's sandbox (network namespace), as Docker's call `Join` names it. */
   readonly sandbox?: Sandbox;
+  /** Replaces the other endpoints that Docker has created for the interface's address. */
+  readonly rivals?: Extract<EndpointRow["runtime"], { readonly kind: "docker" }>["rivals"];
 }
 
 /** Reports that the container's port on docker_gwbridge has appeared, has got its addresses, or is gone. */

@@ -71,9 +71,10 @@ export function* attach(rows: Rows, request: Attach): Steps<EndpointRow> {
   // First remove a stale row, because an id that names a network namespace may refer to a new namespace by now.
   yield* sweep(rows, { kind: "sweep", owners: [owner], releasesAddresses: false });
   const existing = rows.get(port);
-  // Docker calls `CreateEndpoint` before `Join`, so this is a late call of an abandoned start that had the same
-  // address. It must not replace the interface, or erase the sandbox for which the egress port is blocked.
-  if (existing && sandboxOf(existing) !== undefined && joining.runtime?.kind === "docker") return existing;
+  // Docker and podman never change an interface, so this is a repeated call. Carrying it out would undo what the labels
+  // have added since, such as the container's routes, while the port is open.
+  const isInOtherNamespace = namespace !== undefined && existing?.inside?.identity !== namespace.identity;
+  if (existing?.network === network.number && startsClosed(joining) && !isInOtherNamespace) return existing;
   const heldBefore = yield* effect("checkAddresses", request, existing);
   const granted: Cidr[] = [];
   try {
@@ -369,13 +370,14 @@ function withSiblings(rows: Rows, changed: readonly EndpointRow[]): readonly End
   return [...changed, ...siblings.map((row) => ({ ...row, ...factsOf(source) }))];
 }
 
-function withObserved(row: EndpointRow, { runtimeNames, sandbox, ...facts }: Observed): EndpointRow {
+function withObserved(row: EndpointRow, { runtimeNames, sandbox, rivals, ...facts }: Observed): EndpointRow {
   const docker = dockerPartOf(row);
   return {
     ...row,
     ...facts,
     ...(runtimeNames && { names: withNames(row, "runtime", runtimeNames) }),
-    ...(docker && sandbox && { runtime: { ...docker, sandbox }, inside: undefined }),
+    ...(docker && rivals && { runtime: { ...docker, rivals } }),
+    ...(docker && sandbox && { runtime: { ...docker, sandbox, rivals: undefined }, inside: undefined }),
   };
 }
 

@@ -12,7 +12,7 @@ import type { DockerApi } from "../../../host/runtimes/docker.ts";
 import type { FeatureRouter } from "../features/router.ts";
 import type { Netns, Veth } from "../features/veths.ts";
 import { CallFailed, ignoreFailure, labelsOf, type ModelContainer, Runtime } from "./runtime.ts";
-import { networkNames } from "./work.ts";
+import { chosenMac, networkNames } from "./work.ts";
 
 interface Endpoint {
   readonly id: string;
@@ -59,9 +59,11 @@ export class DockerModel extends Runtime {
     if (movesNow) container.netns?.paths.push(sandbox.key);
     const ids = { NetworkID: idOfNetwork(network), EndpointID: endpoint.id };
     try {
-      const given = await this.#plugin("IpamDriver.RequestAddress", { PoolID: this.#poolOf(network) });
+      const wanted = { PoolID: this.#poolOf(network), Address: network === "weave" ? container.address : undefined };
+      const given = await this.#plugin("IpamDriver.RequestAddress", wanted);
       endpoint.address = String(given["Address"]);
-      await this.#plugin("NetworkDriver.CreateEndpoint", { ...ids, Interface: { Address: endpoint.address } });
+      const Interface = { Address: endpoint.address, MacAddress: container.hasMac ? chosenMac : undefined };
+      await this.#plugin("NetworkDriver.CreateEndpoint", { ...ids, Interface });
       this.#endpoints.add(endpoint);
       endpoint.joined = await this.#plugin("NetworkDriver.Join", { ...ids, SandboxKey: sandbox.key });
       if (movesNow) await this.#moveIn(endpoint);
@@ -112,6 +114,8 @@ export class DockerModel extends Runtime {
     const name = InterfaceName.SrcName;
     const veth = [...this.veths.pairs.values()].find(({ device, netns: moved }) => device === name && !moved);
     if (veth === undefined) throw new CallFailed(`there is no interface ${String(name)}`);
+    if ((veth.mac === chosenMac) !== Boolean(container.hasMac))
+      this.site.world.violate(`${container.name} has the MAC ${veth.mac} of another container`);
     endpoint.veth = veth;
     this.veths.move(veth, netns, `eth-${network}`);
     await this.pause(20);
@@ -144,7 +148,7 @@ export class DockerModel extends Runtime {
   }
 
   async #plugin(call: string, request: Fields): Promise<Fields> {
-    const answer = (await this.call((api, signal) => api["POST /{call}"]({ call, ...request }, signal), {
+    const answer = (await this.call(call, (api, signal) => api["POST /{call}"]({ call, ...request }, signal), {
       mayOvertake: true,
     })) as Fields;
     this.site.world.log(`docker ${call} ${JSON.stringify(request)}: ${JSON.stringify(answer)}`);

@@ -33,7 +33,7 @@ export class PodmanModel extends Runtime {
     const options = { interface_name: `eth-${network}`, aliases: [id.slice(0, 12)] };
     const input = { container_id: id, container_name: name, network: networkOf(network), network_options: options };
     const request = { command, input: JSON.stringify(input), netns: netns?.paths[0] ?? "" };
-    const { status, text } = await this.call((api, signal) => api["POST /v1/netavark"](request, signal));
+    const { status, text } = await this.call(command, (api, signal) => api["POST /v1/netavark"](request, signal));
     if (status !== 200) throw new CallFailed(text);
   }
 

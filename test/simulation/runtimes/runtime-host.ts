@@ -67,6 +67,7 @@ export class RuntimeHost {
     if (work.kind === "crash") this.#crashes.add(work);
     if (work.kind === "refusal") this.#site.machine.refusesAfter = work.after;
     if (work.kind === "disorder") for (const model of models) model.disorderUntil = this.#world.time.now + work.forMs;
+    if (work.kind === "repeat") for (const model of models) model.repeat = work;
     if (work.kind === "events-end") for (const model of models) model.endEvents();
     if (work.kind === "docker-restart") this.#models.docker.restart();
   }

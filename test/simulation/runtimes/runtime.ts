@@ -11,7 +11,7 @@ import { queuesByName } from "../../../host/serialize.ts";
 import type { FeatureRouter } from "../features/router.ts";
 import type { Site } from "../features/site.ts";
 import type { Netns, Veths } from "../features/veths.ts";
-import { type Command, routedNetwork, type Settings } from "./work.ts";
+import { type Command, type Repeat, routedNetwork, type Settings } from "./work.ts";
 
 export interface ModelContainer extends Settings {
   readonly id: string;
@@ -35,6 +35,9 @@ export abstract class Runtime {
   /** The commands that run or wait. */
   commands = 0;
   disorderUntil: Millis = 0;
+  repeat: Repeat | undefined;
+  /** The copy of an earlier call that waits for further calls. */
+  #copy: { callsLeft: number; readonly deliver: () => Promise<unknown> } | undefined;
   protected readonly site: Site;
   protected readonly random: Random;
   /** By the container's name. `inspect` waits for it too. */
@@ -158,11 +161,15 @@ export abstract class Runtime {
    * @throws CallFailed
    */
   protected async call<Answer>(
+    name: string,
     send: (api: Handlers, signal: AbortSignal, router: FeatureRouter) => Answer | Promise<Answer>,
     { mayOvertake = false } = {},
   ): Promise<Answer> {
     const deliver = () => this.#deliver(send);
     await this.pause();
+    // The copy gets a head start, but the runtime does not wait for its response.
+    if (this.#copy && --this.#copy.callsLeft === 0) await Promise.race([this.#copy.deliver(), this.sleep(300)]);
+    if (this.repeat?.call === name) return this.#deliverTwice(deliver, this.repeat);
     const fault = this.#isInDisorder ? randomBelow(this.random, 12) : undefined;
     if (fault === 0)
       return (
@@ -175,6 +182,24 @@ export abstract class Runtime {
         .catch(() => {});
       if (fault === 2) throw new CallFailed("the runtime gave up");
     }
+    return deliver();
+  }
+
+  async #deliverTwice<Answer>(deliver: () => Promise<Answer>, { when, isAbandoned }: Repeat): Promise<Answer> {
+    const { world, host } = this.site;
+    this.repeat = undefined;
+    const deliverUnread = () => {
+      world.count("call repeated");
+      return deliver().catch(ignoreFailure);
+    };
+    if (when === "at once") return (await Promise.all([deliverUnread(), deliver()]))[1];
+    if (when === "after a crash") {
+      await deliverUnread();
+      host.kill();
+      world.time.after(50, () => host.start());
+    } else if ("afterMs" in when) void this.sleep(when.afterMs).then(deliverUnread);
+    else this.#copy = { callsLeft: when.afterCalls, deliver: deliverUnread };
+    if (isAbandoned) throw new CallFailed("the runtime gave up");
     return deliver();
   }
 

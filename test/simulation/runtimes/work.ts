@@ -10,12 +10,32 @@ export const networkNames = ["weave", "back"] as const;
 export const apps = ["db", "web"] as const;
 /** The value of the label `weave.route`. */
 export const routedNetwork = "192.168.5.0/24";
+export const chosenMac = "02:00:00:00:00:42";
 
 export interface Settings {
   readonly app: string;
   readonly networks: readonly string[];
   readonly hasRoute: boolean;
   readonly hasHealthCheck: boolean;
+  /** Docker's `--ip` on the network `weave`. */
+  readonly address?: string | undefined;
+  /** Whether the container has Docker's `--mac-address`, with the value `chosenMac`. */
+  readonly hasMac?: boolean | undefined;
+}
+
+/** The next plugin call with this name reaches the router twice. */
+export interface Repeat {
+  readonly kind: "repeat";
+  readonly call: string;
+  readonly when: /** The runtime uses the second response. */
+    | "at once"
+    /** The router is killed before the runtime has read the first response. */
+    | "after a crash"
+    /** The runtime uses the first response. The copy arrives later: after a time, or just before a later call. */
+    | { readonly afterMs: Millis }
+    | { readonly afterCalls: number };
+  /** Only the late copy arrives, and the runtime gives up on the call. */
+  readonly isAbandoned?: boolean;
 }
 
 /** A command that does not fit its container's state does nothing. `run` replaces a container of the same name. */
@@ -40,6 +60,7 @@ export type RuntimeFault =
   | { readonly kind: "refusal"; readonly after: number }
   /** The runtimes' calls and events are delayed, repeated and reordered. */
   | { readonly kind: "disorder"; readonly forMs: Millis }
+  | Repeat
   | { readonly kind: "events-end" }
   /** Docker is killed, and restarts its containers before its API answers. */
   | { readonly kind: "docker-restart" };
