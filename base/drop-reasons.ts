@@ -9,6 +9,7 @@ export const dropReasons = {
   labels_unknown: "the container is cut off until its labels are known",
   spoofed: "a container used a source address or a role that it was not given",
   forged_source: "its source address cannot come from that interface or that program",
+  ip_options: "it has an IPv4 option or an IPv6 extension header that weave does not allow, such as a source route",
   misaddressed:
     "it is not for the container or the host that it reached, or is an ICMP error about a packet from another address",
   isolated: "networks are separate",

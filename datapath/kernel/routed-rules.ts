@@ -14,8 +14,9 @@
 
 import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { overlayTap } from "../../host/devices/tap.ts";
-import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
-import { accept, counterNamed, drop, match, type NamedSet, set } from "../../host/nftables/rules.ts";
+import { type ChainSpec, chainsFrom, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
+import { accept, counterNamed, drop, jump, match, type NamedSet, set } from "../../host/nftables/rules.ts";
+import { hasOptions, optionsChain } from "../../host/spoofing/header-rules.ts";
 
 export const routedTable = sectionOf("inet", "routed");
 
@@ -63,6 +64,12 @@ function guardChains(port: number): readonly ChainSpec[] {
   const isFrom = ({ name }: NamedSet) => match("ip saddr", "==", set(name));
   const refused = [drop("stranger")];
   return stageChains({
+    // Packets from other hosts cross no bridge here, so the bridge's rules do not check their IP options.
+    options_check: [fromOtherHosts, isFrom(blocks), isFrom(formerBlocks)].map((fromMesh) => [
+      hasOptions,
+      fromMesh,
+      jump("ip_options"),
+    ]),
     forward_source: [
       [fromContainers, match("oifname", "!=", overlayBridge), counterNamed("sent")],
       [fromContainers, match("oifname", "==", ours), accept],
@@ -111,6 +118,6 @@ export function routedGuard(port: number, tunnelChains: readonly ChainSpec[], fo
     ...routedTable,
     sets: [...(forget ? agreements.map((agreement) => setOf(agreement, [])) : agreements), outside],
     counters: ["sent"],
-    chains: [...guardChains(port), ...tunnelChains],
+    chains: [...guardChains(port), ...chainsFrom(optionsChain), ...tunnelChains],
   };
 }

@@ -51,7 +51,7 @@ const chains = [
     family: "inet",
     name: "prerouting",
     hook: filter("prerouting", -310),
-    stages: ["flood_limit", "source_check", "tracking_zone"],
+    stages: ["flood_limit", "options_check", "source_check", "tracking_zone"],
     skipsLoopback: true,
   },
   // Runs after VPNs have overwritten the packet mark (-150), and before destination NAT.

@@ -95,7 +95,8 @@ class RuleCompiler {
     if ("verdict" in statement)
       this.#put({ name: "immediate", dreg: verdictRegister, data: verdictOf(statement, fullName) });
     else if ("match" in statement) this.#match(statement.match, statement.operator, statement.operand);
-    else if ("transportAt" in statement) this.#matchBytes(statement.transportAt, statement.bytes);
+    else if ("transportAt" in statement) this.#matchBytes(headers.transport, statement.transportAt, statement.bytes);
+    else if ("networkAt" in statement) this.#matchBytes(headers.network, statement.networkAt, statement.bytes);
     else if ("cgroup" in statement) {
       const data = new Uint8Array(BigUint64Array.of(BigInt(statement.cgroup)).buffer);
       this.#put({ name: "socket", key: socketCgroup, dreg: first, level: statement.level });
@@ -220,10 +221,10 @@ class RuleCompiler {
     }
   }
 
-  #matchBytes(offset: number, bytes: readonly number[]): void {
+  #matchBytes(base: number, offset: number, bytes: readonly number[]): void {
     for (let at = 0; at < bytes.length; at += registerBytes) {
       const data = Uint8Array.from(bytes.slice(at, at + registerBytes));
-      this.#put({ name: "payload", dreg: first, base: headers.transport, offset: offset + at, len: data.length });
+      this.#put({ name: "payload", dreg: first, base, offset: offset + at, len: data.length });
       this.#put({ name: "cmp", sreg: first, op: comparisons["=="], data });
     }
   }

@@ -79,6 +79,7 @@ export type Statement =
   | Match
   | { readonly decide: Selection; readonly map: SetReference | readonly Element[] }
   | { readonly transportAt: number; readonly bytes: readonly number[] }
+  | { readonly networkAt: number; readonly bytes: readonly number[] }
   | { readonly cgroup: number; readonly level: number }
   /** A match extension of iptables (xtables). `info` holds the extension's C struct. */
   | { readonly extension: string; readonly info: Uint8Array }
@@ -164,6 +165,8 @@ export const isLoopback = (field: "meta iif" | "meta oif"): Match => match(field
 
 /** Matches if the packet has `bytes` at `offset` bytes from the start of its transport header (`@th`). */
 export const transportHas = (offset: number, bytes: readonly number[]): Statement => ({ transportAt: offset, bytes });
+/** Matches if the packet has `bytes` at `offset` bytes from the start of its IP header (`@nh`). */
+export const networkHas = (offset: number, bytes: readonly number[]): Statement => ({ networkAt: offset, bytes });
 
 /**
  * Matches if the packet's socket belongs to the cgroup with this id, or to a descendant (`socket cgroupv2`). `level` is

@@ -112,6 +112,7 @@ const table = {
   "arp saddr ether": payload("ether_addr", "arp", "network", 8, 6),
   "arp saddr ip": payload("ipv4_addr", "arp", "network", 14, 4),
   "arp daddr ip": payload("ipv4_addr", "arp", "network", 24, 4),
+  "ip hdrlength": { ...payload("header_words", "ip", "network", 0, 1), mask: 0x0f },
   /** The flags and fragment offset of an IPv4 header, matched as a bit mask. The bits 0x1fff are the offset. */
   "ip frag-off": payload("fragment_bits", "ip", "network", 6, 2),
   "ip saddr": payload("ipv4_addr", "ip", "network", 12, 4),
@@ -124,7 +125,9 @@ const table = {
   "ip saddr & last byte": { ...payload("ipv4_addr", "ip", "network", 12, 4), mask: "0.0.0.255" },
   "ip6 saddr & last byte": { ...payload("ipv6_addr", "ip6", "network", 8, 16), mask: "::ff" },
   "icmp type": payload("icmp_type", "icmp", "transport", 0, 1),
+  "icmp code": payload("icmp_code", "icmp", "transport", 1, 1),
   "icmpv6 type": payload("icmpv6_type", "icmpv6", "transport", 0, 1),
+  "icmpv6 code": payload("icmpv6_code", "icmpv6", "transport", 1, 1),
   "igmp type": payload("igmp_type", "igmp", "transport", 0, 1),
   "tcp dport": payload("inet_service", "tcp", "transport", 2, 2),
   "tcp flags": payload("tcp_flag", "tcp", "transport", 13, 1),
@@ -148,6 +151,10 @@ const table = {
   "@th,224,16": payload("ether_type", undefined, "transport", 28, 2),
   /** The session index in a datagram of the sleeve, weave's UDP tunnel. */
   "@th,96,32": payload("session_index", undefined, "transport", 12, 4),
+  /** The Next Header fields of the first three IPv6 extension headers, if the first two have 8 bytes each. */
+  "@nh,320,8": payload("next_header", undefined, "network", 40, 1),
+  "@nh,384,8": payload("next_header", undefined, "network", 48, 1),
+  "@nh,448,8": payload("next_header", undefined, "network", 56, 1),
   "@ll,112,32": payload("mark", undefined, "link", 14, 4),
   /** The source address's type by the routing tables, such as `local` (NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR). */
   "fib saddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 1 } },

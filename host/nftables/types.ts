@@ -42,8 +42,11 @@ const table = {
   ether_type: { number: 10, bytes: 2, order: "big", names: networks },
   /** The offset and flags of a fragment. nft has no such type, and treats it as an integer. */
   fragment_bits: { number: 4, bytes: 2, order: "big", isMask: true },
+  /** The length of an IPv4 header, in 32-bit words. nft treats it as an integer. */
+  header_words: { number: 4, bytes: 1, order: "big" },
   /** The hop limit of IPv6. nft has no such type, and treats it as an integer. */
   hop_limit: { number: 4, bytes: 1, order: "big" },
+  icmp_code: { number: 32, bytes: 1, order: "big" },
   icmp_type: {
     number: 14,
     bytes: 1,
@@ -58,6 +61,7 @@ const table = {
       "parameter-problem": 12,
     },
   },
+  icmpv6_code: { number: 33, bytes: 1, order: "big" },
   icmpv6_type: {
     number: 29,
     bytes: 1,
@@ -96,6 +100,8 @@ const table = {
   ipv6_addr: { number: 8, bytes: 16, order: "big" },
   mark: { number: 19, bytes: 4, order: "host" },
   mark_bits: { number: 19, bytes: 4, order: "host", isMask: true },
+  /** The Next Header field of an IPv6 extension header, read by its offset. nft treats it as an integer. */
+  next_header: { number: 4, bytes: 1, order: "big" },
   nf_proto: { number: 2, bytes: 1, order: "host", names: { ipv4: 2, ipv6: 10 } },
   pkt_type: { number: 31, bytes: 1, order: "host", names: { host: 0, broadcast: 1, multicast: 2, other: 3 } },
   /** The session index in the datagrams of the sleeve, weave's UDP tunnel. nft treats it as an integer. */

@@ -284,10 +284,35 @@ export const hostCopyRule: Rule = [
   drop("not_exposed"),
 ];
 
+/** The ICMP code "fragment reassembly time exceeded", which is the same in both families (RFC 792, RFC 4443). */
+const reassemblyTimeout = 1;
+
+/**
+ * Keeps the host's errors about a container's incomplete datagrams off the host's other networks. Reassembly comes
+ * before the check for a return route. So a host without a route to the container would send the error by its default
+ * route, and the error quotes the first fragment, which no policy or allowlist has seen.
+ */
+export const reassemblyErrorRules: readonly Rule[] = inBothFamilies((family) => {
+  const icmp = family === "IPv4" ? "icmp" : "icmpv6";
+  return [
+    // The base chain's early exit negates the first match, so that match must not depend on an ICMP header.
+    match("meta l4proto", "==", icmp),
+    match(`${icmp} type`, "==", "time-exceeded"),
+    match(`${icmp} code`, "==", reassemblyTimeout),
+    match("oifname", "!=", anyBridge),
+    isIn("daddr", "receivers", family),
+    drop("not_exposed"),
+  ];
+});
+
 /** Returns the source check for the family `inet`. If `sources` is undefined, the sets keep their elements. */
 export function sourcePackets(sources: Sources | undefined): Part {
   return {
-    sets: [addressSet(sources, "mesh", "IPv4"), addressSet(sources, "routed", "IPv4")],
+    sets: [
+      addressSet(sources, "mesh", "IPv4"),
+      addressSet(sources, "routed", "IPv4"),
+      ...ipFamilies.map((family) => addressSet(sources, "receivers", family)),
+    ],
     chains: chainsFrom(packetChains),
     arriving: [switchedPacketShortcut, [match("iifname", "==", anyBridge), jump("sources")]],
   };

@@ -38,7 +38,15 @@ import {
 } from "../nftables/rules.ts";
 import type { Selector } from "../nftables/selectors.ts";
 import { type EgressPorts, egressFrames, egressPackets } from "./egress-rules.ts";
-import { containerCopyRules, hostCopyRule, type Sources, sourceFrames, sourcePackets } from "./source-rules.ts";
+import { headerChains, headerRules } from "./header-rules.ts";
+import {
+  containerCopyRules,
+  hostCopyRule,
+  reassemblyErrorRules,
+  type Sources,
+  sourceFrames,
+  sourcePackets,
+} from "./source-rules.ts";
 
 export const spoofTable = sectionOf("bridge", "spoofing");
 /**
@@ -112,7 +120,6 @@ const arpFromOwnMac = mayUse("arp saddr ether", macs);
 const claimsLinkLocal: Rule = [isArp, match("arp saddr ip", "==", linkLocalAddress), drop("forged_source")];
 /** The EtherTypes of VLAN tags: IEEE 802.1Q and 802.1ad. */
 const vlanTags = [0x8100, 0x88a8];
-const hopByHop = 0;
 const dhcpClient = 68;
 const dhcpServer = 67;
 const dhcpv6Client = 546;
@@ -126,11 +133,12 @@ export const errors4 = [
 ] as const;
 export const errors6 = ["destination-unreachable", "packet-too-big", "time-exceeded", "parameter-problem"] as const;
 
-/** A shortcut for IPv4 unicast with the port's own addresses. The chain `checked` would accept the same frames. */
+/** A shortcut for IPv4 unicast with the port's own addresses and no options. The chain `checked` would accept the same frames. */
 const acceptOrdinary = (receiver: "host" | "other"): Rule => [
   match("meta pkttype", "==", receiver),
   // Match the EtherType explicitly, because a match on an IPv4 field alone would also pass a frame with a VLAN tag.
   isIpv4,
+  match("ip hdrlength", "==", 5),
   match(["iifname", "ether saddr", "ip saddr"], "==", set(senders4.name)),
   match("th dport", "!=", dhcpClient),
   match("meta l4proto", ">", "igmp"),
@@ -154,9 +162,11 @@ const chains = {
     [fromPort, ...claimsLinkLocal],
     [fromPort, goto("checked")],
     [fromLan, ...claimsLinkLocal],
+    ...headerRules.map((rule) => [fromLan, ...rule]),
   ],
   /** Checks frames from other hosts. */
   remote: [
+    ...headerRules,
     [isIpv4, match("ip saddr", "!=", linkLocalAddress), accept],
     [isIpv4, match("ip saddr", "==", linkLocalAddress), drop("forged_source")],
     claimsLinkLocal,
@@ -169,6 +179,7 @@ const chains = {
       update(storms.name, "iifname", limitPerSecond({ packets: 10_000, burst: 20_000, isOver: true })),
       drop("storm"),
     ],
+    ...headerRules,
     [fromOwnMac, goto("addressed")],
     [goto("refused")],
   ],
@@ -229,9 +240,6 @@ const chains = {
    * servers send.
    */
   sent6: [
-    // Drop hop-by-hop options followed by an IPsec Authentication Header. The bridge finds MLD messages behind that
-    // header, but these rules cannot, so a forbidden MLD query could hide there.
-    [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop("spoofed")],
     [match("meta l4proto", "!=", ["icmpv6", "udp"]), accept],
     [match("udp dport", "!=", dhcpv6Client), accept],
     [match("icmpv6 type", "==", "mld-listener-query"), drop("spoofed")],
@@ -418,7 +426,7 @@ export function spoofTables(
   const frameSources = sourceFrames(sources);
   const packetSources = sourcePackets(sources);
   const { arriving, returning, delivered, ...others } = chains;
-  const frameRules = { ...others, unaddressed4: [...others.unaddressed4, ...frames.unaddressed] };
+  const frameRules = { ...others, ...headerChains, unaddressed4: [...others.unaddressed4, ...frames.unaddressed] };
   const frameStages = stageChains({
     frame_source: [[fromPort, ...acceptOrdinary("other")], ...frameSources.arriving, ...arriving, ...frames.arriving],
     switch_destination: [...returning, ...frames.between],
@@ -428,6 +436,7 @@ export function spoofTables(
   const packetStages = stageChains({
     source_check: [...packets.arriving, ...packetSources.arriving, ...portRules],
     input_access: [hostCopyRule],
+    output_access: reassemblyErrorRules,
   });
   return [
     {

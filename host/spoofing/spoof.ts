@@ -2,7 +2,8 @@
  * Anti-spoofing. A container may send only IPv4, ARP and IPv6, and only from its own MAC and addresses: those that it
  * was given, the IPv6 link-local address of its MAC, and any that it was additionally allowed (allowed-address.ts).
  * Duplicate address detection and DHCP requests may have no source address. A container also receives no unicast for
- * other addresses. The rules are in spoof-rules.ts, and form the section `spoofing` of the shared tables.
+ * other addresses. The rules are in spoof-rules.ts, and form the section `spoofing` of the shared tables. They also
+ * allow only listed IP options and extension headers (header-rules.ts).
  *
  * Storm protection starts here: broadcast and multicast frames of one port beyond 10,000 a second (bursts of 20,000)
  * are dropped before they can fill the TAP device's queue, which all containers share. The datapath's packet thread

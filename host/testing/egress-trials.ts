@@ -4,6 +4,7 @@ import { egressBridge } from "../devices/network-devices.ts";
 import type { Element } from "../nftables/rules.ts";
 import { type EgressPorts, egressFrames, egressPackets, heldPortsTable } from "../spoofing/egress-rules.ts";
 import { spoofTables } from "../spoofing/spoof-rules.ts";
+import { ipOptions, unlistedOptions } from "./header-trials.ts";
 import {
   droppedWith,
   everyOf,
@@ -73,6 +74,14 @@ function trialsIn(at: (last: number) => string, outside: string, own: string) {
         { from: "eth0" },
       ),
     ),
+    ...(outside.includes(":")
+      ? []
+      : trials(
+          `${at(2)} sends a Router Alert`,
+          { ...call, options: ipOptions.routerAlert },
+          "eth0",
+          ...droppedWith(...unlistedOptions),
+        )),
     ...trials(`${at(2)} gets a reply`, { ...replyTo(call, "eth0"), after: [call] }, web, ...droppedWith({ after: [] })),
     ...trials(`a visitor of ${at(3)}`, visit, `${db} to ${at(3)}`),
     ...trials(

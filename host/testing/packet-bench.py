@@ -62,7 +62,7 @@ def transport_of(packet):
     else:
         body = quoted or packed(packet.get("subject", "::"))
         # With a port, the checksum field has that value, and the next field makes it right.
-        data = struct.pack("!BxH4x", packet["type"], packet.get("port", 0)) + body + TEXT
+        data = struct.pack("!BBH4x", packet["type"], packet.get("code", 0), packet.get("port", 0)) + body + TEXT
         checksum_at = 4 if "port" in packet else 2
         if protocol == PROTOCOLS["igmp"] and "subject" in packet:
             data = data[:4] + body + bytes(4) + TEXT
@@ -86,8 +86,9 @@ def ip_packets_with(packet, identification):
         return ipv6_packets(packet, protocol, addresses, data, identification)
 
     def ipv4(offset_and_flags, part):
-        header = struct.pack("!BBHHHBB", 0x45, 0, 20 + len(part), identification, offset_and_flags, 64, protocol)
-        return header + checksum(header + addresses) + addresses + part
+        options = bytes.fromhex(packet.get("options", ""))
+        header = struct.pack("!BBHHHBB", 0x45 + len(options) // 4, 0, 20 + len(options + part), identification, offset_and_flags, 64, protocol)
+        return header + checksum(header + addresses + options) + addresses + options + part
 
     return [ipv4(0x2000, data[:8]), ipv4(1, data[8:])] if packet.get("isFragmented") else [ipv4(0, data)]
 
@@ -96,7 +97,9 @@ def ipv6_packets(packet, protocol, addresses, data, identification):
     if packet.get("isAuthenticated"):
         protocol, data = AUTHENTICATION, struct.pack("!BB10x", protocol, 1) + data
     if packet.get("hasHopByHop"):
-        protocol, data = HOP_BY_HOP, struct.pack("!B7x", protocol) + data
+        protocol, data = HOP_BY_HOP, bytes([protocol, 0, 5, 2, 0, 0, 1, 0]) + data
+    for kind, rest in reversed(packet.get("extensions", [])):
+        protocol, data = kind, bytes([protocol]) + bytes.fromhex(rest) + data
     parts = [data]
     if packet.get("isFragmented"):
         parts = [struct.pack("!BxHI", protocol, offset, identification) + part for offset, part in [(1, data[:8]), (8, data[8:])]]
@@ -111,7 +114,7 @@ def arp_request(packet):
 
 def is_opaque(packet):
     """`describe` cannot read these packets. They count where they arrive unchanged."""
-    has_extension = any(packet.get(name) for name in ("isAuthenticated", "hasHopByHop", "isFragmented"))
+    has_extension = any(packet.get(name) for name in ("extensions", "isAuthenticated", "hasHopByHop", "isFragmented"))
     return packet.get("protocol") == "arp" or "etherType" in packet or (":" in packet["source"] and has_extension)
 
 
@@ -155,7 +158,7 @@ def describe(place, data, packet):
     if data[0] >> 4 == 6:
         family, protocol, source, target, payload = socket.AF_INET6, data[6], data[8:24], data[24:40], data[40:]
     else:
-        family, protocol, source, target, payload = socket.AF_INET, data[9], data[12:16], data[16:20], data[20:]
+        family, protocol, source, target, payload = socket.AF_INET, data[9], data[12:16], data[16:20], data[(data[0] & 15) * 4 :]
         if data[6] & 0x20:
             first_fragments.add(place)
             return None

@@ -12,6 +12,9 @@ import { writeTable } from "../kernel/tables.ts";
 import type { Element, Rule } from "../nftables/rules.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 
+/** An IPv6 extension header: its protocol number, and in hex its bytes after the Next Header field. */
+export type Extension = readonly [type: number, hex: string];
+
 export interface Packet {
   /** The link by which it reaches the host, or `host` for the host's own. */
   readonly from: string;
@@ -36,6 +39,8 @@ export interface Packet {
   readonly tcpFlags?: number;
   /** The message type of an ICMP or IGMP packet. */
   readonly type?: number;
+  /** The code of an ICMP message; 0 if absent. */
+  readonly code?: number;
   /** The packet that an ICMP error is about. In UDP it stands at the same place. */
   readonly quotes?: Packet;
   /** The address that neighbour discovery is about, or the group of IGMP. */
@@ -46,7 +51,11 @@ export interface Packet {
   readonly fragment?: "first" | "last";
   /** The hop limit of an IPv6 packet; 255 if absent. */
   readonly hopLimit?: number;
+  /** The options of an IPv4 packet, in hex. Each fragment has them. */
+  readonly options?: string;
   /** Extension headers of IPv6. The bench sees a packet with these, or IPv6 fragments, only where a bridge has passed it on. */
+  readonly extensions?: readonly Extension[];
+  /** Abbreviations for two extension headers: a Router Alert, and an Authentication Header after it. */
   readonly hasHopByHop?: boolean;
   readonly isAuthenticated?: boolean;
   /** A tag with the id 0, which receivers ignore. */

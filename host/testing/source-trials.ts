@@ -7,6 +7,7 @@ import type { Rule } from "../nftables/rules.ts";
 import {
   containerCopyRules,
   hostCopyRule,
+  reassemblyErrorRules,
   type Sources,
   sourceFrames,
   sourcePackets,
@@ -495,9 +496,30 @@ function trialsForAll(filtersBridges: boolean) {
   ];
 }
 
+/** The host reaches the containers at 192.168.7.9 and fd07::9 only by its default route. */
+function trialsOfReassemblyErrors() {
+  return [
+    { source: "192.168.5.2", target: "192.168.7.9", type: 11, neighbour: "192.168.5.254", routable: "10.32.0.2" },
+    { source: "fd05::2", target: "fd07::9", type: 3, neighbour: "fd05::fe", routable: "fd00::2" },
+  ].flatMap(({ source, target, type, neighbour, routable }) => {
+    const quotes: Packet = { from: web, source: target, target: source };
+    const error: Packet = { from: "host", source, target, protocol: "icmp", type, code: 1, quotes };
+    return trials(
+      `the host reports an incomplete datagram to ${target}`,
+      error,
+      "dropped",
+      [{ target: neighbour }, "eth0"],
+      [{ target: routable }, web],
+      [{ code: 0 }, "eth0"],
+      [{ type: type + 1 }, "eth0"],
+    );
+  });
+}
+
 const allTrials = (filtersBridges: boolean) => [
   ...trialsForHost(),
   ...trialsOfFragments(),
+  ...trialsOfReassemblyErrors(),
   ...trialsAcrossBridge(filtersBridges),
   ...trialsForAll(filtersBridges),
 ];
@@ -506,6 +528,7 @@ const parts = [sourceFrames(undefined), sourcePackets(undefined)];
 const ownRules = [
   hostCopyRule,
   ...containerCopyRules,
+  ...reassemblyErrorRules,
   ...parts.flatMap(({ arriving, chains }) => [...arriving, ...chains.flatMap(({ rules }) => rules)]),
 ];
 export const isSourceRule = (rule: Rule): boolean => ownRules.some((own) => isDeepStrictEqual(own, rule));

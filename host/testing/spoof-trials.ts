@@ -5,6 +5,7 @@ import { egressBridge } from "../devices/network-devices.ts";
 import { kernelOf } from "../kernel/reconciler.ts";
 import { allowPort, guardSources } from "../spoofing/spoof.ts";
 import { spoofTables } from "../spoofing/spoof-rules.ts";
+import { headerTrials, ipOptions, sourceRoute6, unlistedOptions } from "./header-trials.ts";
 import { droppedWith, everyOf, type Layout, type Packet, packetBench, type SetUp, trials } from "./packet-bench.ts";
 import { isSourceRule } from "./source-trials.ts";
 
@@ -157,7 +158,8 @@ function sent4Trials(sender: Sender) {
       `${source} reports a group`,
       { ...sent, nextHop: "group", target: "239.1.1.2", protocol: "igmp", type: 0x16 },
       everyOf(...floods, from === vm ? web : vm),
-      ...droppedWith({ type: 0x11 }, { nextHop: tap }, { nextHop: "all" }),
+      [{ options: ipOptions.routerAlert }, everyOf(...floods, from === vm ? web : vm)],
+      ...droppedWith({ type: 0x11 }, { nextHop: tap }, { nextHop: "all" }, ...unlistedOptions),
     ),
   ];
 }
@@ -326,7 +328,8 @@ function hostTrials(filtersBridges: boolean) {
         `${packet.from} calls the host`,
         packet,
         "host",
-        ...droppedWith({ target: "127.0.0.1" }, { nextHop: lldp }, { from: loose }),
+        [{ options: ipOptions.routerAlert }, "host"],
+        ...droppedWith({ target: "127.0.0.1" }, { nextHop: lldp }, { from: loose }, ...unlistedOptions),
       ),
     ),
     ...trials(
@@ -394,6 +397,30 @@ function hostTrials(filtersBridges: boolean) {
   ];
 }
 
+function listedHeaderTrials() {
+  const between = (from: string, nextHop: string, source: number, target: number) =>
+    headerTrials(
+      { from, nextHop, source: `10.32.0.${source}`, target: `10.32.0.${target}` },
+      { from, nextHop, source: `fd00::${source}`, target: `fd00::${target}` },
+      nextHop,
+    );
+  const foreign = { from: "vnet0", nextHop: "vnet1" };
+  return [
+    ...between(web, tap, 2, 9),
+    ...[tap, vxlan, lan].flatMap((from) => between(from, web, 9, 2)),
+    ...trials(
+      "a source route on another bridge",
+      { ...foreign, source: "192.168.122.2", target: "192.168.122.3", options: ipOptions.sourceRoute },
+      "vnet1",
+    ),
+    ...trials(
+      "a routing header on another bridge",
+      { ...foreign, source: "fd22::2", target: "fd22::3", extensions: [sourceRoute6] },
+      "vnet1",
+    ),
+  ];
+}
+
 const dhcpRequest: Packet = {
   from: web,
   nextHop: tap,
@@ -415,8 +442,10 @@ export const spoofSetUps: readonly SetUp[] = [true, false].map((filtersBridges) 
       dhcpRequest,
       tap,
       ...droppedWith({ source: "10.32.0.3" }, { sourcePort: 69 }, { port: 68 }, { protocol: "tcp" }, { mac: stranger }),
+      ...droppedWith(...unlistedOptions),
     ),
     ...receivedTrials(),
+    ...listedHeaderTrials(),
     ...senders4.flatMap((sender) => receivedErrorTrials(sender, "10.32.0.9", [3, 4, 5, 11, 12])),
     ...senders6.flatMap((sender) => receivedErrorTrials(sender, "fd00::9", [1, 2, 3, 4])),
     ...hostTrials(filtersBridges),

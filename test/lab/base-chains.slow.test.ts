@@ -20,7 +20,7 @@ const afterLaunch: Counts = {
   "inet weave prerouting_nat": 1,
   "inet weave input": 6,
   "inet weave forward": 4,
-  "inet weave output": 5,
+  "inet weave output": 6,
   "inet weave output_nat": 1,
   "inet weave postrouting": 3,
   "inet weave_gate postrouting": "all",
@@ -31,7 +31,7 @@ const withDocker: Counts = {
   "bridge weave forward": 4,
   "inet weave prerouting": 7,
   "inet weave prerouting_nat": 2,
-  "inet weave output": 6,
+  "inet weave output": 7,
   "inet weave output_nat": 2,
   "inet weave postrouting_nat": 1,
 };

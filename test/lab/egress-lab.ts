@@ -54,6 +54,9 @@ export function egressLab() {
     );
     await ipBatch([`link set dev ${port} master switch up`], internet.path);
     await lab.useNameServer("h1", nameServer);
+    // The host's errors about incomplete datagrams come after a second, and no rate limit hides a leak.
+    const timers = "net.ipv4.ipfrag_time=1 net.netfilter.nf_conntrack_frag6_timeout=1";
+    await lab.sh("h1", `sysctl -qw ${timers} net.ipv4.icmp_ratemask=0 net.ipv6.icmp.ratelimit=0`);
   }
 
   beforeAll(async () => {

@@ -67,8 +67,8 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
     const before = sniffers.map((program) => program.stdout().length);
     const attempts = await sh("h1", inside(`/usr/bin/python3 /lab/egress-attack.py ${targets.join(" ")}`, container));
     expect(Number(attempts)).toBeGreaterThan(100);
-    // A packet that has left the container arrives long before this command has ended.
-    await sh("h1", `${runtime} exec ${container} sleep 0.5`);
+    // A leak arrives before this command has ended, even the host's error about an incomplete datagram (egress-lab.ts).
+    await sh("h1", `${runtime} exec ${container} sleep 1`);
     const inMesh = sniffers.flatMap((program, at) => program.stdout().slice(before[at]).split("\n").filter(Boolean));
     return [...(await lab.takeLeaks()), ...inMesh];
   }

@@ -1,12 +1,13 @@
 /**
  * Root on other hosts, and a device on a LAN, send h1 packets that differ only in their source. h1 records which of them arrive, by which
  * port, and which of them its connection tracking sees (features/sources/README.md#source-checks).
- * host/spoofing/source-rules.test.ts has the edges of each rule.
+ * host/spoofing/source-rules.test.ts has the edges of each rule. The same senders also try IP options and extension headers.
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { type Box, type ContainerLab, containerLab, type Member, soon } from "./container-lab.ts";
 import { peerOf } from "./fast-path-lab.ts";
+import { expectOnlyListedHeaders } from "./ip-headers.ts";
 import { type Device, lanLab } from "./lan-lab.ts";
 import { capture, macOf } from "./tap-capture.ts";
 
@@ -90,17 +91,31 @@ describe("a bridged mesh", () => {
       for (const target of [web.address, await lab.hostAddress("h1")]) await lab.reaches(host, target);
   });
 
+  const usesFastPath = () =>
+    soon(async () => {
+      await lab.pings("h3", web.address);
+      return (await peerOf(lab, "h3", "h1"))?.candidates.find(({ state }) => state === "in-use")?.path;
+    }).toBe("fast");
+
+  // A member sends from its bridge, where its own rules check nothing.
+  test.each([
+    { by: "a container's port", from: "h1c1", device: "ethwe", owner: "h1c1" },
+    { by: "the sleeve", from: "h2", device: "weave", owner: "h2c1" },
+    { by: "VXLAN", from: "h3", device: "weave", owner: "h3c1" },
+  ])("only listed IP options and extension headers pass $by", async ({ from, device, owner }) => {
+    if (from === "h3") await usesFastPath();
+    const journey = { from, device, mac: web.mac, to: web };
+    await expectOnlyListedHeaders(lab, { ...journey, source: lab.address(owner), target: web.address });
+    await expectOnlyListedHeaders(lab, { ...journey, source: lab.ipv6(owner), target: web.ipv6 });
+  });
+
   describe.each([0, 1, 2])("with rp_filter %i", (rpFilter) => {
     beforeAll(() => sh("h1", `sysctl -w net.ipv4.conf.all.rp_filter=${rpFilter}`).then(() => undefined));
 
     test.each([sleeve, { from: "h3", device: "weave", by: "weave-vxlan" }])(
       "a member forges nothing by $by",
       async (path) => {
-        if (path.from === "h3")
-          await soon(async () => {
-            await lab.pings("h3", web.address);
-            return (await peerOf(lab, "h3", "h1"))?.candidates.find(({ state }) => state === "in-use")?.path;
-          }).toBe("fast");
+        if (path.from === "h3") await usesFastPath();
         const [own, own6] = [lab.address(`${path.from}c1`), lab.ipv6(`${path.from}c1`)];
         const [all, all6] = [
           [own, foreign, ...forged],
@@ -190,5 +205,15 @@ describe("a routed mesh", () => {
     const path = { from: "h2", device: "weave-tap", by: "weave-tap" };
     const to = { mac: await macOf(lab, "h1", "weave-tap"), address: lab.address("h1c1") };
     expect(await tracked(lab, path, to, [lab.address("h2c1"), foreign, ...forged])).toEqual([lab.address("h2c1")]);
+  });
+
+  test("only listed IP options come from the sleeve and from a container", async () => {
+    await lab.reaches("h2c1", lab.address("h1c1"));
+    const receiver = { to: "h1c1", target: lab.address("h1c1") };
+    const bySleeve = { from: "h2", device: "weave-tap", mac: await macOf(lab, "h1", "weave-tap") };
+    await expectOnlyListedHeaders(lab, { ...receiver, ...bySleeve, source: lab.address("h2c1") });
+    const neighbour = await lab.attach("h1");
+    const byPort = { from: neighbour, device: neighbour.device, mac: await macOf(lab, "h1", "weave") };
+    await expectOnlyListedHeaders(lab, { ...receiver, ...byPort, source: neighbour.address });
   });
 });

@@ -135,7 +135,10 @@ const subjects: readonly Subject[] = [
       "since Linux 5.13 the reverse-path check passes these packets by itself": [
         /^for_all: \[ip6 saddr :: meta l4proto icmpv6 return\]$/,
       ],
-      "the match only lets other traffic take the early exit": [/^input_access: \[iifname weave\*\] meta priority /],
+      "the match only lets other traffic take the early exit": [
+        /^input_access: \[iifname weave\*\] meta priority /,
+        /^output_access: \[meta l4proto icmp(v6)?\] /,
+      ],
       "the rule only saves time: later rules accept the same packets (decision 0136)": [
         /^source_check: \[iifname weave meta pkttype host .* accept\]$/,
       ],

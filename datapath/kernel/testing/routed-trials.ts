@@ -2,6 +2,7 @@
 import { type Cidr, parseAddressWithPrefix } from "../../../base/address.ts";
 import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import { tunnelDevices } from "../../../host/devices/network-devices.ts";
+import { ipOptions, unlistedOptions } from "../../../host/testing/header-trials.ts";
 import {
   droppedWith,
   type Layout,
@@ -92,6 +93,20 @@ function guardTrials(): readonly Trial[] {
       [{ from: tunnel }, "weave"],
       ...droppedWith({ source: at("unagreed") }, { from: "eth1" }, { target: at("twoWay") }),
     ),
+    ...[
+      arriving,
+      { ...arriving, source: at("former") },
+      ...[tap, tunnel].map((from) => ({ ...arriving, from, source: at("bySleeve") })),
+    ].flatMap((packet) =>
+      trials(
+        `a Router Alert of ${packet.source} by ${packet.from}`,
+        { ...packet, options: ipOptions.routerAlert },
+        "weave",
+        [{ options: "" }, "weave"],
+        ...droppedWith(...unlistedOptions),
+      ),
+    ),
+    ...trials("other traffic keeps its options", { ...passing, options: "01010100" }, "eth1"),
     ...trials(
       "a packet from a former block",
       { ...arriving, source: at("former") },
