@@ -349,6 +349,8 @@ spec:
           securityContext:
             # Only root may use the router's socket.
             runAsUser: 0
+            # SELinux denies an ordinary container the socket of a privileged one, and files in the host's /run.
+            seLinuxOptions: { type: spc_t }
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
@@ -441,4 +443,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum ab047c13be8d1baeacf006e1878afd5dff37fff5298c52ed36676b9d16c2f0cf
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 8498619c5cf1b7f1bad84d9a75dbd1c832387502fc1f425ff7aa497f94c5b34b

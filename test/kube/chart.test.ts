@@ -44,6 +44,15 @@ test("the controller, which has the Secret, runs only on nodes with a label that
   });
 });
 
+test("SELinux lets each container use the node's files that it mounts", () => {
+  const pods = parseAllDocuments(read(`${deploy}kubernetes/weave.yaml`))
+    .map((document) => document.toJS()?.spec?.template?.spec)
+    .filter((pod) => pod?.volumes?.some((volume: object) => "hostPath" in volume));
+  expect(pods).toHaveLength(3);
+  for (const { name, securityContext } of pods.flatMap((pod) => pod.containers))
+    expect(securityContext.privileged === true || securityContext.seLinuxOptions?.type === "spc_t", name).toBe(true);
+});
+
 test("the chart has the product's version", () => {
   const { version } = JSON.parse(read(`${deploy}../package.json`)) as { readonly version: string };
   expect(parse(read(`${chart}/Chart.yaml`))).toMatchObject({ version, appVersion: version });

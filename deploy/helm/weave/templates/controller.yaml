@@ -60,6 +60,8 @@ spec:
           securityContext:
             # Only root may use the router's socket.
             runAsUser: 0
+            # SELinux denies an ordinary container the socket of a privileged one, and files in the host's /run.
+            seLinuxOptions: { type: spc_t }
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
