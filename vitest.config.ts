@@ -51,6 +51,7 @@ const workers = (count: number) => ({ maxWorkers: count, sequence: { groupOrder:
 
 export default defineConfig({
   test: {
+    globalSetup: ["test/prepare-machine.ts"],
     sequence: { sequencer: LongestFirst },
     projects: [
       // `./test/run` gives the projects `pure` and `unit` the same four workers. Pure tests keep a processor busy,

@@ -10,6 +10,7 @@ const vms: readonly Vm[] = [
   { name: "6.12", kernel: "6.12", architecture: "amd64", file: journeys },
   { name: "arm64", kernel: "arm64", architecture: "arm64", file: journeys },
   { name: "missing", kernel: "6.1", architecture: "amd64", file: "test/kernels/missing-modules.vm.ts" },
+  { name: "container", kernel: "6.12", architecture: "amd64", file: "test/kernels/container.vm.ts" },
   {
     name: "ipip",
     kernel: "6.1",
