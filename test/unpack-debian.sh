@@ -4,6 +4,7 @@
 # A name such as linux-image-amd64 stands for the suite's current kernel.
 set -eu
 suite=$1
+here=$(dirname "$(realpath "$0")")
 mkdir -p "$2"
 folder=$(realpath "$2")
 shift 2
@@ -12,10 +13,15 @@ trap 'rm -rf "$work"' EXIT
 cd "$work"
 mkdir -p lists/partial archives/partial
 : >status
-mirror=$(sed -n 's/^URIs: //p' /etc/apt/sources.list.d/debian.sources 2>/dev/null | head -n 1)
+mirror=$(sh "$here/debian-mirror.sh" "$suite")
 architecture=${ARCHITECTURE:-$(dpkg --print-architecture)}
 keys=/usr/share/keyrings/debian-archive-keyring.gpg
-echo "deb [arch=$architecture signed-by=$keys target=Packages] ${mirror:-http://deb.debian.org/debian} $suite main" >list
+# Ubuntu 22.04 has Debian's keys only up to Debian 11, whose own keyring has the next ones.
+if [ "$suite" != bullseye ] && ! ls /usr/share/keyrings/debian-archive-bookworm-* >/dev/null 2>&1; then
+  sh "$here/unpack-debian.sh" bullseye keyring debian-archive-keyring
+  keys=$work/keyring$keys
+fi
+echo "deb [arch=$architecture signed-by=$keys target=Packages] $mirror $suite main" >list
 cat >conf <<EOF
 Dir::Etc::sourcelist "$work/list";
 Dir::Etc::sourceparts "-";

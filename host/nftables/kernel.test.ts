@@ -61,7 +61,8 @@ test("the kernel accepts the rule that makes it load br_netfilter", async () => 
 test("tables of a newer nft and of iptables are listed like our own", async () => {
   await using host = await scratchNamespace("beside");
   const { stdout } = await run("sh", [new URL("testing/newer-nft.sh", import.meta.url).pathname], {
-    timeoutMs: 15_000,
+    // In a new clone it downloads packages.
+    timeoutMs: 120_000,
   });
   const newer = (...words: readonly string[]) => host.run(stdout.trim(), ...words);
   const foreign = [

@@ -41,6 +41,15 @@ if [ ! -d "$root" ]; then
       exit 64
       ;;
   esac
+  # A suite that is still in development replaces its Docker without notice, and the tests would then check another release.
+  found=$("$new/dockerd" --version)
+  case $found in
+    "Docker version $1."* | "Docker version $1,"*) ;;
+    *)
+      echo "docker-release.sh: expected Docker $1, but got: $found. Change this script to build $1 from its Go module" >&2
+      exit 69
+      ;;
+  esac
   mv "$new" "$root"
 fi
 echo "$root"

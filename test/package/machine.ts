@@ -26,7 +26,7 @@ exec 9>"$tree.lock"
 flock 9
 [ ! -d "$tree" ] || exit 0
 rm -rf --one-file-system "$tree.new"
-unshare --mount mmdebstrap --variant=minbase --dpkgopt=force-unsafe-io "$@" "$tree.new"
+unshare --mount mmdebstrap --variant=minbase --dpkgopt=force-unsafe-io "$@"
 mv "$tree.new" "$tree"`;
 
 /**
@@ -63,9 +63,15 @@ async function treeOf(
     .digest("hex")
     .slice(0, 8);
   const tree = join("/var/cache/weave-clone/machines", `debian-${release}-${hash}`);
-  const words = [tree, `--include=${included}`, ...options, codenames[release]];
+  // Debian 11 may have moved to the archive. With a named mirror, mmdebstrap also leaves out its former security updates.
+  const mirrors = release === 11 ? [await mirrorOf(codenames[release])] : [];
+  const words = [tree, `--include=${included}`, ...options, codenames[release], `${tree}.new`, ...mirrors];
   await run("sh", ["-euc", makeTree, "sh", ...words], { timeoutMs: 20 * minute });
   return tree;
+}
+
+async function mirrorOf(suite: string): Promise<string> {
+  return (await run("sh", [join(clone, "test/debian-mirror.sh"), suite], { timeoutMs: 5 * minute })).stdout.trim();
 }
 
 /**
