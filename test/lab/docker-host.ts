@@ -2,6 +2,7 @@
  * Docker in a lab's host, with files of its own under a folder of the test. Since the lab's hosts share the machine's files,
  * this host gets a /run of its own in its mount namespace, where its router finds this Docker, too.
  */
+import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, rmdir } from "node:fs/promises";
 import { basename, join } from "node:path";
@@ -14,11 +15,20 @@ import { type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
 export const dockerClient = "/usr/bin/docker";
 
 const releases = [20, 26, 28, 29] as const;
-/** 20 is Debian 12's, which is installed. 26 is Debian 13's, and 28 is from Debian's next release. 29 needs Go, so only `--full` runs it. */
+/** 20 is Debian 12's, and stands for the installed Docker on other systems. 26 is Debian 13's, and 28 is from Debian's next release. 29 needs Go, so only `--full` runs it. */
 export type DockerRelease = (typeof releases)[number];
 
+/** The newest of `releases` that is not newer than the machine's own Docker. */
+function findInstalledRelease(): DockerRelease {
+  const { stdout } = spawnSync("dockerd", ["--version"], { encoding: "utf8" });
+  const major = Number(/version (\d+)/.exec(stdout)?.[1]);
+  return releases.findLast((one) => one <= major) ?? 20;
+}
+
+const installedRelease = findInstalledRelease();
+
 function chosenRelease(): DockerRelease {
-  const chosen = process.env["WEAVE_TEST_DOCKER"] ?? "20";
+  const chosen = process.env["WEAVE_TEST_DOCKER"] ?? String(installedRelease);
   const release = releases.find((one) => String(one) === chosen);
   if (release === undefined) throw new Error(`WEAVE_TEST_DOCKER is ${chosen}. Use one of ${releases.join(", ")}`);
   return release;
@@ -29,7 +39,7 @@ export const dockerRelease: DockerRelease = chosenRelease();
 
 /** The folder with a release's programs, which the first call downloads. Empty for the installed release. */
 async function programsOf(release: DockerRelease): Promise<string> {
-  if (release === 20) return "";
+  if (release === 20 || release === installedRelease) return "";
   const installer = fileURLToPath(new URL("docker-release.sh", import.meta.url));
   return (await run("sh", [installer, String(release)], { timeoutMs: 280_000 })).stdout.trim();
 }
@@ -44,6 +54,9 @@ if [ ! -e /run/own ]; then
     mkdir -p "$own/run/$name"
     mount --rbind "/run/$name" "$own/run/$name"
   done
+  # With systemd-resolved, /etc/resolv.conf is a link into /run.
+  resolver=$(readlink -m /etc/resolv.conf)
+  case $resolver in /run/*) install -D -m 644 "$resolver" "$own$resolver" ;; esac
   touch "$own/run/own"
   mount --rbind "$own/run" /run
   mkdir -p /etc/docker
