@@ -15,7 +15,7 @@ Install weave with apt or dnf, which verify its signature. Run it as root on Deb
 release, or a distribution based on one of them.
 
   (no option)        install the latest release, and get later ones with the host's other updates
-  --version VERSION  install this release, also an older one, and keep it until you run install.sh again
+  --version VERSION  install this release or release candidate, and keep it until you run install.sh again
 
 Example:
   sh install.sh --version 0.3.0
@@ -31,7 +31,7 @@ main() {
     1:--help | 1:-h) usage && return ;;
     2:--version)
       version=${2#v}
-      case $version in '' | *[!0-9.]*) fail 64 "'$2' is not a valid version, such as 0.3.0" ;; esac
+      echo "$version" | grep -qxE '[0-9.]+(-rc\.[0-9]+)?' || fail 64 "'$2' is not a valid version, such as 0.3.0"
       ;;
     *) fail 64 "not valid: $*. See install.sh --help" ;;
   esac
@@ -109,7 +109,8 @@ install_with_apt() {
   write_file $list "deb [signed-by=/etc/apt/keyrings/weave.asc] $repository/releases/$folder /"
   write_file /etc/apt/apt.conf.d/52weave 'Unattended-Upgrade::Origins-Pattern { "origin=weave"; };'
   apt_get update --error-on=any --no-list-cleanup -o Dir::Etc::SourceList=$list -o Dir::Etc::SourceParts=- || manager_failed
-  set -- install --no-install-recommends --no-remove --allow-downgrades "weave${version:+=$version}"
+  # The package of the release candidate 0.3.0-rc.1 has the version 0.3.0~rc.1.
+  set -- install --no-install-recommends --no-remove --allow-downgrades "weave${version:+=$(echo "$version" | tr - '~')}"
   # Update the host's other package lists only if the first attempt fails. An error in that update is ignored.
   apt_get "$@" || { apt_get update; apt_get "$@"; } || manager_failed
 }

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
+import { version } from "../api/version.ts";
 import { run } from "../host/run.ts";
 
 const inClone = (path: string) => join(import.meta.dirname, "..", path);
@@ -36,6 +37,21 @@ test("the workflows name each foreign action by its commit", () => {
     .map((file) => readFileSync(file, "utf8"))
     .join("");
   expect(text.match(/(?<=uses: )[^.]\S+/g)?.filter((action) => !/@[0-9a-f]{40}$/.test(action))).toEqual([]);
+});
+
+test.for([
+  [{ GITHUB_REF_NAME: "v99.0.0" }, `package.json has version ${version}`],
+  [{ GITHUB_REF_NAME: "v99.0.0-rc.1" }, `package.json has version ${version}`],
+  [{ GITHUB_REF_NAME: `v${version}-rc1` }, "not of the form"],
+  // Helm rejects a number with a leading zero.
+  [{ GITHUB_REF_NAME: `v${version}-rc.01` }, "not of the form"],
+  [{ GITHUB_REF_NAME: `v${version}` }, "set the repository's variable REGISTRY"],
+  [{ GITHUB_REF_NAME: `v${version}-rc.10`, REGISTRY: "127.0.0.1:1" }, "cannot log in to 127.0.0.1:1"],
+] as const)("the first job stops a release with %o", async ([variables, text]) => {
+  const repository = { GITHUB_SERVER_URL: "http://127.0.0.1:1", GITHUB_REPOSITORY: "a/b", REGISTRY: "" };
+  const environment = { ...repository, GITHUB_ACTOR: "a", GITHUB_TOKEN: "wrong", ...variables };
+  const words = [inClone("deploy/release/preflight.sh"), "unused"];
+  await expect(run("sh", words, { environment, timeoutMs })).rejects.toThrow(text);
 });
 
 test("a release gets credentials only after it was built and tested", () => {

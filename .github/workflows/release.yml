@@ -1,5 +1,5 @@
-# A tag such as v0.3.0 becomes a release of the repository that this runs in. deploy/README.md explains the jobs.
-# Only sign and publish have credentials. Jobs name artifacts by id, because any job could replace one that has a name.
+# A tag such as v0.3.0 or v0.3.0-rc.1 becomes a release of the repository that this runs in. deploy/README.md explains the jobs.
+# Only sign and publish can write or sign. Jobs name artifacts by id, because any job could replace one that has a name.
 name: release
 on:
   push:
@@ -12,7 +12,23 @@ env:
   # The runner's user owns the clone, and the steps run as root.
   GIT_CONFIG_PARAMETERS: "'safe.directory=*'"
 jobs:
+  preflight:
+    # Has skopeo.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      contents: read
+      packages: read
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - run: sh deploy/release/preflight.sh build/release
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
+
   build:
+    needs: preflight
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
@@ -35,9 +51,11 @@ jobs:
           path: build/release
 
   check:
+    needs: preflight
     uses: ./.github/workflows/changes.yml
 
   nightly:
+    needs: preflight
     uses: ./.github/workflows/nightly.yml
 
   k3s:
@@ -58,29 +76,12 @@ jobs:
 
   distributions:
     needs: build
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    strategy:
-      fail-fast: false
-      matrix:
-        image:
-          - https://cloud-images.ubuntu.com/jammy/current/jammy-server-cloudimg-amd64.img
-          - https://cloud-images.ubuntu.com/noble/current/noble-server-cloudimg-amd64.img
-          - https://repo.almalinux.org/almalinux/9/cloud/x86_64/images/AlmaLinux-9-GenericCloud-latest.x86_64.qcow2
-          - https://repo.almalinux.org/almalinux/10/cloud/x86_64/images/AlmaLinux-10-GenericCloud-latest.x86_64.qcow2
-    steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with:
-          persist-credentials: false
-      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
-        with:
-          artifact-ids: ${{ needs.build.outputs.artifact }}
-          merge-multiple: true
-          path: build/release
-      - run: sudo sh test/package/cloud-image.sh build/release ${{ matrix.image }}
+    uses: ./.github/workflows/distributions.yml
+    with:
+      artifact: ${{ needs.build.outputs.artifact }}
 
   sign:
-    needs: [build, check, nightly, k3s, distributions]
+    needs: [preflight, build, check, nightly, k3s, distributions]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     # Holds the key, and may require an approval.

@@ -62,7 +62,8 @@ rm -r "$place/LICENSE" "$place/third-party-licenses.txt" "$place/man" "$place/de
 
 glibc=$(sh deploy/package/glibc.sh "$place")
 for script in preinst postinst prerm postrm; do install -m 755 "deploy/debian/$script" "$tree/DEBIAN/$script"; done
-sed -e "s/@version@/$version/" -e "s/@architecture@/$architecture/" \
+# 0.3.0~rc.1 sorts before 0.3.0. The file's name keeps the hyphen, because GitHub renames downloads that contain a tilde.
+sed -e "s/@version@/$(echo "$version" | tr - '~')/" -e "s/@architecture@/$architecture/" \
   -e "s/@glibc@/$glibc/" \
   -e "s/@size@/$(du -sk --apparent-size --exclude=DEBIAN "$tree" | cut -f1)/" deploy/debian/control >"$tree/DEBIAN/control"
 find "$tree" -exec touch -hd "@$SOURCE_DATE_EPOCH" {} +

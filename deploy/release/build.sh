@@ -41,14 +41,20 @@ build_chart_and_manifest() {
   name_image deploy/kubernetes/weave.yaml >"$files/weave.yaml"
 }
 
-case $(grep -m 1 '^## ' CHANGELOG.md) in
-  '## Unreleased' | "## $version" | "## $version "*) ;;
-  *) fail 65 "the tag is $tag, but CHANGELOG.md begins with neither $version nor Unreleased" ;;
-esac
+# Writes a release candidate's version into the sources, from which every package takes it, until this script exits.
+stamp_version() {
+  tar -cf "$work/unstamped.tar" package.json deploy/helm/weave/Chart.yaml
+  trap 'tar -xf "$work/unstamped.tar"; rm -rf "$work"' EXIT
+  trap 'exit 130' HUP INT TERM
+  sed -i "s/^  \"version\": .*/  \"version\": \"$version\",/" package.json
+  sed -Ei "s/^(version|appVersion): .*/\1: $version/" deploy/helm/weave/Chart.yaml
+}
+
 [ ! -e "$out" ] || [ -z "$(ls -A "$out")" ] || fail 73 "$out is not empty"
 ./weave --install dev
 sh deploy/helm/clients.sh
 
+if $is_candidate; then stamp_version; fi
 build_packages
 build_image
 build_chart_and_manifest

@@ -12,17 +12,26 @@ cd "$(dirname "$0")/../.." || exit
 PATH=$PWD/build/release-programs:$PWD/build/kubernetes-clients:$PATH
 
 : "${GITHUB_SERVER_URL:?set it to the URL of the server}" "${GITHUB_REPOSITORY:?set it to OWNER/NAME}"
-version=$(sed -n 's/^  "version": "\(.*\)",/\1/p' package.json)
-tag=${GITHUB_REF_NAME:-v$version}
-echo "$tag" | grep -qxE 'v[0-9]+\.[0-9]+\.[0-9]+' || fail 65 "the tag $tag is not of the form v1.2.3"
-[ "$tag" = "v$version" ] || fail 65 "the tag is $tag, but package.json has version $version"
+# A release candidate and its release can come from one commit, so the sources have only the final version.
+final_version=$(sed -n 's/^  "version": "\(.*\)",/\1/p' package.json)
+tag=${GITHUB_REF_NAME:-v$final_version}
+echo "$tag" | grep -qxE 'v[0-9]+\.[0-9]+\.[0-9]+(-rc\.[1-9][0-9]*)?' || fail 65 "the tag $tag is not of the form v1.2.3 or v1.2.3-rc.1"
+version=${tag#v}
+[ "${version%-rc.*}" = "$final_version" ] || fail 65 "the tag is $tag, but package.json has version $final_version"
 for key in version appVersion; do
-  grep -qxF "$key: $version" deploy/helm/weave/Chart.yaml || fail 65 "the tag is $tag, but Chart.yaml has another $key"
+  grep -qxF "$key: $final_version" deploy/helm/weave/Chart.yaml || fail 65 "the tag is $tag, but Chart.yaml has another $key"
 done
+case $(grep -m 1 '^## ' CHANGELOG.md) in
+  '## Unreleased' | "## $final_version" | "## $final_version "*) ;;
+  *) fail 65 "the tag is $tag, but CHANGELOG.md begins with neither $final_version nor Unreleased" ;;
+esac
+if [ "$version" = "$final_version" ]; then is_candidate=false; else is_candidate=true; fi
 
 repository=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY
 identity=$repository/.github/workflows/release.yml@refs/tags/$tag
-registry=${REGISTRY:-containers.pkg.${GITHUB_SERVER_URL#*://}}
+registry=${REGISTRY:-}
+[ -n "$registry" ] ||
+  fail 78 "set the repository's variable REGISTRY to the host name of its container registry. See deploy/README.md"
 image=$(echo "$registry/$GITHUB_REPOSITORY" | tr '[:upper:]' '[:lower:]')
 chart=$image/charts/weave
 
@@ -42,7 +51,7 @@ token_issuer() {
 log_in_to_registry() {
   export DOCKER_CONFIG="$work" REGISTRY_AUTH_FILE="$work/config.json" HELM_REGISTRY_CONFIG="$work/config.json"
   echo "${GITHUB_TOKEN:?}" | skopeo login --username "${GITHUB_ACTOR:?}" --password-stdin "$registry" ||
-    fail 69 "cannot log in to $registry. To use another host, set the repository's variable REGISTRY"
+    fail 69 "cannot log in to $registry. Check the repository's variable REGISTRY"
 }
 
 # digest_of REFERENCE: prints the digest of an image's manifest. REFERENCE is in skopeo's notation.

@@ -1,6 +1,6 @@
 #!/bin/sh
 # publish.sh DIR: creates the release of the tag, with the files of DIR. It is a draft until all files are there, so
-# users never see half a release. Then it replaces dnf's index.
+# users never see half a release. Then it replaces dnf's index, unless the tag is a release candidate.
 set -eu
 . "$(dirname "$0")/context.sh"
 releases=${GITHUB_API_URL:?}/repos/$GITHUB_REPOSITORY/releases
@@ -38,7 +38,10 @@ is_published() {
 
 # If an earlier run has published the release, skip it and continue with dnf's index.
 notes=$(cat "$out/notes.md")
-if is_published "$tag"; then echo "$tag is already published"; else publish "$tag" "$out/files" "$notes" false; fi
+if is_published "$tag"; then echo "$tag is already published"; else publish "$tag" "$out/files" "$notes" "$is_candidate"; fi
+
+# Hosts must not be offered a candidate. apt follows the latest release, which is never a prerelease, and dnf keeps its index.
+if $is_candidate; then exit; fi
 
 # dnf reads repodata/repomd.xml, and a release has no folders. So the index is a release with the tag repodata.
 if is_published repodata; then api DELETE "$releases/$(jq .id "$work/answer")" application/json /dev/null; fi

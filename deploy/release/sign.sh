@@ -29,10 +29,15 @@ write_provenance() {
 }
 
 write_notes() {
+  options=''
+  if $is_candidate; then
+    options=" -s -- --version $version"
+    printf '%s\n\n' 'This is a release candidate. A host that installs it gets no updates until you run install.sh without `--version`.'
+  fi
   cat <<END
 On each host, as root:
 
-    curl -fsSL $repository/releases/download/$tag/install.sh | sh
+    curl -fsSL $repository/releases/download/$tag/install.sh | sh$options
 
 For [Kubernetes]($repository/blob/$tag/docs/guides/kubernetes.md): the chart is \`oci://$chart\`, the image \`$image:$version\`.
 END

@@ -14,7 +14,8 @@ dpkg-deb --extract "$2" "$work/tree"
 version=$(dpkg-deb --field "$2" Version)
 architecture=$(dpkg-deb --field "$2" Architecture | sed 's/amd64/x86_64/; s/arm64/aarch64/')
 glibc=$(sh "$deploy/package/glibc.sh" "$work/tree")
-name=weave-$version-1.$architecture.rpm
+# GitHub renames downloads that contain a tilde, as the version of a release candidate does.
+name=weave-$(echo "$version" | tr '~' -)-1.$architecture.rpm
 SOURCE_DATE_EPOCH=$(stat --format %Y "$work/tree/usr/libexec/weave/weave") \
   rpmbuild -bb --quiet --target "$architecture-linux" --define "_topdir $work" --define "_dbpath $work/database" \
   --define "_rpmdir $out" --define "_rpmfilename $name" --define "weave_version $version" --define "glibc $glibc" \

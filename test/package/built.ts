@@ -34,7 +34,7 @@ export async function buildRpm(deb: string): Promise<string> {
 export async function withVersion(deb: string, next: string, change = ":"): Promise<string> {
   const copy = deb.replace(`_${version}_`, `_${next}_`);
   const script = `dpkg-deb --raw-extract "$1" "$2.files"; cd "$2.files"; ${change}
-    sed -i 's/^Version: .*/Version: ${next}/' DEBIAN/control
+    sed -i 's/^Version: .*/Version: ${next.replace("-", "~")}/' DEBIAN/control
     dpkg-deb --root-owner-group -Zzstd -z1 --build . "$2"; rm -r "$2.files"`;
   await run("sh", ["-euc", script, "sh", deb, copy], { timeoutMs: 5 * minute });
   return copy;

@@ -16,7 +16,7 @@ trap 'set +e; tail -n 30 console; kill $server $(cat pid); rm -rf "$work"' EXIT
 # QEMU passes this address to the machine's loopback interface.
 repository=http://10.0.2.2:8000
 
-version=$(dpkg-deb --field files/*_amd64.deb Version)
+version=$(dpkg-deb --field files/*_amd64.deb Version | tr '~' -)
 SIGNING_KEY=$(sh "$clone/deploy/release/new-key.sh") sh "$clone/deploy/release/repositories.sh" . $repository "$version"
 mkdir -p releases/download releases/latest
 mv files "releases/download/v$version"

@@ -36,16 +36,8 @@ test("actionlint accepts the workflows, and shellcheck the scripts", async () =>
   await shell(clone, "build/package-programs/bin/actionlint >&2");
   await shell(
     clone,
-    "shellcheck -x -P SCRIPTDIR --severity=warning deploy/*.sh deploy/*/*.sh test/package/*.sh test/k3s/*.sh weave-cli/lab/*.sh test/k3s/k3s >&2",
+    "shellcheck -x -P SCRIPTDIR --severity=warning deploy/*.sh deploy/*/*.sh test/*.sh test/package/*.sh test/k3s/*.sh weave-cli/lab/*.sh test/k3s/k3s >&2",
   );
-});
-
-test.for([
-  ["v99.0.0", `package.json has version ${version}`],
-  [`${tag}-rc1`, "not of the form"],
-] as const)("the tag %s makes no release", async ([name, text]) => {
-  const context = { GITHUB_SERVER_URL: "http://127.0.0.1:1", GITHUB_REPOSITORY: "a/b", GITHUB_REF_NAME: name };
-  await expect(shell(clone, "sh deploy/release/build.sh /dev/null", context)).rejects.toThrow(text);
 });
 
 describe.runIf(process.arch === "x64")("a tag on a fork", () => {
@@ -94,7 +86,7 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
   async function runWorkflow(fork: string): Promise<void> {
     const { env, jobs } = parse(readFileSync(join(fork, ".github/workflows/release.yml"), "utf8")) as {
       env: Variables;
-      jobs: Record<"build" | "sign" | "publish", Job>;
+      jobs: Record<"preflight" | "build" | "sign" | "publish", Job>;
     };
     // The steps also download packages, so they keep this machine's certificates.
     const certificates = join(folder, "certificates");
@@ -119,7 +111,7 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
     };
     const expand = (value: string) => value.replace(/\$\{\{ (.*) \}\}/, (_, name: string) => context[name] ?? "");
     // The second publication replaces dnf's index, as each later release does.
-    for (const { permissions, steps } of [jobs.build, jobs.sign, jobs.publish, jobs.publish]) {
+    for (const { permissions, steps } of [jobs.preflight, jobs.build, jobs.sign, jobs.publish, jobs.publish]) {
       const identity = permissions?.["id-token"] === "write" ? signing.forSigningAs(identityOf(repository())) : {};
       for (const step of steps) {
         const own = Object.entries({ ...env, ...step.env }).map(([name, value]) => [name, expand(value)] as const);

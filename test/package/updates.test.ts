@@ -41,6 +41,7 @@ describe.for(["apt", "dnf"] as const)("with %s", { timeout: 10 * minute }, (mana
   let host: Machine;
   let key = "";
   let newer = "";
+  let candidate = "";
 
   const shell = async (line: string) => (await host.ok("sh", "-ec", line)).trim();
   const attempt = (line: string) => host.exec("sh", "-c", `exec 2>&1; ${line}`);
@@ -54,6 +55,7 @@ describe.for(["apt", "dnf"] as const)("with %s", { timeout: 10 * minute }, (mana
     const converted = async (deb: string) => (manager === "dnf" ? await buildRpm(deb) : deb);
     const deb = await buildPackage("debian", folder);
     newer = await converted(await withVersion(deb, next, newLibraries));
+    candidate = await converted(await withVersion(deb, `${next}-rc.1`));
     key = await newSigningKey();
     await publish(version, await converted(deb), key);
     host = await bootHostWith(manager, join(folder, "served"));
@@ -123,6 +125,13 @@ exit(script.wait())`;
     await attempt(update);
     expect(await shell(query)).toBe(version);
     expect(await shell(install)).toContain(`Installed weave ${next} (was ${version})`);
+  });
+
+  test("--version installs a release candidate, and its release replaces it", async () => {
+    await publish(`${next}-rc.1`, candidate, key);
+    await publish(next, newer, key);
+    await shell(`${install} --version ${next}-rc.1`);
+    expect(await shell(install)).toContain(`Installed weave ${next} (was ${next}~rc.1)`);
   });
 
   test("after a change of the key, the new install.sh installs, and the old key is refused", async () => {
