@@ -32,6 +32,24 @@ describe("the workflows", () => {
     expect(on.schedule).toHaveLength(1);
   });
 
+  test("run each part of --full at night", () => {
+    const parts = /^full_parts=\((.*)\)$/m.exec(read("test/run"))?.[1]?.split(" ");
+    const commands: readonly string[] = workflow("nightly").jobs.check.strategy.matrix.suite;
+    expect(commands.flatMap((command) => /--full --part (\S+)/.exec(command)?.[1] ?? [])).toEqual(parts);
+  });
+
+  test.for([
+    ["changes", "check"],
+    ["changes", "debian-13"],
+    ["changes", "ubuntu"],
+    ["nightly", "check"],
+  ] as const)("upload the reports of %s/%s even if it fails", ([name, job]) => {
+    expect(workflow(name).jobs[job].steps.at(-1)).toMatchObject({
+      if: "always()",
+      with: { path: expect.stringContaining("build/tests-*.json") },
+    });
+  });
+
   test("use the same container as the dev container, so that CI proves it", () => {
     const { container, env } = workflow("changes").jobs.check;
     const devContainer = JSON.parse(read(".devcontainer/devcontainer.json"));

@@ -9,13 +9,15 @@ permissions:
   contents: read
 jobs:
   check:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 350
     strategy:
       fail-fast: false
       matrix:
         suite:
-          - ./test/run --full --fuzz-seconds 300
+          - ./test/run --full --part units --fuzz-seconds 300
+          - ./test/run --full --part sanitizers
+          - ./test/run --full --part labs
           - ./test/run --new-seeds
           - ./test/run --package
           - ./test/run --kubernetes
@@ -24,6 +26,8 @@ jobs:
           - ./test/long-run --hours 1
           - ./test/mutate
           - ./test/scale/run --hosts 300 --conn-limit 10 --until join
+          - ./test/fresh-machine bookworm
+          - ./test/fresh-machine --compilers
     container:
       # Debian 12 with git and npm.
       image: node:24-bookworm
@@ -48,6 +52,47 @@ jobs:
           init-shell: none
           generate-run-shell: false
       - run: ./weave --install boringssl
+      # A fresh machine cannot see this container's other processes, so it cannot move them to another cgroup.
+      - run: sh test/prepare-machine.sh
       - run: ${{ matrix.suite }}
         # New seeds find old faults by chance. They fail the nightly run, but not a release, which the push of a tag starts.
         continue-on-error: ${{ matrix.suite == './test/run --new-seeds' && github.event_name == 'push' }}
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        if: always()
+        with:
+          name: reports-nightly-${{ strategy.job-index }}-attempt-${{ github.run_attempt }}
+          path: |
+            build/tests-*.json
+            build/*.log
+            build/conformance
+            build/long-run
+
+  packages:
+    # A release tests its own packages on these distributions.
+    if: github.event_name != 'push'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: node:24-bookworm
+    env:
+      # The runner's user owns the clone, and the steps run as root.
+      GIT_CONFIG_PARAMETERS: "'safe.directory=*'"
+    outputs:
+      artifact: ${{ steps.upload.outputs.artifact-id }}
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - run: sh deploy/release/programs.sh
+      - run: sh deploy/debian/build.sh build/release/files
+      - run: sh deploy/rpm/build.sh build/release/files build/release/files/*.deb
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        id: upload
+        with:
+          name: packages
+          path: build/release
+
+  distributions:
+    needs: packages
+    uses: ./.github/workflows/distributions.yml
+    with:
+      artifact: ${{ needs.packages.outputs.artifact }}
