@@ -58,4 +58,6 @@ if $is_candidate; then stamp_version; fi
 build_packages
 build_image
 build_chart_and_manifest
+renamed=$(find "$files" -type f -name '*[!A-Za-z0-9._-]*')
+[ -z "$renamed" ] || fail 65 "GitHub would rename $renamed, which breaks its checksum. Use only letters, digits and ._- in names"
 echo "built $tag in $out"
