@@ -33,6 +33,8 @@ jobs:
           persist-credentials: false
           # With tags, for the tests against the previous release.
           fetch-depth: 0
+      # The runner's kernel is Ubuntu's, which denies ordinary users the capabilities of a user namespace. Debian's does not.
+      - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
       - run: bash .ci/run ${{ matrix.stage }}
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         if: always()
@@ -59,16 +61,19 @@ jobs:
           persist-credentials: false
           # With tags, for the tests against the previous release.
           fetch-depth: 0
+      # The runner's kernel is Ubuntu's, which denies ordinary users the capabilities of a user namespace. Debian's does not.
+      - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
       # The fresh machine cannot see this container's other processes, so it cannot move them to another cgroup.
       - run: sh test/prepare-machine.sh
-      - run: ./test/fresh-machine trixie
+      # In the volume /tmp, because its container runtimes use overlays too.
+      - run: ./test/fresh-machine --keep /tmp/fresh trixie
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         if: always()
         with:
           name: reports-debian-13-attempt-${{ github.run_attempt }}
           path: |
-            build/tests-*.json
-            build/*.log
+            /tmp/fresh/home/newcomer/weave/build/tests-*.json
+            /tmp/fresh/home/newcomer/weave/build/*.log
 
   # Without a container: as an ordinary user with sudo, beside systemd, AppArmor and a running Docker.
   ubuntu:

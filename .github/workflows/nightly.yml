@@ -26,7 +26,8 @@ jobs:
           - ./test/long-run --hours 1
           - ./test/mutate
           - ./test/scale/run --hosts 300 --conn-limit 10 --until join
-          - ./test/fresh-machine bookworm
+          # In the volume /tmp, because its container runtimes use overlays too.
+          - ./test/fresh-machine --keep /tmp/fresh bookworm
           - ./test/fresh-machine --compilers
     container:
       # Debian 12 with git and npm.
@@ -52,6 +53,8 @@ jobs:
           init-shell: none
           generate-run-shell: false
       - run: ./weave --install boringssl
+      # The runner's kernel is Ubuntu's, which denies ordinary users the capabilities of a user namespace. Debian's does not.
+      - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
       # A fresh machine cannot see this container's other processes, so it cannot move them to another cgroup.
       - run: sh test/prepare-machine.sh
       - run: ${{ matrix.suite }}
@@ -66,6 +69,7 @@ jobs:
             build/*.log
             build/conformance
             build/long-run
+            /tmp/fresh/home/newcomer/weave/build/tests-*.json
 
   packages:
     # A release tests its own packages on these distributions.
