@@ -157,9 +157,10 @@ download_unpacked_packages() (
   set -- -o Dir::State::Lists="$PWD/lists" -o Dir::Cache="$PWD/lists" -o APT::Sandbox::User=root
   # An unreachable third-party source must not stop this. If Debian's is unreachable, no package is found below.
   apt-get "$@" update || true
+  apt-cache "$@" pkgnames >lists/names
   names=
   for package in $unpacked_packages; do
-    found=$(apt-cache "$@" pkgnames | grep -Ex "$package") || { echo "apt knows no package $package" && exit 1; }
+    found=$(grep -Ex "$package" lists/names) || { echo "apt knows no package $package" && exit 1; }
     names="$names $found"
   done
   # shellcheck disable=SC2086 # several packages

@@ -63,8 +63,6 @@ jobs:
           fetch-depth: 0
       # The runner's kernel is Ubuntu's, which denies ordinary users the capabilities of a user namespace. Debian's does not.
       - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
-      # The fresh machine cannot see this container's other processes, so it cannot move them to another cgroup.
-      - run: sh test/prepare-machine.sh
       # In the volume /tmp, because its container runtimes use overlays too.
       - run: ./test/fresh-machine --keep /tmp/fresh trixie
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2

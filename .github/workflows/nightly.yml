@@ -55,8 +55,6 @@ jobs:
       - run: ./weave --install boringssl
       # The runner's kernel is Ubuntu's, which denies ordinary users the capabilities of a user namespace. Debian's does not.
       - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
-      # A fresh machine cannot see this container's other processes, so it cannot move them to another cgroup.
-      - run: sh test/prepare-machine.sh
       - run: ${{ matrix.suite }}
         # New seeds find old faults by chance. They fail the nightly run, but not a release, which the push of a tag starts.
         continue-on-error: ${{ matrix.suite == './test/run --new-seeds' && github.event_name == 'push' }}

@@ -1,3 +1,4 @@
+# shellcheck shell=sh disable=SC2034,SC2154 # the script that sources this file shares its variables
 # Keeps root's files out of a clone that belongs to someone else, whose next `npm test` would fail on them.
 # Scripts that write to the clone source this file, with $root set to the clone's absolute path.
 

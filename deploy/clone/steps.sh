@@ -1,3 +1,4 @@
+# shellcheck shell=sh disable=SC2034,SC2154 # the script that sources this file shares its variables
 # Messages and progress for the scripts that set up a clone. They source this file, with $log set to a file that they may write.
 
 say() { printf 'weave: %s\n' "$*"; }
