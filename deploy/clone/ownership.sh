@@ -3,6 +3,7 @@
 # Scripts that write to the clone source this file, with $root set to the clone's absolute path.
 
 # True under sudo, when the clone is not root's own.
+# shellcheck disable=SC3067 # dash, bash and BusyBox all have -O
 is_root_in_foreign_clone() { [ ! -O "$root" ] && [ "$(id -u)" = 0 ]; }
 
 # Node writes its compile cache whenever a program exits, even long after the command that started it.
