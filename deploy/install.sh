@@ -72,7 +72,7 @@ check_host() {
   elif has dnf; then
     manager=dnf architecture=$(rpm --eval '%{_arch}')
   else
-    fail 69 "$system has neither apt nor dnf. If it has glibc 2.34, install the release's npm package (docs/guides/install.md)"
+    fail 69 "$system has neither apt nor dnf. If it has glibc 2.34, unpack the release's archive (docs/guides/install.md)"
   fi
   case $architecture in
     amd64 | x86_64 | arm64 | aarch64) ;;

@@ -14,22 +14,43 @@ const glibcOf = (...paths: string[]) => run("sh", [inClone("deploy/package/glibc
 const buildsReleases = (await run("getconf", ["GNU_LIBC_VERSION"])).stdout === "glibc 2.36\n";
 
 test.runIf(buildsReleases)("the native parts and Node need no more than RHEL 9 has", async () => {
-  const { stdout } = await glibcOf(
-    ...globSync(inClone("build/{datapath.node,host.node,weave-line}")),
-    process.execPath,
-  );
-  expect(stdout).toBe("2.34\n");
+  const parts = globSync(inClone("build/{datapath.node,host.node,weave-line}"));
+  expect((await glibcOf("--portable", ...parts, process.execPath)).stdout).toBe("2.34 11\n");
 });
 
-test.runIf(buildsReleases).for([
-  ["arc4random", "GLIBC_2.36"],
-  ["sodium_init", "libsodium.so"],
-] as const)("a program that calls %s cannot be packaged", async ([name, need]) => {
+/** Returns a folder with a program that calls the function `name`. */
+async function programCalling(name: string): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "weave-symbols-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const input = `int ${name}(); int main() { return ${name}(); }`;
-  await run("gcc", ["-xc", "-", "-Wl,--as-needed", "-lsodium", "-o", join(folder, "program")], { input, timeoutMs });
-  await expect(glibcOf(folder, process.execPath)).rejects.toThrow(`needs ${need}`);
+  const libraries = ["-Wl,--as-needed", "-lsodium", "-lstdc++"];
+  await run("gcc", ["-xc", "-", ...libraries, "-o", join(folder, "program")], { input, timeoutMs });
+  return folder;
+}
+
+test.runIf(buildsReleases).for([
+  ["arc4random", "GLIBC_2.36", "2.36 11"],
+  ["_ZSt21__glibcxx_assert_failPKciS0_S0_", "GLIBCXX_3.4.30", "2.34 12"],
+] as const)(
+  "a program that calls %s cannot be packaged for a release, and raises a local package's dependencies",
+  async ([name, need, minimum]) => {
+    const folder = await programCalling(name);
+    await expect(glibcOf("--portable", folder, process.execPath)).rejects.toThrow(`needs ${need}`);
+    expect((await glibcOf(folder, process.execPath)).stdout).toBe(`${minimum}\n`);
+  },
+);
+
+test("a program that needs another library cannot be packaged", async () => {
+  await expect(glibcOf(await programCalling("sodium_init"))).rejects.toThrow("needs libsodium.so");
+});
+
+test.for([
+  [["--help"], 0, "usage: ./deploy/build"],
+  [["riscv64"], 64, "unknown argument 'riscv64'"],
+  [["amd64", "arm64"], 64, "give one architecture"],
+] as const)("deploy/build %j answers without building", async ([words, status, text]) => {
+  const { stdout, stderr } = await run(inClone("deploy/build"), words, { acceptStatus: [status], timeoutMs });
+  expect(stdout + stderr).toContain(text);
 });
 
 test("the workflows name each foreign action by its commit", () => {

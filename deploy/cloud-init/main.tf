@@ -6,8 +6,8 @@ variable "directory" {
   type        = string
 }
 
-variable "repository" {
-  description = "The URL of the repository that has weave's releases"
+variable "package_url" {
+  description = "The HTTPS URL from which the machines download weave's Debian package"
   type        = string
 }
 
@@ -20,8 +20,8 @@ output "admins" {
   sensitive   = true
   value = {
     for name in fileset(var.directory, "*.admin") : trimsuffix(name, ".admin") => templatefile(local.template, {
-      secret     = trimspace(file("${var.directory}/${name}"))
-      repository = var.repository
+      secret      = trimspace(file("${var.directory}/${name}"))
+      package_url = var.package_url
     })
   }
 }
@@ -30,7 +30,7 @@ output "worker" {
   description = "The user data of all workers"
   sensitive   = true
   value = templatefile(local.template, {
-    secret     = trimspace(file("${var.directory}/workers.token"))
-    repository = var.repository
+    secret      = trimspace(file("${var.directory}/workers.token"))
+    package_url = var.package_url
   })
 }

@@ -1,6 +1,7 @@
 #cloud-config
 # Makes a Debian or Ubuntu machine an admin or a worker of a prepared mesh (docs/guides/prepared-machines.md).
-# Fill in two variables. `secret` is the content of the machine's file from `weave prepare`, and `repository` is weave's URL.
+# Fill in two variables: `secret` is the content of the machine's file from `weave prepare`, and `package_url` is the
+# HTTPS URL of weave's Debian package.
 write_files:
   # The router deletes this file when it has stored what it needs.
   - path: /etc/weave/token
@@ -63,6 +64,11 @@ runcmd:
   - systemctl daemon-reload
   - systemctl enable --now metadata-guard.service
   - command -v docker || { apt-get update; apt-get install --yes docker.io; }
-  - command -v weave || curl -fsSL --retry 5 "${repository}/releases/latest/download/install.sh" | sh
+  - |
+    if ! command -v weave; then
+      curl -fsSL --retry 5 -o /var/tmp/weave.deb "${package_url}"
+      apt-get update
+      apt-get install --yes -o DPkg::Lock::Timeout=600 /var/tmp/weave.deb
+    fi
   # If no admin runs yet, the command ends with status 6, and the router keeps trying.
   - weave join /etc/weave/token || test $? = 6

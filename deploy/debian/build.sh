@@ -1,7 +1,6 @@
 #!/bin/sh
-# build.sh DIR [ARCHITECTURE]: builds weave's Debian package in DIR, by default for this machine's architecture. Run it
-# on Debian 12, and as root to cross-build for arm64. The rpm has the same files. The same commit gives the same
-# package, byte for byte.
+# build.sh DIR [ARCHITECTURE]: builds weave's Debian package in DIR, by default for this machine's architecture. The rpm
+# and the archive are made from it. The same commit gives the same package, byte for byte.
 set -eu
 case "$#:${2:-}" in 1: | 2:amd64 | 2:arm64) ;; *) echo "usage: build.sh DIR [ARCHITECTURE]" >&2; exit 64 ;; esac
 mkdir -p "$1"
@@ -26,8 +25,9 @@ mkdir -p "$place/node_modules" "$tree/usr/bin" "$share/doc/weave" "$share/man/ma
 # Download the version of Node that the lock file names, and keep only its executable and its licence file.
 node=node-linux-$(echo "$architecture" | sed s/amd64/x64/)
 cp package-lock.json "$work"
-printf '{"optionalDependencies": {"%s": "*"}}' "$node" >"$work/package.json"
-(cd "$work" && npm install --no-save --cpu="${node#node-linux-}" --ignore-scripts --prefer-offline --no-audit --no-fund) >&2
+printf '{"dependencies": {"%s": "*"}}' "$node" >"$work/package.json"
+# --force allows a package for another processor. Debian's npm is too old for --cpu.
+(cd "$work" && npm install --no-save --force --ignore-scripts --prefer-offline --no-audit --no-fund) >&2
 mkdir -p "$place/node_modules/$node/bin"
 cp "$work/node_modules/$node/LICENSE" "$place/node_modules/$node/"
 install -m 755 "$work/node_modules/$node/bin/node" "$place/node_modules/$node/bin/"
@@ -60,11 +60,11 @@ mv "$place/README.md" "$place/CHANGELOG.md" "$place/docs" "$place/sbom.cdx.json"
 cat "$place/LICENSE" "$place/third-party-licenses.txt" >"$about/copyright"
 rm -r "$place/LICENSE" "$place/third-party-licenses.txt" "$place/man" "$place/deploy/systemd"
 
-glibc=$(sh deploy/package/glibc.sh "$place")
+minimum=$(sh deploy/package/glibc.sh "$place")
 for script in preinst postinst prerm postrm; do install -m 755 "deploy/debian/$script" "$tree/DEBIAN/$script"; done
 # 0.3.0~rc.1 sorts before 0.3.0. The file's name keeps the hyphen, because GitHub renames downloads that contain a tilde.
 sed -e "s/@version@/$(echo "$version" | tr - '~')/" -e "s/@architecture@/$architecture/" \
-  -e "s/@glibc@/$glibc/" \
+  -e "s/@glibc@/${minimum% *}/" -e "s/@gcc@/${minimum#* }/" \
   -e "s/@size@/$(du -sk --apparent-size --exclude=DEBIAN "$tree" | cut -f1)/" deploy/debian/control >"$tree/DEBIAN/control"
 find "$tree" -exec touch -hd "@$SOURCE_DATE_EPOCH" {} +
 dpkg-deb --root-owner-group -Zzstd -z9 --build "$tree" "$out/weave_${version}_$architecture.deb" >&2

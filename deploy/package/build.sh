@@ -8,9 +8,14 @@ tree=$(readlink -f "$1")
 architecture=$2
 cd "$(dirname "$0")/../.."
 ./weave --install boringssl >&2
-./weave --install dev >&2
+# The bundler is a development dependency.
+./weave --install npm >&2
+# The inventory reads the licences of the map's npm packages. A clone without development dependencies has deleted
+# these packages after it built the map, so build the map again.
+[ -d router/map/page/node_modules ] || rm -rf build/map
+./weave --install map >&2
 
-# `./weave --install dev` above has compiled the native parts for this machine's architecture.
+# `./weave --install boringssl` above has compiled the native parts for this machine's architecture.
 native=build
 if [ "$architecture" != "$(dpkg --print-architecture)" ]; then
   [ "$architecture" = arm64 ] || { echo "build.sh: build for $architecture on a machine of that architecture" >&2; exit 69; }
@@ -36,5 +41,5 @@ install -m 755 weave "$tree/"
 install -D -t "$tree/router" router/supervisor.sh
 install -D -t "$tree/weave-cli/lab" weave-cli/lab/namespaces.sh
 ./weave man "$tree/man" >&2
-"$(echo node_modules/node-linux-*/bin/node)" deploy/package/bundle.ts "$tree" "$architecture" >&2
+"$(echo node_modules/node-linux-*/bin/node)" deploy/package/bundle.ts "$tree" >&2
 chmod -R u=rwX,go=rX "$tree"

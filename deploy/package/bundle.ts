@@ -1,8 +1,7 @@
 /**
- * `node bundle.ts TREE ARCHITECTURE`: bundles our sources into the package folder TREE, for `amd64` or `arm64`. The
- * programs become plain JavaScript that includes the npm packages they use, because Node runs no TypeScript below
- * `node_modules`. The generated package.json makes npm install Node. The inventory (inventory.ts) lists all contents,
- * including Node if TREE has a copy of it. The output is the same, whatever directory the build runs in.
+ * `node bundle.ts TREE`: bundles our sources into the package folder TREE. The programs become plain JavaScript that
+ * includes the npm packages they use. The inventory (inventory.ts) lists all contents, including Node if TREE has a
+ * copy of it. The output is the same, whatever directory the build runs in.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -27,11 +26,10 @@ interface Manifest {
   readonly version: string;
   readonly description: string;
   readonly license: string;
-  readonly optionalDependencies: Readonly<Record<string, string>>;
 }
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const [tree = "", architecture = ""] = process.argv.slice(2);
+const [tree = ""] = process.argv.slice(2);
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as Manifest;
 
 const bundled = [...(await bundle())].map((name) => npmPart(name));
@@ -77,23 +75,9 @@ function packageOf(module: string): string | undefined {
   return /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(module)?.[1];
 }
 
-/** Writes the package's package.json. It has no `engines`, because the Node that runs npm never runs weave's code. */
+/** Writes the package's package.json, which holds weave's version and tells Node that the programs are CommonJS. */
 function writeManifest(): void {
   const { name, version, description, license } = manifest;
-  const cpu = architecture === "amd64" ? "x64" : architecture;
-  const node = `node-linux-${cpu}`;
-  const published = {
-    name,
-    version,
-    description,
-    license,
-    type: "commonjs",
-    bin: { weave: "weave" },
-    man: readdirSync(join(tree, "man")).map((page) => `man/${page}`),
-    os: ["linux"],
-    cpu: [cpu],
-    libc: ["glibc"],
-    dependencies: { [node]: manifest.optionalDependencies[node] },
-  };
+  const published = { name, version, description, license, type: "commonjs" };
   writeFileSync(join(tree, "package.json"), `${JSON.stringify(published, null, 2)}\n`);
 }

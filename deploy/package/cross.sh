@@ -1,5 +1,6 @@
 #!/bin/sh
-# cross.sh: compiles the native parts for arm64 into build/arm64/build, with Debian's cross compiler. Run it as root.
+# cross.sh: compiles the native parts for arm64 into build/arm64/build, with Debian's cross compiler.
+# It needs root only to install that compiler and mmdebstrap.
 set -eu
 cd "$(dirname "$0")/../.."
 place=$PWD/build/arm64
@@ -10,8 +11,10 @@ mkdir -p "$place/bin"
 # Unpack the arm64 versions of the libraries that the build needs and that the cross compiler does not include.
 if [ ! -d "$place/libraries/usr/include/bpf" ]; then
   rm -rf "$place/libraries" "$place/libraries.new"
+  # This variant runs no maintainer scripts, so it needs no chroot.
   # shellcheck source=/dev/null
-  mmdebstrap --variant=extract --architectures=arm64 --include=libbpf-dev,libsodium-dev,libssl-dev,nlohmann-json3-dev \
+  mmdebstrap --variant=extract --mode=chrootless --skip=check/chrootless --architectures=arm64 \
+    --include=libbpf-dev,libsodium-dev,libssl-dev,nlohmann-json3-dev \
     "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$place/libraries.new"
   mv "$place/libraries.new" "$place/libraries"
 fi

@@ -9,9 +9,11 @@ build_packages() {
   export WEAVE_IMAGE="$image:$version"
   for architecture in amd64 arm64; do
     package=$(sh deploy/debian/build.sh "$files" $architecture)
-    dpkg-deb --fsys-tarfile "$package" | tar -xO ./usr/share/doc/weave/sbom.cdx.json >"${package%.deb}.cdx.json"
+    dpkg-deb --extract "$package" "$work/$architecture"
+    sh deploy/package/glibc.sh --portable "$work/$architecture"
+    cp "$work/$architecture/usr/share/doc/weave/sbom.cdx.json" "${package%.deb}.cdx.json"
     sh deploy/rpm/build.sh "$files" "$package"
-    sh deploy/npm/build.sh "$files" $architecture
+    sh deploy/archive/build.sh "$files" "$package"
   done
 }
 

@@ -1,4 +1,4 @@
-# build.sh sets the macros weave_version, glibc and deploy, and unpacks the files.
+# build.sh sets the macros weave_version, glibc, gcc and deploy, and unpacks the files.
 
 # Leave the files as they are, and record nothing of the machine that builds.
 %global __os_install_post %{nil}
@@ -16,7 +16,7 @@ Release: 1
 Summary: Container network without a central server
 License: Apache-2.0
 AutoReqProv: no
-Requires: glibc >= %{glibc}, libstdc++ >= 11
+Requires: glibc >= %{glibc}, libstdc++ >= %{gcc}
 Requires: gzip, iproute, iputils, procps-ng, tar, util-linux
 Suggests: nftables, tcpdump
 

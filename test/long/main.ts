@@ -52,7 +52,7 @@ if ((await Promise.all(programs.map((program) => isInstalled(program)))).include
   await run("sh", ["-c", install], { timeoutMs: 900_000, environment: { DEBIAN_FRONTEND: "noninteractive" } });
 }
 if (options.package === undefined) say("building the package");
-const packageFile = options.package ?? (await buildPackage("debian", join(folder, "built")));
+const packageFile = options.package ?? (await buildPackage(join(folder, "built")));
 say("preparing the machines' root file system");
 const files = await machineFiles(12, ["busybox-static", "curl", "docker.io"]);
 const mesh = new Mesh({ folder, files, packages: join(folder, "packages"), network: basename(folder) });

@@ -11,12 +11,16 @@ const minute = 60_000;
 
 export const { version } = JSON.parse(readFileSync(join(clone, "package.json"), "utf8")) as { version: string };
 
-/** The path of this clone's package, made in `folder`. */
-export async function buildPackage(kind: "debian" | "npm", folder: string): Promise<string> {
-  // `./test/run --package` builds the Debian package once for all test files.
-  const built = kind === "debian" ? process.env["WEAVE_TEST_DEB"] : undefined;
+const debianArchitecture = process.arch === "x64" ? "amd64" : process.arch;
+/** The path of this clone's Debian package below the folder of `publishRelease`. */
+export const releasedPackage = `releases/download/v${version}/weave_${version}_${debianArchitecture}.deb`;
+
+/** The path of this clone's Debian package, made in `folder`. */
+export async function buildPackage(folder: string): Promise<string> {
+  // `./test/run --package` builds the package once for all test files.
+  const built = process.env["WEAVE_TEST_DEB"];
   if (built === undefined) {
-    const script = join(clone, "deploy", kind, "build.sh");
+    const script = join(clone, "deploy/debian/build.sh");
     return (await run("sh", [script, folder], { timeoutMs: 15 * minute })).stdout.trim();
   }
   const file = join(folder, basename(built));
@@ -24,9 +28,9 @@ export async function buildPackage(kind: "debian" | "npm", folder: string): Prom
   return file;
 }
 
-/** The path of an rpm with the files of a Debian package, in that package's folder. */
-export async function buildRpm(deb: string): Promise<string> {
-  const script = join(clone, "deploy/rpm/build.sh");
+/** The path of an rpm or an archive with the files of a Debian package, in that package's folder. */
+export async function convertPackage(deb: string, format: "rpm" | "archive"): Promise<string> {
+  const script = join(clone, "deploy", format, "build.sh");
   return (await run("sh", [script, dirname(deb), deb], { timeoutMs: 10 * minute })).stdout.trim();
 }
 
@@ -61,7 +65,7 @@ ln -sfn "../download/v$version" latest/download`;
 
 /** Adds a release to the downloads in `folder`, whose URL is `repository`. By default it has this clone's Debian package. */
 export async function publishRelease(folder: string, repository: string, given?: Release): Promise<void> {
-  const release = given ?? { version, packages: [await buildPackage("debian", folder)], key: await newSigningKey() };
+  const release = given ?? { version, packages: [await buildPackage(folder)], key: await newSigningKey() };
   const words = [
     join(clone, "deploy/release/repositories.sh"),
     folder,
@@ -102,6 +106,8 @@ export async function expectBoringSsl(
   // The program does not export its ciphers. The test hooks are linked from the same objects.
   const isCrossCompiled = architecture === "arm64" && process.arch !== "arm64";
   const hooks = join(isCrossCompiled ? join(builtIn, "build/arm64") : clone, "build/testing/hooks.node");
+  // A package's build does not link the hooks again, so they may still have OpenSSL.
+  if (!isCrossCompiled) await run("make", ["-C", clone, "testing"], { timeoutMs: 10 * minute });
   const [program, ...words] = [...node, join(clone, "datapath/testing/compare-aead.ts"), hooks];
   expect((await run(program, words, { timeoutMs: 10 * minute })).stdout).toBe("BoringSSL\n");
 }

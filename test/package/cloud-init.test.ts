@@ -41,7 +41,7 @@ async function installDisk(name: Name): Promise<void> {
     printf 'instance-id: ${name}\\nlocal-hostname: ${name}\\n' >var/lib/cloud/seed/nocloud/meta-data`);
   const userData = readFileSync(join(installation, "deploy/cloud-init/user-data.yaml"), "utf8")
     .replace(/\$\{secret\}/, readFileSync(join(folder, "mesh", files[name]), "utf8").trim())
-    .replace(/\$\{repository\}/, "https://example.com/weave");
+    .replace(/\$\{package_url\}/, "https://example.com/weave.deb");
   writeFileSync(join(disk, "var/lib/cloud/seed/nocloud/user-data"), userData, { mode: 0o600 });
 }
 

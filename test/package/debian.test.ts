@@ -35,7 +35,7 @@ describe("the Debian package", () => {
   let file = "";
 
   beforeAll(async () => {
-    file = await buildPackage("debian", packages);
+    file = await buildPackage(packages);
     await run("dpkg-deb", ["--raw-extract", file, files], { timeoutMs: minute });
     await run("env", ["--chdir", packages, "apt-get", "download", "texlive-binaries"], { timeoutMs: 5 * minute });
     const key = await newSigningKey();
@@ -126,7 +126,7 @@ describe("the Debian package", () => {
       ["a release that it cannot download", "sh $script --version 9.9.9", 69, "download/v9.9.9"],
       ["a version that is a path", "sh $script --version ../1", 64, "not a valid version"],
       ["a user", "cat $script | setpriv --reuid=65534 sh", 77, "as root"],
-      ["a host without apt or dnf", "PATH=/nowhere /bin/sh $script", 69, "npm package"],
+      ["a host without apt or dnf", "PATH=/nowhere /bin/sh $script", 69, "archive"],
     ] as const)("install.sh refuses %s", async ([, line, status, text]) => {
       const result = await (machines[0] as Machine).exec("env", `script=${script}`, "sh", "-c", line);
       expect(result).toMatchObject({ status, stderr: expect.stringContaining(text) });

@@ -1,21 +1,20 @@
 /**
  * The README's own lines, from the installation to two containers that talk by name, on fresh hosts with Debian 12 and 13 that have
- * Docker and nothing of weave. Only REPOSITORY and TOKEN are replaced. The hosts have no internet, so the time excludes real downloads.
+ * Docker and nothing of weave. The package is on both hosts already, and only TOKEN is replaced. The hosts have no
+ * internet, so the time excludes the download of dependencies.
  */
 import { spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { run } from "../../host/run.ts";
 import { until } from "../lab/mesh-lab.ts";
 import { blocksOf } from "../markdown.ts";
-import { publishRelease } from "./built.ts";
+import { buildPackage } from "./built.ts";
 import { connect, dockerHostFiles, Machine } from "./machine.ts";
 
 const minute = 60_000;
-const server = "192.0.2.1:8000";
-const repository = `http://${server}`;
 const page = "Welcome to nginx";
 
 /** File systems for the README's images, from Debian's programs. Like the official image, nginx listens on IPv4 and IPv6. */
@@ -30,7 +29,8 @@ const folder = mkdtempSync(join(tmpdir(), "weave-first-minute-"));
 const packages = join(folder, "packages");
 
 beforeAll(async () => {
-  await publishRelease(packages, repository);
+  mkdirSync(packages);
+  await buildPackage(packages);
   await run("sh", ["-euc", makeImages, "sh", packages], { timeoutMs: minute });
 }, 15 * minute);
 afterAll(() => rmSync(folder, { recursive: true, force: true }), minute);
@@ -46,8 +46,8 @@ describe.for([12, 13] as const)("on Debian %i", (release) => {
     let token = "";
     let output = "";
     for (const { host, command } of readmeLines()) {
-      const line = command.replace("REPOSITORY", repository).replace("TOKEN", token);
-      output = await (hosts[host] as Machine).ok("bash", "-o", "pipefail", "-c", line);
+      const line = command.replace("TOKEN", token);
+      output = await (hosts[host] as Machine).ok("env", "--chdir=/packages", "bash", "-o", "pipefail", "-c", line);
       if (command === "weave invite") token = /weave join (\S+)/.exec(output)?.[1] ?? "";
       times.push(`${secondsSince(started).toFixed(1).padStart(6)} s  ${host}# ${command}`);
     }
@@ -67,7 +67,8 @@ const secondsSince = (startedMs: number) => (performance.now() - startedMs) / 1_
 
 /** The installation, on each host in turn; then the lines of the next block that have a prompt. */
 function readmeLines(): readonly { readonly host: string; readonly command: string }[] {
-  const [, install, use] = blocksOf(readFileSync(new URL("../../README.md", import.meta.url), "utf8"));
+  const readme = readFileSync(new URL("../../README.md", import.meta.url), "utf8");
+  const [, install, use] = blocksOf(readme.slice(readme.indexOf("## On real hosts")));
   const prompted = [...(use?.text ?? "").matchAll(/^(host[12])# (.*?)(?: +#.*)?$/gm)];
   expect(prompted.length).toBeLessThanOrEqual(5);
   return [
@@ -76,7 +77,7 @@ function readmeLines(): readonly { readonly host: string; readonly command: stri
   ];
 }
 
-/** Two hosts that have the images. The first one also serves the release. */
+/** Two hosts that have the images. */
 async function bootHosts(tree: string): Promise<readonly [Machine, Machine]> {
   const boot = async (name: string) => {
     const host = await Machine.boot(`${name}-${process.pid}`, tree, packages);
@@ -87,14 +88,12 @@ async function bootHosts(tree: string): Promise<readonly [Machine, Machine]> {
   };
   const hosts = [await boot("host1"), await boot("host2")] as const;
   await connect(...hosts);
-  await hosts[0].ok("systemd-run", "/packages/busybox/bin/busybox", "httpd", "-f", "-p", server, "-h", "/packages");
-  await hosts[1].ok("curl", "--retry", "60", "--retry-all-errors", "--retry-delay", "1", "--head", repository);
   return hosts;
 }
 
-/** Records the cable's packets, except for the download of the package. The result returns them as text. */
+/** Records the cable's packets. The result returns them as text. */
 async function startCapture({ name }: Machine): Promise<() => Promise<string>> {
-  const words = `--net=/run/netns/${name} tcpdump --immediate-mode -l -n -A -B 65536 -i eth0 not tcp port 8000`;
+  const words = `--net=/run/netns/${name} tcpdump --immediate-mode -l -n -A -B 65536 -i eth0`;
   const tcpdump = spawn("nsenter", words.split(" "));
   onTestFinished(() => void tcpdump.kill());
   const printed = { stdout: "", stderr: "" };

@@ -43,7 +43,7 @@ export function machineFiles(release: DebianRelease, extraPackages: readonly str
  */
 export function dockerHostFiles(release: DebianRelease, extraPackages: readonly string[] = []): Promise<string> {
   const docker = release === 12 ? ["docker.io"] : ["docker.io", "docker-cli"];
-  const download = `apt-get install --yes --download-only ${dependencies().join(" ")}`;
+  const download = `apt-get install --yes --download-only --install-recommends ${dependencies().join(" ")}`;
   const options = ["--skip=cleanup/apt", `--customize-hook=chroot "$1" sh -c "apt-get clean && ${download}"`];
   return treeOf(release, [...docker, "ca-certificates", "curl", ...extraPackages], options);
 }

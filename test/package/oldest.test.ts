@@ -38,7 +38,7 @@ describe.runIf(process.arch === "x64")("on the oldest host", { timeout: 10 * min
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "weave-oldest-"));
-    const deb = await buildPackage("debian", folder);
+    const deb = await buildPackage(folder);
     await run("sh", ["-euc", prepare, "sh", folder, libraries, deb], { timeoutMs: 5 * minute });
     await publishRelease(folder, repository, { version, packages: [deb], key: await newSigningKey() });
     cpSync(join(import.meta.dirname, "journey.sh"), join(folder, "journey.sh"));

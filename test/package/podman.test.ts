@@ -63,7 +63,7 @@ async function connect(): Promise<void> {
 }
 
 beforeAll(async () => {
-  const file = basename(await buildPackage("debian", packages));
+  const file = basename(await buildPackage(packages));
   const files = await machineFiles(13, ["aardvark-dns", "catatonit", "curl", "netavark", "podman", "runc"]);
   await makeBusyboxImage(packages);
   for (const host of hosts) {

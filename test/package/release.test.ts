@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { parse } from "yaml";
 import { run } from "../../host/run.ts";
 import { bootHostWith } from "./apt-or-dnf.ts";
-import { buildRpm, copyClone, expectBoringSsl, hashOf, newSigningKey, version } from "./built.ts";
+import { convertPackage, copyClone, expectBoringSsl, hashOf, newSigningKey, version } from "./built.ts";
 import { type Forge, startForge } from "./forge.ts";
 import { type SigningServices, startSigningServices } from "./signing-services.ts";
 
@@ -36,7 +36,7 @@ test("actionlint accepts the workflows, and shellcheck the scripts", async () =>
   await shell(clone, "build/package-programs/bin/actionlint >&2");
   await shell(
     clone,
-    "shellcheck -x -P SCRIPTDIR --severity=warning deploy/*.sh deploy/*/*.sh test/*.sh test/package/*.sh test/k3s/*.sh weave-cli/lab/*.sh test/k3s/k3s >&2",
+    "shellcheck -x -P SCRIPTDIR --severity=warning deploy/build deploy/*.sh deploy/*/*.sh test/*.sh weave-cli/lab/*.sh test/package/*.sh test/package/whole-machine/*.sh test/k3s/*.sh test/k3s/k3s >&2",
   );
 });
 
@@ -124,7 +124,7 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
     const perArchitecture = ["amd64", "arm64"].flatMap((architecture) => [
       `weave_${version}_${architecture}.deb`,
       `weave_${version}_${architecture}.cdx.json`,
-      `weave-${version}-${architecture}.tgz`,
+      `weave-${version}-linux-${architecture}.tar.gz`,
     ]);
     const rpms = ["x86_64", "aarch64"].map((architecture) => `weave-${version}-1.${architecture}.rpm`);
     const files = [
@@ -153,21 +153,17 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
     expect(text).toContain(identityOf(repository()));
   });
 
-  test.for(["debian", "npm"] as const)(
-    "has the same %s package as a build in another folder",
-    { timeout: 15 * minute },
-    async (kind) => {
-      // The chart in a release's packages names that release's image.
-      const named = { WEAVE_IMAGE: `${image()}:${version}` };
-      const own = (await shell(clone, `sh deploy/${kind}/build.sh ${join(folder, "own")}`, named)).trim();
-      expect(hashOf(download(basename(own)))).toBe(hashOf(own));
-      if (kind === "npm") return;
-      // The signature changes the file, but not its header, which has the digest of the content.
-      const rpm = await buildRpm(own);
-      const digestOf = (file: string) => shell(folder, `rpm --dbpath "$PWD/rpm" -qp --qf '%{SHA256HEADER}' ${file}`);
-      expect(await digestOf(download(basename(rpm)))).toBe(await digestOf(rpm));
-    },
-  );
+  test("has the same packages as a build in another folder", { timeout: 15 * minute }, async () => {
+    // The chart in a release's packages names that release's image.
+    const named = { WEAVE_IMAGE: `${image()}:${version}` };
+    const own = (await shell(clone, `sh deploy/debian/build.sh ${join(folder, "own")}`, named)).trim();
+    for (const file of [own, await convertPackage(own, "archive")])
+      expect(hashOf(download(basename(file)))).toBe(hashOf(file));
+    // The signature changes the file, but not its header, which has the digest of the content.
+    const rpm = await convertPackage(own, "rpm");
+    const digestOf = (file: string) => shell(folder, `rpm --dbpath "$PWD/rpm" -qp --qf '%{SHA256HEADER}' ${file}`);
+    expect(await digestOf(download(basename(rpm)))).toBe(await digestOf(rpm));
+  });
 
   test("has a chart and a manifest that name the image by its digest, and both signatures", async () => {
     const digest = (await asUser(`skopeo inspect --raw docker://${image()}:${version} | sha256sum`)).slice(0, 64);

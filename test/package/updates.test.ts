@@ -5,7 +5,7 @@ import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../../host/run.ts";
 import { bootHostWith } from "./apt-or-dnf.ts";
-import { buildPackage, buildRpm, newSigningKey, publishRelease, version, withVersion } from "./built.ts";
+import { buildPackage, convertPackage, newSigningKey, publishRelease, version, withVersion } from "./built.ts";
 import { repository, serveDownloads } from "./downloads.ts";
 import type { Machine } from "./machine.ts";
 
@@ -52,8 +52,8 @@ describe.for(["apt", "dnf"] as const)("with %s", { timeout: 10 * minute }, (mana
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "weave-updates-"));
-    const converted = async (deb: string) => (manager === "dnf" ? await buildRpm(deb) : deb);
-    const deb = await buildPackage("debian", folder);
+    const converted = async (deb: string) => (manager === "dnf" ? await convertPackage(deb, "rpm") : deb);
+    const deb = await buildPackage(folder);
     newer = await converted(await withVersion(deb, next, newLibraries));
     candidate = await converted(await withVersion(deb, `${next}-rc.1`));
     key = await newSigningKey();

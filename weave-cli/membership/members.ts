@@ -112,7 +112,8 @@ function clusterSteps(token: string, { range, mode }: StatusView["ipam"]): strin
   weave cluster k3s --token ${token} ADDRESS
 
 Any other cluster's pod range must be ${range} (kubeadm: --pod-network-cidr), and its Services must lie
-outside it (--service-cidr). Put the chart of your release in place of oci://CHART, and run:
+outside it (--service-cidr). Replace oci://CHART with a release's chart, or in a clone with
+"deploy/helm/weave --set image=IMAGE" (docs/guides/kubernetes.md), and run:
 
   kubectl create namespace weave
   kubectl label namespace weave pod-security.kubernetes.io/enforce=privileged

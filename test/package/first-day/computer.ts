@@ -3,6 +3,7 @@
  * Its disk is in memory and survives a power cut.
  */
 import { type RunResult, run } from "../../../host/run.ts";
+import { releasedPackage } from "../built.ts";
 import { Machine } from "../machine.ts";
 import { type Internet, nameServer, type Site, subnets } from "./internet.ts";
 
@@ -80,6 +81,8 @@ export class Computer {
       await script(`${inRoot}; echo "$1" >etc/systemd/network/eth${at}.network`, `${network}\n${route}`);
     }
     await script(`${inRoot}; echo $1 >etc/hostname`, this.name);
+    // The guides begin after the user has copied the package to root's home directory.
+    await script(`${inRoot}; ln -sf "$1" root/`, `/packages/${releasedPackage}`);
     await script(`${inRoot}; ${setUp}`, packages);
     await this.boot();
   }

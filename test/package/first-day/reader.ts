@@ -4,12 +4,13 @@
  * - `host# command` is a line to type. It must succeed at the first attempt.
  * - The comments `# prints "TEXT"` and `# fails with "TEXT"` are promises. Such a line only looks, so it can be repeated.
  * - A YAML block that begins with `# FILE, on HOST and HOST` is a file to write.
- * - REPOSITORY, TOKEN, FINGERPRINT and ADDRESS stand for what the user has read before.
+ * - PACKAGE_URL, TOKEN, FINGERPRINT and ADDRESS stand for what the user has read before.
  */
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { blocksOf } from "../../markdown.ts";
+import { releasedPackage } from "../built.ts";
 import { repository } from "./internet.ts";
 import type { World } from "./world.ts";
 
@@ -48,7 +49,7 @@ function linesIn(block: string): readonly Step[] {
 
 export class Reader {
   readonly #world: Pick<World, "computer">;
-  readonly #read: Record<string, string> = { REPOSITORY: repository };
+  readonly #read: Record<string, string> = { PACKAGE_URL: `${repository}/${releasedPackage}` };
   #phrase = "";
 
   constructor(world: Pick<World, "computer">) {
@@ -64,7 +65,7 @@ export class Reader {
 
   /** Types one line, and the recovery phrase if weave asks for it. Returns the output. */
   async take({ host, command, promise }: Step): Promise<string> {
-    const line = command.replace(/\b(REPOSITORY|TOKEN|FINGERPRINT|ADDRESS)\b/g, (word) => this.#read[word] ?? word);
+    const line = command.replace(/\b(PACKAGE_URL|TOKEN|FINGERPRINT|ADDRESS)\b/g, (word) => this.#read[word] ?? word);
     const answer = line.startsWith("weave ") ? ` <<<'${this.#phrase}'` : "";
     const { status, stdout, stderr } = await this.#world.computer(host).type(line + answer);
     const seen = `${host}# ${command}\n${stdout}${stderr}`;

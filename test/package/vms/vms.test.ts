@@ -64,9 +64,7 @@ beforeAll(async () => {
   await add("home", { site: "home", number: 10 }, writeVms);
   const steps = stepsOf("first-day", "1.");
   await reader.follow(
-    steps.filter(
-      ({ host, command }) => host !== "office" && /^(curl .*install|weave (launch|invite|join))/.test(command),
-    ),
+    steps.filter(({ host, command }) => host !== "office" && /^(apt install|weave (launch|invite|join))/.test(command)),
   );
   await vps.ok("mkdir -p /etc/netns/client && echo nameserver 169.254.67.83 >/etc/netns/client/resolv.conf");
   await vps.ok("ip netns add client && weave attach client");
