@@ -99,6 +99,11 @@ export const skips: readonly Skip[] = [
     when: () => process.arch !== "x64",
   },
   {
+    file: "test/package/whole-machine/whole-machine.test.ts",
+    names: ["on a whole Debian 13 machine"],
+    reason: "needs an x86-64 processor",
+  },
+  {
     file: "test/package/oldest.test.ts",
     names: ["on the oldest host"],
     reason: "needs an x86-64 processor",

@@ -1,11 +1,12 @@
 #!/bin/sh
 # cloud-image.sh DIR URL: boots a distribution's cloud image, with its own kernel and SELinux. There it installs the release that
-# deploy/release/build.sh made in DIR, signed with a temporary key, and runs journey.sh. Needs root, KVM and the internet.
+# deploy/release/build.sh made in DIR, signed with a temporary key, and runs journey.sh. Then it installs Docker or podman, and
+# runs reboot-journey.sh around a reboot. Needs root, KVM and the internet.
 set -eu
 [ $# = 2 ] || { echo "usage: cloud-image.sh DIR URL" >&2; exit 64; }
 clone=$(readlink -f "$(dirname "$0")/../..")
 apt-get update
-apt-get install -y --no-install-recommends apt-utils cloud-image-utils createrepo-c qemu-system-x86 qemu-utils rpm
+apt-get install -y --no-install-recommends apt-utils busybox-static cloud-image-utils createrepo-c qemu-system-x86 qemu-utils rpm
 work=$(mktemp -d)
 cp -r "$1/files" "$work"
 cd "$work"
@@ -41,11 +42,29 @@ qemu-system-x86_64 -enable-kvm -cpu host -smp 2 -m 3G -display none -serial file
 in_vm() {
   ssh -i key -p 2222 -o BatchMode=yes -o ConnectTimeout=5 -o StrictHostKeyChecking=no -o UserKnownHostsFile=known tester@127.0.0.1 sudo "$@"
 }
-for _ in $(seq 60); do
-  if in_vm test -e /var/lib/cloud/instance/boot-finished; then break; fi
-  sleep 5
+# wait_for COMMAND...: repeats a command in the virtual machine until it succeeds.
+wait_for() {
+  for _ in $(seq 60); do
+    if in_vm "$@"; then return; fi
+    sleep 5
+  done
+  return 1
+}
+run_journey() { in_vm sh "$@" || { in_vm journalctl --no-pager --lines 200; exit 1; }; }
+
+wait_for test -e /var/lib/cloud/instance/boot-finished
+for file in "$clone/test/package/journey.sh" "$clone/test/package/reboot-journey.sh" /bin/busybox; do
+  in_vm tee "/srv/${file##*/}" <"$file" >/dev/null
 done
-in_vm tee /srv/journey.sh <"$clone/test/package/journey.sh" >/dev/null
+in_vm chmod +x /srv/busybox
 echo '[ -e /etc/debian_version ] || getenforce | grep -x Enforcing' | in_vm sh
 in_vm sh <served/releases/latest/download/install.sh
-in_vm sh /srv/journey.sh || { in_vm journalctl --no-pager --lines 200; exit 1; }
+run_journey /srv/journey.sh
+
+echo 'if [ -e /etc/debian_version ]; then apt-get update && apt-get install -y docker.io; else dnf install -y podman; fi </dev/null' | in_vm sh
+run_journey /srv/reboot-journey.sh before /srv/busybox
+# The reboot deletes this file, and may close the connection before systemctl exits.
+in_vm touch /run/first-boot
+in_vm systemctl reboot || true
+wait_for test ! -e /run/first-boot
+run_journey /srv/reboot-journey.sh after

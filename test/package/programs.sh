@@ -1,11 +1,11 @@
 #!/bin/sh
-# Installs what the tests of packages need: Debian machines with systemd, an emulator for arm64, checkers for workflows and scripts,
+# Installs what the tests of packages need: Debian machines with systemd, emulators, checkers for workflows and scripts,
 # and a server for repositories, releases and images; also the C and C++ libraries in the versions of RHEL 9.
 set -eu
 cd "$(dirname "$0")/../.."
 sh deploy/release/programs.sh >&2
 sh deploy/helm/clients.sh >&2
-apt-get install -y --no-install-recommends kmod systemd-container qemu-user shellcheck >&2
+apt-get install -y --no-install-recommends e2fsprogs kmod systemd-container qemu-system-x86 qemu-user shellcheck >&2
 # Here, because the first build takes longer than a test may.
 sh test/bench/tailscale.sh >/dev/null
 [ ! -x build/package-programs/bin/gitea ] || [ ! -d build/oldest-libraries ] || exit 0
