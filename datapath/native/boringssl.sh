@@ -23,12 +23,15 @@ tar -xzf "$archive" -C "$work/source" --strip-components=3 --wildcards '*/deps/b
 cd "$work/source"
 
 # A small part of the library, which saves minutes. Each file is empty on the processors that it is not written for.
+# With SLP vectorization, GCC 14 puts the function pointers of all algorithms into one section, and the linker then cannot
+# drop the unused algorithms, whose other files are not compiled here. The ciphers' inner loops are assembly anyway.
 printf '%s\n' crypto/fipsmodule/bcm.cc crypto/cipher/e_chacha20poly1305.cc crypto/chacha/chacha.cc \
   crypto/poly1305/poly1305.cc crypto/poly1305/poly1305_vec.cc crypto/err/err.cc crypto/mem.cc crypto/thread_pthread.cc \
   crypto/crypto.cc crypto/cpu_intel.cc crypto/cpu_aarch64_linux.cc \
   gen/bcm/*aes*-linux.S gen/bcm/ghash*-linux.S gen/crypto/chacha*-linux.S |
   xargs -n 1 -P "$(nproc)" g++ -c -std=c++17 -O2 -DNDEBUG -DBORINGSSL_IMPLEMENTATION -Iinclude -fPIC -fvisibility=hidden \
-    -fno-strict-aliasing -fno-exceptions -fno-rtti -fstack-protector-strong -ffunction-sections -fdata-sections -Wa,--noexecstack
+    -fno-strict-aliasing -fno-exceptions -fno-rtti -fstack-protector-strong -ffunction-sections -fdata-sections \
+    -fno-tree-slp-vectorize -Wa,--noexecstack
 
 # What aead_boringssl.cc calls must be complete: in Node a missing function would bind to OpenSSL's of the same name.
 used=-Wl,--gc-sections
