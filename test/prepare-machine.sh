@@ -27,6 +27,11 @@ delegate_controllers() {
 # Many tests set the sysctls of br_netfilter, which a stock kernel has not loaded. A container has no modules, but the first rule with
 # the match physdev makes the kernel load this one from the host (net/netfilter/xt_physdev.c).
 load_br_netfilter() {
+  # A container cannot switch the module off again for the host's bridges, as the last line does. Only a CI runner has none to lose.
+  if [ "${CI:-}" != true ] && { [ -e /.dockerenv ] || [ -e /run/.containerenv ]; }; then
+    echo "prepare-machine.sh: br_netfilter is not loaded, so tests with bridges will fail. Run modprobe br_netfilter on the host" >&2
+    return
+  fi
   unshare --net iptables -A FORWARD -m physdev --physdev-is-bridged 2>/dev/null || true
   if ! [ -d /proc/sys/net/bridge ] && ! modprobe br_netfilter 2>/dev/null; then
     echo "prepare-machine.sh: cannot load br_netfilter, so tests with bridges will fail. Run modprobe br_netfilter on the host" >&2
