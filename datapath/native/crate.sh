@@ -12,14 +12,10 @@ find_archive() {
 if ! find_archive "$1" "$2"; then
   # `cargo info` downloads a crate without its dependencies. Debian 12 has such a recent cargo as cargo-web.
   if ! cargo info --help >/dev/null 2>&1; then
-    if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-      echo "crate.sh: cannot download the crate $1. Install cargo 1.82 or later" >&2
-      exit 69
-    fi
-    apt-get update >&2
     package=cargo
-    ! apt-cache show cargo-web >/dev/null 2>&1 || package=cargo-web
-    DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates $package >&2
+    ! grep -qsx VERSION_CODENAME=bookworm /etc/os-release || package=cargo-web
+    sh "$(dirname "$0")/../../deploy/clone/apt-install.sh" ca-certificates $package >&2
+    cargo info --help >/dev/null 2>&1 || { echo "crate.sh: cannot download the crate $1. Install cargo 1.82 or later" >&2; exit 69; }
   fi
   cargo info "$1@$2" >/dev/null
   find_archive "$1" "$2" || { echo "crate.sh: cargo did not store $archive. Check CARGO_HOME" >&2; exit 69; }

@@ -9,6 +9,11 @@ is_installed() {
   dpkg-query --show --showformat='${db:Status-Status}\n' $(echo "$1" | tr '|' ' ') 2>/dev/null | grep -qx installed
 }
 
+# sudo would drop the proxy settings.
+as_root() {
+  sudo env ${http_proxy:+"http_proxy=$http_proxy"} ${https_proxy:+"https_proxy=$https_proxy"} ${no_proxy:+"no_proxy=$no_proxy"} "$@"
+}
+
 missing=
 for package; do
   is_installed "$package" || missing="$missing${missing:+, }$package"
@@ -24,13 +29,14 @@ if [ "$(id -u)" != 0 ]; then
   # Any prompt for the password appears here, before the progress line.
   command -v sudo >/dev/null && sudo true ||
     stop "run this once as root, then try again:" "  apt-get update && apt-get satisfy --no-install-recommends '$missing'"
-  sudo=sudo
+  sudo=as_root
 else
   say "these packages are missing: $missing"
 fi
 
 log=$(mktemp -t weave-apt-XXXXXX.log)
-step "updating the package lists" $sudo apt-get update
+# A broken third-party source must not stop us. If a source that we need is broken, the next step says so.
+step "updating the package lists" $sudo sh -c 'apt-get update || true'
 step "installing packages" $sudo env DEBIAN_FRONTEND=noninteractive \
   apt-get satisfy --yes --no-install-recommends --no-remove -o DPkg::Lock::Timeout=300 "$missing"
 rm "$log"
