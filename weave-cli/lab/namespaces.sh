@@ -143,6 +143,13 @@ open_namespaces() {
   return 1
 }
 
+# Holds a lock until this process can be found, so that two commands never create two user namespaces. Locking the PID
+# namespace, which is what the search covers, needs no file. All users share that lock, so existing labs do not wait for it.
+lock_creation() {
+  exec 9</proc/self/ns/pid
+  flock -w 60 9 || refuse 'another process has held the lock for new labs for 60 s.' 'Find it with lslocks, or try again when it has exited.'
+}
+
 # mirror DIRECTORY ENTRY...: replaces the directory by a writable one with these entries of the original. An overlay would
 # be shorter, but a user namespace cannot lay one over a directory that contains mounts.
 mirror() {
@@ -196,11 +203,7 @@ case $step in
     check_tun "$@"
     ;;
   enter)
-    # Hold a lock until this process can be found, so that two commands never create two user namespaces. Locking the PID
-    # namespace, which is what the search covers, needs no file.
-    exec 9</proc/self/ns/pid
-    flock -w 60 9 || refuse 'another weave lab command has held the lock for 60 s.' 'Try again when it has exited.'
-    if open_namespaces; then
+    if open_namespaces || { lock_creation && open_namespaces; }; then
       exec nsenter --preserve-credentials --user=/proc/self/fd/7 --mount=/proc/self/fd/8 sh "$script" run "$PWD" "$@"
     fi
     check_namespaces "$@"
