@@ -337,6 +337,7 @@ export class Admin {
     if (this.#isFull() && this.#membership.standingOf(host.peer).state === "unknown") return full;
     // Another member may have taken the name of a returning host, which then gets a free name.
     const statement = this.#statementOf(host);
+    if (!this.#hasRoomFor([statement])) return full;
     const isKnown = this.#membership.wasMember(host.peer);
     this.#sign([isKnown ? renamed(statement, this.#membership.freeNameFor(host.peer, statement.name)) : statement]);
     const ejection = this.#membership.standingOf(host.peer).proof.at(-1);
