@@ -90,6 +90,8 @@ jobs:
           persist-credentials: false
           # With tags, for the tests against the previous release.
           fetch-depth: 0
+      - name: Check that without root the lab runs, or names the remedy
+        run: ./weave lab 2>lab.log || grep -F 'sudo ./weave lab' lab.log
       - run: ${{ matrix.lab }}
       - run: ./test/run
       - run: npm test
