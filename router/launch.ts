@@ -346,7 +346,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     longestStallMs: () => stalls.longestMs(),
   });
 
-  await list.begin((name) => announceStep(paths, `starting its part "${name}"`));
+  await list.begin((name) => announceStep(paths, `starting "${name}"`));
   // Other programs may have changed the kernel before a feature began to watch it.
   announceUnknownChanges();
   startTasks(

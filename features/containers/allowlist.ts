@@ -97,7 +97,7 @@ export function assertEnforceable(
   const refusal = (text: string) =>
     apiError("NETWORK_REFUSED", `${name} has the label ${egressLabel}, ${text}`, { container: name });
   if (allowed?.length)
-    throw refusal("so it cannot send from further addresses. Remove weave.allow-address or --allow-address");
+    throw refusal("so it cannot send from additional addresses. Remove weave.allow-address or --allow-address");
   if (!hasDns && allowlist.some((entry) => "name" in entry))
     throw refusal("whose names need weave's DNS server. Launch the router without --no-dns, or list only addresses");
 }

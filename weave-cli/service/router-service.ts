@@ -138,7 +138,7 @@ async function awaitReady(supervisor: number | undefined, idleMsMax: Millis): Pr
     return undefined;
   });
   if (ready.ok) return ready.value;
-  const text = `the router was stopped, because it ${ready.error} while ${step()}. Look for the cause in weave logs, ${log} and dmesg, then repeat the command`;
+  const text = `the router was stopped because it ${ready.error} while ${step()}. Look for the cause in weave logs, ${log} and dmesg, then repeat the command`;
   throw cliError("LAUNCH_TIMEOUT", text, { log, step: step() });
 }
 

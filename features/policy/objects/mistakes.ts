@@ -159,7 +159,7 @@ function mistakeAboutPods({ requirements }: Selector, path: string): string | un
   );
   if (isForPods && /^spec\.(podSelector|subject)/.test(path))
     return `selects nothing, because only pods have the label ${clusterLabel}, and these policies protect no pods. Apply the policy in that cluster with kubectl`;
-  // Finds weave's own settings among the keys, but not in a selector for Kubernetes pods, which can have any label.
+  // Finds weave's own settings among the keys, but not in a selector for Kubernetes pods, whose labels weave does not own.
   const isSetting = (key: string) => isWeaveLabel(key) && !isOwnerLabel(key);
   const setting = isForPods ? undefined : requirements.find(({ key }) => isSetting(key))?.key;
   if (setting === undefined) return undefined;
