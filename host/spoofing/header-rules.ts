@@ -48,20 +48,20 @@ const routerAlerts: readonly Header[] = [
 const tunnelLimit: Header = [extensions.destination, networkHas(41, [0, 4, 1]), networkHas(45, [1, 1, 0])];
 
 /** Matches packets whose extension headers begin with `headers`. */
-const beginsWith = (...headers: readonly Header[]): Rule =>
+const beginsWith = (headers: readonly Header[]): Rule =>
   headers.flatMap(([protocol, ...content], at) => [match(nextHeaders[at] as NextHeader, "==", protocol), ...content]);
 type NextHeader = (typeof nextHeaders)[number];
 
 /** Allows packets that have exactly these extension headers. A first fragment that ends before the last one fails. */
 const allowExactly = (...headers: readonly Header[]): Rule => [
-  ...beginsWith(...headers),
+  ...beginsWith(headers),
   match(nextHeaders[headers.length] as NextHeader, "!=", anyExtension),
   allow,
 ];
 
 /** Allows all fragments but the first. They contain no further headers, and are useless without the first. */
 const allowLaterFragments = (...before: readonly Header[]): Rule => [
-  ...beginsWith(...before, fragment),
+  ...beginsWith([...before, fragment]),
   match("frag frag-off", "==", 0xfff8),
   allow,
 ];

@@ -86,7 +86,7 @@ export function headerTrials(ipv4: Packet, ipv6: Packet, fate: string): readonly
     ),
     ...listed.flatMap((extensions) =>
       trials(
-        `${ipv6.from} sends [${extensions}]`,
+        `${ipv6.from} sends [${extensions.join()}]`,
         { ...ipv6, extensions },
         fate,
         ...unlisted(neighboursOf(extensions)),
@@ -97,7 +97,7 @@ export function headerTrials(ipv4: Packet, ipv6: Packet, fate: string): readonly
       const extensions = [...before, laterFragment, authentication, sourceRoute6];
       const disguised = (headers: readonly Extension[]) => [...headers, laterFragment];
       return trials(
-        `${ipv6.from} sends a later fragment after [${before}]`,
+        `${ipv6.from} sends a later fragment after [${before.join()}]`,
         { ...ipv6, extensions },
         fate,
         ...unlisted([[...before, sourceRoute6], ...before.flatMap(variantsOf).map((other) => [other])].map(disguised)),

@@ -99,7 +99,7 @@ export async function expectOnlyListedHeaders(lab: ContainerLab, journey: Journe
     const addresses = `to, source, target = "${mac}", "${source}", "${target}"`;
     const program = [frameMaker.replace("ethwe", device), addresses, builders, ...lines].join("\n");
     await lab.sh(from, `python3 - <<'END'\n${program}\nEND`);
-    const arrived = () => Array.from(receiver.stdout().matchAll(/<(\w+)>/g), ([, name]) => name).toSorted();
+    const arrived = () => Array.from(receiver.stdout().matchAll(/<(\w+)>/g), ([, name = ""]) => name).toSorted();
     await soon(arrived).toEqual(Object.keys(allowed).toSorted());
     await soon(drops).toBe(before + Object.keys(denied).length);
   } finally {
