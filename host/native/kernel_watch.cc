@@ -123,7 +123,7 @@ uint32_t drainRules(int descriptor, std::set<std::string> &tables) {
       continue;
     }
     if (length < 0) return errno == EAGAIN ? changed : rules | allTables;
-    int left = static_cast<int>(length);
+    ssize_t left = length;
     auto *message = reinterpret_cast<const nlmsghdr *>(bytes);
     // Skip this process's own notifications that were queued before the filter was attached. A datagram never mixes the
     // messages of several programs.

@@ -129,7 +129,7 @@ napi_value openNetlink(napi_env env, napi_callback_info info) {
 
 // Whether one of these messages ends a reply: an acknowledgement, an error, or the end of a dump.
 bool isEnd(const char *bytes, ssize_t length) {
-  int left = static_cast<int>(length);
+  ssize_t left = length;
   for (auto *reply = reinterpret_cast<const nlmsghdr *>(bytes); NLMSG_OK(reply, left); reply = NLMSG_NEXT(reply, left))
     if (reply->nlmsg_type == NLMSG_ERROR || reply->nlmsg_type == NLMSG_DONE) return true;
   return false;
@@ -138,7 +138,7 @@ bool isEnd(const char *bytes, ssize_t length) {
 // Appends to `answer` the control messages, and the messages that contain one of the byte strings in `wanted` (all, if
 // `wanted` is empty). The filter keeps the answer small, because a busy host tracks a million connections.
 void appendWanted(const char *bytes, ssize_t length, const std::vector<std::string> &wanted, std::string &answer) {
-  int left = static_cast<int>(length);
+  ssize_t left = length;
   for (auto *reply = reinterpret_cast<const nlmsghdr *>(bytes); NLMSG_OK(reply, left); reply = NLMSG_NEXT(reply, left)) {
     const auto isIn = [reply](const std::string &part) {
       return memmem(reply, reply->nlmsg_len, part.data(), part.size()) != nullptr;
