@@ -26,8 +26,9 @@ mkdir -p "$place/node_modules" "$tree/usr/bin" "$share/doc/weave" "$share/man/ma
 node=node-linux-$(echo "$architecture" | sed s/amd64/x64/)
 cp package-lock.json "$work"
 printf '{"dependencies": {"%s": "*"}}' "$node" >"$work/package.json"
-# --force allows a package for another processor. Debian's npm is too old for --cpu.
-(cd "$work" && npm install --no-save --force --ignore-scripts --prefer-offline --no-audit --no-fund) >&2
+# --force allows a package for another processor. Debian's npm is too old for --cpu, and needs NODE_PATH if the
+# pinned Node comes first in PATH.
+(cd "$work" && NODE_PATH=/usr/share/nodejs npm install --no-save --force --ignore-scripts --prefer-offline --no-audit --no-fund) >&2
 mkdir -p "$place/node_modules/$node/bin"
 cp "$work/node_modules/$node/LICENSE" "$place/node_modules/$node/"
 install -m 755 "$work/node_modules/$node/bin/node" "$place/node_modules/$node/bin/"

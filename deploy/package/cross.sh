@@ -4,8 +4,7 @@
 set -eu
 cd "$(dirname "$0")/../.."
 place=$PWD/build/arm64
-command -v aarch64-linux-gnu-g++ >/dev/null && command -v mmdebstrap >/dev/null ||
-  apt-get install -y --no-install-recommends g++-aarch64-linux-gnu mmdebstrap
+sh deploy/clone/apt-install.sh g++-aarch64-linux-gnu mmdebstrap
 mkdir -p "$place/bin"
 
 # Unpack the arm64 versions of the libraries that the build needs and that the cross compiler does not include.
@@ -26,10 +25,10 @@ exec aarch64-linux-gnu-g++ "\$@" -L/usr/aarch64-linux-gnu/lib -Llibraries/usr/li
 END
 chmod +x "$place/bin/g++"
 
-# Build in a copy of the sources, which has its own folder build/. The target `testing` adds the hooks with which tests
-# check the ciphers in an emulator.
+# Build in a copy of the sources, which has its own folder build/. With hooks.node, tests check the ciphers in an
+# emulator.
 rm -rf "$place"/*/native "$place"/weave-cli
 tar -c Makefile ./*/native weave-cli/lab/native node_modules/node-api-headers | tar -x -C "$place"
 export PATH="$place/bin:$PATH"
 sh "$place/datapath/native/boringssl.sh"
-make -C "$place" testing CXX=g++
+make -C "$place" all build/testing/hooks.node CXX=g++
