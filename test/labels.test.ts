@@ -66,8 +66,12 @@ test.each(places.flatMap((place) => documented.map(([key, value]) => ({ place, k
 );
 
 test.each(places)("a misspelt label is rejected as %s", (place) => {
-  for (const key of ["weave.egres", "weave.egress.allow", "Weave.egress"])
+  for (const key of ["weave.egres", "weave.egress.allow", "Weave.egress", "weave-egress", "WEAVE_EGRESS"])
     expect(() => readers[place]({ [key]: "a" })).toThrow(new RegExp(`^unknown label ${key}\\. (Use|Remove)`));
+});
+
+test("a container's label with a leading space is rejected, and the error shows the space", () => {
+  expect(() => readers.container({ " weave.egress": "a" })).toThrow('unknown label " weave.egress".');
 });
 
 const foreign = { "weave.works/app": "a", "weave.gitops.io/name": "a", "works.weave.role": "a", weaver: "a" };

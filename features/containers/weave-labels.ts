@@ -95,9 +95,10 @@ function ineffectiveLabelError(keys: readonly string[], place: LabelPlace): Erro
   const key = keys.find((candidate) => isWeaveLabel(candidate) && usesByKey.get(candidate)?.[place] !== takesEffect);
   if (key === undefined) return undefined;
   const remedy = usesByKey.get(key)?.[place];
+  const shown = escapeControls(/\s/.test(key) ? `"${key}"` : key);
   const message =
     remedy === undefined
-      ? `unknown label ${escapeControls(key)}. ${remedyForUnknown(place)}`
+      ? `unknown label ${shown}. ${remedyForUnknown(place)}`
       : `${key} has no effect ${places[place]}. ${remedy}`;
   return apiError("API_REQUEST_INVALID", message, { field: key });
 }

@@ -24,10 +24,12 @@ const composeProofs = ["container-number", "config-hash", "image"].map((name) =>
 
 /**
  * Whether a label's key is reserved for weave. A key with a slash is not: in Kubernetes' syntax it starts with the
- * domain of another project, as in `weave.works/app`. Case is ignored, so that `Weave.egress` counts as a misspelling.
+ * domain of another project, as in `weave.works/app`. Case and leading spaces are ignored, so that `Weave.egress` counts as
+ * a misspelling. So do `weave-egress` and `WEAVE_EGRESS`, because ignoring them would leave a container unrestricted.
  */
 export function isWeaveLabel(key: string): boolean {
-  return key.toLowerCase().startsWith(weavePrefix) && !key.includes("/");
+  const normalized = key.trim().toLowerCase();
+  return (normalized.startsWith(weavePrefix) && !key.includes("/")) || /^weave[-_]egress$/.test(normalized);
 }
 
 /**
