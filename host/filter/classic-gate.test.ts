@@ -1,6 +1,8 @@
 /** The classic programs of the gate (native/classic_gate.h) in a user namespace, with frames that differ in one field. Needs root. */
-import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { copyFileSync, globSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { afterAll, expect, test } from "vitest";
 import { acceptedMark } from "../devices/bridge.ts";
 import { installation } from "../program.ts";
 import { run } from "../run.ts";
@@ -13,13 +15,17 @@ interface Frame {
 
 type Case = readonly [change: Partial<Frame>, passes: boolean];
 
+// The root of a user namespace cannot enter another user's private home directory, where the clone may be.
+const copies = mkdtempSync(join(tmpdir(), "weave-classic-gate-"));
+const needed = ["host/testing/classic-gate.py", "build/{weave-attach,weave-bpf,*.bpf.o}"];
+for (const file of globSync(needed, { cwd: installation }))
+  copyFileSync(join(installation, file), join(copies, basename(file)));
+afterAll(() => rmSync(copies, { recursive: true }));
+
 async function expectFates(program: string, frame: Frame, cases: readonly Case[]): Promise<void> {
   const frames = JSON.stringify(cases.map(([change]) => ({ ...frame, ...change })));
-  // The root of a user namespace cannot pass through another user's private home directory, so it starts in the clone.
-  const unshare = ["--chdir", installation, "unshare", "--map-root-user", "--net"];
-  const words = ["python3", "-", "build/weave-attach", program, frames];
-  const input = readFileSync(new URL("../testing/classic-gate.py", import.meta.url), "utf8");
-  const { stdout } = await run("env", [...unshare, ...words], { input, timeoutMs: 60_000 });
+  const words = ["python3", join(copies, "classic-gate.py"), join(copies, "weave-attach"), program, frames];
+  const { stdout } = await run("unshare", ["--map-root-user", "--net", ...words], { timeoutMs: 60_000 });
   const passed = JSON.parse(stdout) as readonly boolean[];
   expect(cases.map(([change], index) => [change, passed[index]])).toEqual(cases);
 }
