@@ -45,10 +45,11 @@ afterAll(() => run("ip", ["netns", "del", blue], { acceptStatus: [0, 1] }));
 const inside = (member: string, command: string, ...args: string[]) =>
   labRun({ lab: mesh.name, member, command, args }, { timeoutMs: 90_000 });
 const on = (host: string, ...words: string[]): Promise<RunResult> => inside(host, "weave", ...words);
-/** Standard output of a command that must succeed with an empty standard error. */
+/** Standard output of a command that must succeed with nothing but progress on its standard error. */
 const done = async (...words: string[]) => {
   const { status, stdout, stderr } = await on("h1", ...words);
-  expect({ words, status, stderr }).toEqual({ words, status: 0, stderr: "" });
+  const messages = stderr.replace(/^weave: the router is still starting after .*\n/gm, "");
+  expect({ words, status, messages }).toEqual({ words, status: 0, messages: "" });
   return stdout;
 };
 const json = async <Answer>(...words: string[]) => JSON.parse(await done(...words, "--json")) as Answer;

@@ -95,11 +95,13 @@ test("a container cannot send queries, and its forged leave ends no membership",
   const group = "239.1.1.3";
   const stream = startStream(lab, "h1c1", group);
   const listener = await listen(lab, "h2c1", group);
-  const spoofed = async () => (await lab.client("h2").call("GET /v1/status")).datapath.drops["spoofed"] ?? 0;
-  const before = await spoofed();
+  const drops = async () => (await lab.client("h2").call("GET /v1/status")).datapath.drops;
+  const before = await drops();
   await lab.ok("h2c2", "python3", "-c", forgedQueries, lab.address("h2c2"), group);
   await listener.receives(350);
-  expect((await spoofed()) - before).toBe(4);
+  const after = await drops();
+  // The query behind an Authentication Header is dropped for its headers, before its type is read.
+  expect(["spoofed", "ip_options"].map((reason) => (after[reason] ?? 0) - (before[reason] ?? 0))).toEqual([3, 1]);
   await Promise.all([stream.stop(), listener.stop()]);
 });
 
