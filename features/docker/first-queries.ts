@@ -1,11 +1,13 @@
 /**
- * Takes control of a container's DNS queries before its first instruction runs, where firewall rules depend on that
+ * Takes control of a container's DNS queries before its first instruction runs, where rules or names depend on that
  * (features/allowlists/README.md#blocking-dockers-resolver).
  *
  * - If the container has an allowlist, Docker's resolver is blocked. If that is not possible, the container does not
  *   start.
  * - While a policy has `domainNames`, weave's DNS server starts listening inside the container. Since Docker 28 that
  *   always happens in time (resolvers.ts).
+ * - The same goes for a container that is only on `--internal` networks. Since the fix for CVE-2024-29018, which Debian
+ *   12 has, Docker's resolver forwards none of its queries, so its first ones would miss the names of other hosts.
  *
  * While dockerd starts, it restarts its containers before its API reports their labels. The router then finds the
  * container's id by itself, and takes the labels from its store.
@@ -60,7 +62,8 @@ export class FirstQueries {
     if (this.#held.has(sandbox.key)) return;
     try {
       if (sandbox.isDnsLate) {
-        if (this.#overlay.containers.stored.mayHaveAllowlist(row) || this.server?.isNeeded())
+        const needsServer = this.server !== undefined && (row.isInternal || this.server.isNeeded());
+        if (this.#overlay.containers.stored.mayHaveAllowlist(row) || needsServer)
           await this.#holdStart(row, sandbox.key, waitingName);
       } else if (this.#overlay.containers.stored.mayHaveAllowlist(row)) await this.#shutNow(row, sandbox.key);
     } catch (error) {
