@@ -4,10 +4,10 @@
  * unknown.
  */
 import * as v from "valibot";
+import { warningKinds } from "../base/warning-kinds.ts";
 import { MembersView } from "./members.ts";
 import { PolicyStateView } from "./policy.ts";
 import { about, integer, type Json } from "./schema.ts";
-import { warningKinds } from "./warning-kinds.ts";
 
 const counters = v.record(v.string(), v.number());
 

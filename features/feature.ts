@@ -1,13 +1,13 @@
 /** The interface between the router and its features. README.md shows how to add a feature. */
 
 import type { Handlers } from "../api/routes.ts";
-import type { WarningKind } from "../api/warning-kinds.ts";
 import type { Cidr } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { DurableState, DurableWrite, EventOutput } from "../base/machine.ts";
 import type { Metric } from "../base/metric.ts";
 import type { Random } from "../base/random.ts";
 import type { Clock, Millis } from "../base/time.ts";
+import type { WarningKind } from "../base/warning-kinds.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { DatapathStatus } from "../datapath/datapath-types.ts";

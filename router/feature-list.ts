@@ -1,8 +1,8 @@
 /** The features of a router, in order. Each method here calls the method of the same name on every feature. */
 import type { Handlers } from "../api/routes.ts";
-import { type Warning, warningsOfKind } from "../api/warning-kinds.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Metric } from "../base/metric.ts";
+import { type Warning, warningsOfKind } from "../base/warning-kinds.ts";
 import type { AttachHooks, Feature } from "../features/feature.ts";
 
 export class FeatureList implements AttachHooks {

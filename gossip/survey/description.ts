@@ -4,9 +4,9 @@
  * The host's containers are not listed here, but in the directory (`features/containers/directory.ts`).
  */
 import type { MapFlowView, MapHostView, MapPathView } from "../../api/mesh-map.ts";
-import type { WarningCount } from "../../api/warning-kinds.ts";
 import type { Ipv4 } from "../../base/address.ts";
 import { abridgedLines } from "../../base/lists.ts";
+import type { WarningCount } from "../../base/warning-kinds.ts";
 
 export interface Description {
   readonly version: string;

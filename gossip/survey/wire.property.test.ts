@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { FlowEndView, type MapPathView } from "../../api/mesh-map.ts";
-import { warningKinds } from "../../api/warning-kinds.ts";
 import { fromHex, toHex } from "../../base/bytes.ts";
+import { warningKinds } from "../../base/warning-kinds.ts";
 import { bounded, cutOffMax, type Description, publishedMax, textLengthMax } from "./description.ts";
 import { decodeDescription, decodeMessage, encodeDescription, encodeMessage } from "./wire.ts";
 

@@ -10,10 +10,10 @@
  */
 import * as v from "valibot";
 import { FlowEndView } from "../../api/mesh-map.ts";
-import { warningKinds } from "../../api/warning-kinds.ts";
 import { decodeSafely } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
 import { isIp } from "../../base/ip.ts";
+import { warningKinds } from "../../base/warning-kinds.ts";
 import { bytesOf, bytesUpTo, caseOf, decodeAs, encodeAs, listOf, numberIn, readCase } from "../../base/wire-fields.ts";
 import { boxOverheadBytes } from "../../crypto/crypto.ts";
 import {

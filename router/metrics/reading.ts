@@ -2,8 +2,8 @@
 
 import type { HostContainersView } from "../../api/hosts.ts";
 import type { ReadyView, StatusView } from "../../api/status.ts";
-import type { WarningCount } from "../../api/warning-kinds.ts";
 import type { Metric } from "../../base/metric.ts";
+import type { WarningCount } from "../../base/warning-kinds.ts";
 
 export interface HostDetails extends Pick<HostContainersView, "containers" | "published"> {
   /** The host's release of weave. Undefined if the host has not answered. */

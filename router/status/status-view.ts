@@ -21,7 +21,6 @@ import type {
 } from "../../api/status.ts";
 import { takeoverWaitText } from "../../api/takeover-wait.ts";
 import { version } from "../../api/version.ts";
-import { countByKind, type Warning, type WarningKind, warningsOfKind } from "../../api/warning-kinds.ts";
 import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -29,6 +28,7 @@ import { isLoopback } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
 import { abridgedLines, compare, pushAll } from "../../base/lists.ts";
 import { dropsIn } from "../../base/metric.ts";
+import { countByKind, type Warning, type WarningKind, warningsOfKind } from "../../base/warning-kinds.ts";
 import type {
   DatapathPeerStatus,
   DatapathStatus,
