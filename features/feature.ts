@@ -2,7 +2,10 @@
 
 import type { Handlers } from "../api/routes.ts";
 import type { Cidr } from "../base/address.ts";
+import type { Barrier } from "../base/barrier.ts";
+import type { Controllers } from "../base/controller.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
+import type { Input } from "../base/input.ts";
 import type { DurableState, DurableWrite, EventOutput } from "../base/machine.ts";
 import type { Metric } from "../base/metric.ts";
 import type { Random } from "../base/random.ts";
@@ -92,6 +95,11 @@ export interface EndpointsView<Row extends Attachment = Attachment> {
   watch(changed: (change: EndpointChange<Row>) => void): void;
 }
 
+/** Returns the rows of the endpoint table as an input for a controller. */
+export function rowsOf<Row extends Attachment>(table: EndpointsView<Row>): Input<readonly Row[]> {
+  return { get: () => table.all(), watch: (changed) => table.watch(changed) };
+}
+
 export interface EndpointChange<Row> {
   /** New and changed rows. */
   readonly put: readonly Row[];
@@ -115,6 +123,10 @@ export interface FeatureContext extends MeshContext {
    * owner.
    */
   readonly kernel: Kernel;
+  /** Creates the loops that keep something in step with its inputs. Start each in the feature's `begin`. */
+  readonly controllers: Pick<Controllers, "add">;
+  /** Controllers are tracked automatically. Track any other work that continues in the background. */
+  readonly barrier: Barrier;
   readonly endpoints: EndpointsView;
   readonly clock: Clock;
   readonly random: Random;
@@ -135,10 +147,21 @@ export interface FeatureContext extends MeshContext {
   readonly assureForwarding: () => Promise<void>;
 }
 
+/** Inputs that advance when a part of the mesh's state changes. `MeshContext` has the functions that read it. */
+export interface MeshRevisions {
+  /** Hosts have joined or left, or their rights have changed, such as the node role. */
+  readonly members: Input<number>;
+  /** Hosts have become reachable or unreachable (`MeshContext.present`). */
+  readonly present: Input<number>;
+  /** Addresses of the mesh have changed their owning host (`IpamStatus.addressOwners`). */
+  readonly owners: Input<number>;
+}
+
 /** A feature's view of the mesh's protocols: addresses, topology and membership. */
 export interface MeshContext extends SharingDeps {
   /** This host's key. */
   readonly self: PeerKey;
+  readonly revisions: MeshRevisions;
 
   readonly ipam: () => IpamStatus;
   /**

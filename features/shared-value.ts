@@ -7,7 +7,9 @@ import * as v from "valibot";
 import { bytesEqual, utf8Encode } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
+import { derived, type Input, Revision } from "../base/input.ts";
 import { jsonIn } from "../base/json/values.ts";
+import { getOrCreate } from "../base/maps.ts";
 import type { SharedValuesView } from "../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 
@@ -41,6 +43,8 @@ type KeyOf<Name> = (Name extends `${string}KEY${string}` ? { readonly host: Peer
 
 export interface SharingDeps {
   readonly values: SharedValuesView;
+  /** Calls `changed` with the names of the values that hosts have changed or withdrawn. */
+  readonly watchValues: (changed: (names: ReadonlySet<string>) => void) => void;
   /**
    * Shares a value with all hosts, or withdraws it. Resolves when it is durable.
    * @throws NOT_AN_ADMIN, SHARED_VALUES_FULL
@@ -52,6 +56,7 @@ export class SharedValue<const Name extends string, Value> {
   readonly declaration: Declaration<Name, Value>;
   readonly #pattern: RegExp;
   readonly #read = new WeakMap<Uint8Array, Value | undefined>();
+  readonly #maps = new WeakMap<SharingDeps["watchValues"], SharedValueMap<Name, Value>>();
 
   constructor(declaration: Declaration<Name, Value>) {
     this.declaration = declaration;
@@ -86,13 +91,19 @@ export class SharedValue<const Name extends string, Value> {
     return json === undefined ? undefined : utf8Encode(JSON.stringify(json));
   }
 
-  /** Returns a map through which one router reads and writes the values of this kind. */
+  /** Returns the map through which one router reads and writes the values of this kind. All its features share it. */
   on(deps: SharingDeps): SharedValueMap<Name, Value> {
-    return new SharedValueMap(this, deps);
+    return getOrCreate(this.#maps, deps.watchValues, () => new SharedValueMap(this, deps));
   }
 }
 
 export class SharedValueMap<Name extends string, Value> {
+  readonly #revision = new Revision();
+  /** The result of `all`, as an input for a controller. */
+  readonly entries: Input<readonly (readonly [KeyOf<Name>, Value])[]> = derived({ revision: this.#revision }, () =>
+    this.all(),
+  );
+  readonly #watchers: ((keys: readonly KeyOf<Name>[]) => void)[] = [];
   readonly #kind: SharedValue<Name, Value>;
   readonly #deps: SharingDeps;
   /** The keys of this kind's values, by name. This index saves scanning the up to 65,536 values of other kinds. */
@@ -102,6 +113,17 @@ export class SharedValueMap<Name extends string, Value> {
     this.#kind = kind;
     this.#deps = deps;
     this.update(Array.from(deps.values.all(), ([name]) => name));
+    deps.watchValues((names) => {
+      const keys = this.update(names);
+      if (keys.length === 0) return;
+      this.#revision.advance();
+      for (const changed of this.#watchers) changed(keys);
+    });
+  }
+
+  /** Calls `changed` with the keys of changed and withdrawn values. It is for readers that update incrementally. */
+  watch(changed: (keys: readonly KeyOf<Name>[]) => void): void {
+    this.#watchers.push(changed);
   }
 
   /** Updates the index of `all`; call it from `Feature.update`. Returns the keys of the changed values of this kind. */

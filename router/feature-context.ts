@@ -11,6 +11,7 @@ import { controlEndpoints, presentIn, tunnelledPeers } from "./core/core-overlay
 import type { RouterInput } from "./core/core-types.ts";
 import type { RouterCore } from "./core.ts";
 import type { Drive } from "./drive.ts";
+import type { MeshChanges } from "./mesh-changes.ts";
 import { peerKeyOf } from "./status/peer-lookup.ts";
 
 /**
@@ -22,6 +23,7 @@ export function meshContextOf(
   core: RouterCore,
   { request, feed }: { readonly request: Drive<unknown>["request"]; readonly feed: (input: RouterInput) => void },
   config: Pick<RouterConfig, "range" | "defaultSubnet" | "mode">,
+  { revisions, watchValues }: MeshChanges,
 ): MeshContext {
   const { self, idOf, members, ipam } = core.machines;
   let last = { topology: core.topology(), present: presentIn(core.topology()) };
@@ -37,7 +39,9 @@ export function meshContextOf(
   };
   return {
     self,
+    revisions,
     values: core.values,
+    watchValues,
     share: (name, value) => request({ kind: "share", name, value }),
     ipam: () => core.ipamStatus(),
     settings() {

@@ -8,6 +8,7 @@ import type { StatusView } from "../api/status.ts";
 import { version } from "../api/version.ts";
 import { type Endpoint, formatCidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
+import type { Controllers } from "../base/controller.ts";
 import { keyBytes } from "../base/host-id.ts";
 import { warningsOfKind } from "../base/warning-kinds.ts";
 import { realCrypto } from "../crypto/primitives.ts";
@@ -61,6 +62,7 @@ interface HandlersParts {
   readonly drive: Drive<RouterStatus>;
   readonly context: FeatureContext;
   readonly list: FeatureList;
+  readonly controllers: Controllers;
   readonly features: Features;
   readonly ends: Ends;
   readonly addresses: HostAddresses;
@@ -93,6 +95,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       policy: policy.summary(),
       warnings: [
         ...warningsOfKind("protection", missingProtections()),
+        ...parts.controllers.warnings(),
         ...list.warnings(),
         ...(await refusals()).map(({ text }) => ({ kind: "containers" as const, text })),
       ],

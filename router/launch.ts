@@ -12,6 +12,8 @@
 import { mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
 import { assertUnanswered } from "../api/server/http.ts";
+import { Barrier } from "../base/barrier.ts";
+import { Controllers } from "../base/controller.ts";
 import { parseTarget } from "../base/dial-target.ts";
 import { pushAll } from "../base/lists.ts";
 import { type EventOutput, event } from "../base/machine.ts";
@@ -56,6 +58,7 @@ import { membershipOf, storePreparedMesh } from "./joining/membership.ts";
 import { recoveryPhraseWarnings } from "./joining/recovery-phrase-file.ts";
 import { tokenFileFeature } from "./joining/token-file.ts";
 import { scrapedHosts } from "./map/scraped-hosts.ts";
+import { changeKinds, MeshChanges } from "./mesh-changes.ts";
 import type { Surroundings } from "./network/datapath-process.ts";
 import { gateFeature } from "./network/gate.ts";
 import { bringUpNetwork } from "./network/network.ts";
@@ -154,6 +157,10 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     crash: (error) => parts.crash(error),
   });
   driver.on("event", report);
+  const barrier = new Barrier(clock);
+  const controllers = new Controllers({ clock, event: report, barrier });
+  const changes = new MeshChanges(clock, report);
+  driver.on(changeKinds, (output) => changes.take(output));
   driver.on("values-changed", ({ names }) => {
     list.notify((feature) => feature.update?.(names));
     if ([...names].some(isAboutNodeRoles)) list.notify((feature) => feature.membersChanged?.());
@@ -186,7 +193,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     addresses: ownAddresses,
     privateAddresses,
   });
-  const meshContext = meshContextOf(core, { request, feed: (input) => driver.feed(input) }, config);
+  const meshContext = meshContextOf(core, { request, feed: (input) => driver.feed(input) }, config, changes);
   const proxy = config.proxy && proxyAddressesFeature(config.proxy.server.host);
   const context: FeatureContext = {
     ...meshContext,
@@ -196,6 +203,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     mtu,
     port: config.port,
     kernel,
+    controllers,
+    barrier,
     endpoints,
     clock,
     random: systemRandom,
@@ -320,6 +329,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       closeState: (isFinal) => {
         // End the periodic tasks first, or one of them would restore the rules that `weave reset` removes next.
         tasksEnd.abort();
+        controllers.close();
         kernel.close();
         for (const feature of list.all) feature.close?.(isFinal);
         store.close();
@@ -336,6 +346,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     drive: driver,
     context,
     list,
+    controllers,
     features,
     ends,
     addresses,
@@ -347,6 +358,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   });
 
   await list.begin((name) => announceStep(paths, `starting "${name}"`));
+  controllers.assertStarted();
   // Other programs may have changed the kernel before a feature began to watch it.
   announceUnknownChanges();
   startTasks(

@@ -69,6 +69,7 @@ function warningOf(facts: typeof reported): string {
   };
   const feature = intrudersFeature({
     values: { get: (name: string) => values.get(name), all: () => values },
+    watchValues: () => {},
     members: () => ({ hosts: [thief], invitations: [{ invitation: facts.openInvitation }] }),
     clusterOf: (key: PeerKey) => (key === host ? facts.reportersCluster : undefined),
   } as never);
@@ -112,6 +113,7 @@ testVariants(
     const { handlers } = intrudersFeature({
       self: host,
       values: { get: (name: string) => values.get(name), all: () => values },
+      watchValues: () => {},
       share: async (name: string, value?: Uint8Array) => shared.push([name, intruderReports.read(value)]),
     } as never);
     await handlers?.["PUT /v1/cluster/intruders"]?.({ keys }, undefined as never);

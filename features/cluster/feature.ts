@@ -23,6 +23,7 @@ type Context = Pick<
   | "self"
   | "values"
   | "share"
+  | "watchValues"
   | "clock"
   | "random"
   | "event"

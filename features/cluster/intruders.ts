@@ -17,7 +17,7 @@ export const intruderReports = new SharedValue({
   isWithin: () => true,
 });
 
-type IntrudersDeps = Pick<FeatureContext, "self" | "values" | "share" | "members" | "clusterOf">;
+type IntrudersDeps = Pick<FeatureContext, "self" | "values" | "share" | "watchValues" | "members" | "clusterOf">;
 
 export interface Theft {
   readonly cluster: string;

@@ -62,6 +62,7 @@ export interface NamesDeps
     | "self"
     | "values"
     | "share"
+    | "watchValues"
     | "host"
     | "check"
     | "isAdmin"

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { Revision } from "../../base/input.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { DatapathContext, FeatureContext } from "../feature.ts";
@@ -21,6 +22,7 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     self: "a".repeat(64) as PeerKey,
     values: { get: (name) => values.get(name), all: () => values.entries() },
     share: unexpected,
+    watchValues: () => {},
     present: () => new Set(),
     host: () => undefined,
     ipam: () => ({ range }) as IpamStatus,
@@ -32,7 +34,7 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     random: seededRandom(1),
     settings: () => ({ range: meshRange, defaultSubnet: meshRange, isRouted: false }),
     datapath: { devices } as DatapathContext,
-    kernel: { set: async () => {}, watch: () => {}, retry: async () => {} },
+    kernel: { set: async () => {}, watch: () => {}, changes: () => new Revision(), retry: async () => {} },
     endpoints: { all: () => [], get: () => undefined, watch: () => {} },
     event: unexpected,
     allowForwarding: unexpected,

@@ -2,10 +2,12 @@
  * Declares the return routes (return-route-rules.ts) in this host's containers. They are derived from admins'
  * approvals, so a publishing host cannot add a return route by itself.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { formatCidr, formatIpv4, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { Revision } from "../../base/input.ts";
 import { familyOf } from "../../base/ip.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
@@ -73,8 +75,8 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
   readonly name = "the return routes";
   readonly warningKind = "networks";
   readonly retriesAfterFallback = true;
-  /** Called when the result of `inForce` has changed for a container's bridge port. */
-  onChange = (): void => {};
+  /** Advances when the result of `inForce` has changed for a container's bridge port. */
+  readonly revision = new Revision();
   readonly #deps: ReturnRoutesDeps;
   readonly #granted: () => readonly Approval[];
   readonly #health: GatewayHealth;
@@ -227,7 +229,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     if (isDeepStrictEqual(ids, this.#inForce.get(port) ?? [])) return;
     if (ids.length === 0) this.#inForce.delete(port);
     else this.#inForce.set(port, ids);
-    this.onChange();
+    this.revision.advance();
     this.#deps.record.annotate(port, { returnRoutes: this.#inForce.get(port) });
   }
 

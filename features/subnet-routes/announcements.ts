@@ -8,6 +8,7 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { derived, type Input } from "../../base/input.ts";
 import { compare, maxOf } from "../../base/lists.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
@@ -29,7 +30,7 @@ import {
   partsInUse,
 } from "./offers.ts";
 
-type AnnouncementsDeps = Pick<FeatureContext, "self" | "values" | "share" | "clusterOf">;
+type AnnouncementsDeps = Pick<FeatureContext, "self" | "values" | "watchValues" | "share" | "clusterOf">;
 
 export interface HostRoute extends AnnouncedRoute {
   readonly host: PeerKey;
@@ -40,6 +41,8 @@ export interface HostRoute extends AnnouncedRoute {
 }
 
 export class Announcements {
+  /** Changes whenever a shared value about routes does. */
+  readonly revision: Input<unknown>;
   readonly #deps: AnnouncementsDeps;
   readonly #announced: ReturnType<typeof announcements.on>;
   readonly #approvals: ReturnType<typeof routeApprovals.on>;
@@ -54,6 +57,13 @@ export class Announcements {
     this.#approvals = routeApprovals.on(deps);
     this.#uses = useApprovals.on(deps);
     this.#grants = grants.on(deps);
+    const inputs = {
+      announced: this.#announced.entries,
+      approvals: this.#approvals.entries,
+      uses: this.#uses.entries,
+      grants: this.#grants.entries,
+    };
+    this.revision = derived(inputs, (values) => values);
   }
 
   /** Reloads the shared values with these names. Returns false if none of them concerns routes. */

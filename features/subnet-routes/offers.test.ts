@@ -24,7 +24,7 @@ function mesh() {
     admin.update(new Set([name]));
   };
   const clusterOf = (host: PeerKey) => clusters[Number(host[0])];
-  const admin = new Announcements({ self: keyOf(0), values: view, share, clusterOf });
+  const admin = new Announcements({ watchValues: () => {}, self: keyOf(0), values: view, share, clusterOf });
   const offer = (host: number, networks: readonly string[], domain = "cluster.local") => {
     const routes = networks.map((text) => ({
       network: cidr(text),

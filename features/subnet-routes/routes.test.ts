@@ -73,6 +73,7 @@ test("a route counts only if it is approved, outside the range, and its next hop
     self: keyOf(1),
     values: view,
     share: async () => {},
+    watchValues: () => {},
     clusterOf: () => undefined,
   });
   expect(announcements.candidates({ range, addressOwners })).toEqual([candidate(1, office)]);

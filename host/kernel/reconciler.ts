@@ -9,6 +9,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import type { Input } from "../../base/input.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
@@ -146,6 +147,16 @@ export class Reconciler implements Kernel {
       if (!isBusy) queueMicrotask(() => void run());
       isBusy = true;
     });
+  }
+
+  changes(concerns: (changed: KernelChanges) => boolean): Input<number> {
+    const watch = watchKernel();
+    let revision = 0;
+    return {
+      // Reading the notifications here, and not only after the pause, lets the barrier see every earlier change.
+      get: () => (concerns(watch.take()) ? ++revision : revision),
+      watch: (changed) => this.watch((taken) => (concerns(taken) ? changed() : undefined)),
+    };
   }
 
   /** Writes the declared state that `changed` may have damaged. Never throws: a failure is reported, and retried. */

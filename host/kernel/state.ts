@@ -2,6 +2,8 @@
  * The state that an owner (usually a feature) wants in the kernel, as plain data, and the interface through which the
  * owner declares that state (decision 0066).
  */
+
+import type { Input } from "../../base/input.ts";
 import type { Prefix } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Address } from "../netlink/address.ts";
@@ -27,6 +29,11 @@ export interface Kernel {
    * @param pauseMs the minimum time between two calls, by default half a second
    */
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs?: Millis): void;
+  /**
+   * Returns an input that advances with each change in the kernel that `concerns` selects. Its watchers are notified
+   * when all declared state is restored, and at most twice per second.
+   */
+  changes(concerns: (changed: KernelChanges) => boolean): Input<number>;
   /** Retries at once the writes that the kernel has refused, and opens the gate if it is shut. Never throws. */
   retry(): Promise<void>;
 }

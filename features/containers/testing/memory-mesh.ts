@@ -149,6 +149,7 @@ export class MemoryMesh {
     return {
       self,
       values: { get: (name: string) => this.values.get(name), all: () => this.values.entries() },
+      watchValues: () => {},
       share: async (name: string, value: Uint8Array | undefined) => {
         if (this.refusal !== undefined) throw this.refusal;
         if (this.isDiskFull && (value?.length ?? 0) > (this.values.get(name)?.length ?? 0)) throw new Error("full");

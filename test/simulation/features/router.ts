@@ -3,6 +3,8 @@
  * model of the kernel. It takes the place of `router/launch.ts` and `router/features.ts`.
  */
 import { formatIpv4, type Ipv4 } from "../../../base/address.ts";
+import { Barrier } from "../../../base/barrier.ts";
+import { Controllers } from "../../../base/controller.ts";
 import { WeaveError } from "../../../base/error.ts";
 import type { EventOutput } from "../../../base/machine.ts";
 import type { Clock, Millis } from "../../../base/time.ts";
@@ -32,6 +34,7 @@ import type { RouterCore } from "../../../router/core.ts";
 import type { Drive } from "../../../router/drive.ts";
 import { meshContextOf } from "../../../router/feature-context.ts";
 import { FeatureList } from "../../../router/feature-list.ts";
+import { MeshChanges } from "../../../router/mesh-changes.ts";
 import { routerPort } from "../addressing.ts";
 import type { Host } from "../host.ts";
 import type { World } from "../world.ts";
@@ -72,6 +75,9 @@ export class FeatureRouter {
   readonly #ending = Promise.withResolvers<void>();
   readonly ended = this.#ending.promise;
   readonly #runtimes: Runtimes | undefined;
+  readonly #changes: MeshChanges;
+  readonly #controllers: Controllers;
+  readonly #barrier: Barrier;
   readonly #world: World;
   readonly #host: Host;
   readonly #core: RouterCore;
@@ -85,6 +91,11 @@ export class FeatureRouter {
     this.#host = site.host;
     this.#core = core;
     this.#machine = site.machine;
+    const clock = this.#clock();
+    const report = (event: EventOutput) => this.#report(event);
+    this.#changes = new MeshChanges(clock, report);
+    this.#barrier = new Barrier(clock);
+    this.#controllers = new Controllers({ clock, event: report, barrier: this.#barrier });
     const table = this.#table();
     this.table = table;
     const context = this.#context();
@@ -137,15 +148,18 @@ export class FeatureRouter {
 
   async begin(): Promise<void> {
     await this.list.begin();
+    this.#controllers.assertStarted();
     for (const task of this.list.all.flatMap(({ tasks = [] }) => tasks)) void this.#repeat(task);
     this.isReady = true;
   }
 
   end(): void {
+    this.#controllers.close();
     this.#ending.resolve();
   }
 
   take(output: RouterOutput): void {
+    this.#changes.take(output);
     if (output.kind === "values-changed") this.list.notify((feature) => feature.update?.(output.names));
     if (output.kind === "owners-changed") this.list.notify((feature) => feature.ownersChanged?.());
     if (output.kind === "present-changed") this.list.notify((feature) => feature.presentChanged?.());
@@ -217,7 +231,14 @@ export class FeatureRouter {
     const [world, host] = [this.#world, this.#host];
     const config = { range: host.launch.range, defaultSubnet: host.launch.range, mode: "bridged" } as const;
     return {
-      ...meshContextOf(this.#core, { request: this.#request, feed: (input) => this.#host.feed(input) }, config),
+      ...meshContextOf(
+        this.#core,
+        { request: this.#request, feed: (input) => this.#host.feed(input) },
+        config,
+        this.#changes,
+      ),
+      controllers: this.#controllers,
+      barrier: this.#barrier,
       identity: host.identity,
       mac: host.identity.id,
       mtu: 1_400,
@@ -275,6 +296,10 @@ export class FeatureRouter {
           everyMs: Math.max(everyMs, burstMs),
           run: async (changed) => (changed.interfaces ? reconcile(changed) : undefined),
         }),
+      changes: (concerns) => ({
+        get: () => (concerns(linkChanges(true)) ? this.#machine.announcements : 0),
+        watch: (changed) => this.context.kernel.watch((taken) => (concerns(taken) ? changed() : undefined)),
+      }),
       // The model refuses nothing.
       retry: async () => {},
     };
@@ -360,18 +385,7 @@ export class FeatureRouter {
       await this.context.clock.sleep(waitMs);
       const is = seen !== this.#machine.announcements;
       seen = this.#machine.announcements;
-      const changed: KernelChanges = {
-        interfaces: is,
-        devices: is,
-        routes: is,
-        host: is,
-        settings: false,
-        rules: false,
-        ownTables: false,
-        allTables: false,
-        table: () => false,
-      };
-      await task.run(changed).catch((error: unknown) => {
+      await task.run(linkChanges(is)).catch((error: unknown) => {
         seen = undefined;
         this.failed("a task", error);
       });
@@ -389,4 +403,18 @@ export class FeatureRouter {
     if (event.name === "values-not-read") this.failed("a feature", new Error(JSON.stringify(event.facts)));
     if (event.level !== "debug") this.#world.onEvent(this.#host, event);
   }
+}
+
+function linkChanges(is: boolean): KernelChanges {
+  return {
+    interfaces: is,
+    devices: is,
+    routes: is,
+    host: is,
+    settings: false,
+    rules: false,
+    ownTables: false,
+    allTables: false,
+    table: () => false,
+  };
 }
