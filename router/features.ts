@@ -4,6 +4,7 @@ import type { RunPaths } from "../api/paths.ts";
 import type { ReadyView } from "../api/status.ts";
 import type { Cidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
+import { LateValues } from "../base/late.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { HostAllowlists } from "../features/allowlists/feature.ts";
 import { NodeRole } from "../features/cluster/feature.ts";
@@ -68,6 +69,8 @@ export function featuresOf(
   paths: RunPaths,
   status: () => RouterStatus,
 ) {
+  // For true cycles: `const hook = late.add<T>("the ...")`, then `hook.set(...)` when the value exists.
+  const late = new LateValues();
   // First the features that others depend on. Each receives only features that are created above it.
   const networks = new Networks(context, config);
   const table = context.endpoints;
@@ -187,6 +190,8 @@ export function featuresOf(
   const refused = cached(refusedFreshMs, () => context.clock.now(), readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());
+
+  late.assertSet();
 
   // Features begin in this order, and their hooks run in it. The order is a safety property.
   const list: readonly Feature[] = [
