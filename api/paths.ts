@@ -13,7 +13,7 @@ export interface RunPaths {
   readonly endpoints: string;
   /** The file that says whether a host's or a Kubernetes node's router set up the network (router/state/role.ts). */
   readonly role: string;
-  /** The interfaces on which the router has turned forwarding on (features/containers/forwarding-interfaces.ts). */
+  /** The interfaces on which the router has turned forwarding on (features/host-access/forwarding-interfaces.ts). */
   readonly forwarding: string;
   /** The folder with copies of the values that all hosts share by gossip, in a subfolder for each host identity. */
   readonly values: string;

@@ -8,7 +8,7 @@ import { done } from "../api/plugin-reply.ts";
 import type { HttpReply } from "../api/routes.ts";
 import { formatCidr, subnetOf } from "../base/address.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
-import { type DualAddress, type Gateways, gatewaysAt } from "../features/containers/gateway.ts";
+import { type DualAddress, type Gateways, gatewaysAt } from "../features/containers/dual-address.ts";
 import type { Overlay } from "../features/containers/overlay.ts";
 import { type AddressOwner, cniPrefix } from "../features/containers/owners.ts";
 import { sameAddress } from "../host/containers/inside.ts";

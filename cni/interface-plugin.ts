@@ -8,7 +8,7 @@ import { type Cidr, formatCidr, parseAddressWithPrefix, subnetOf } from "../base
 import { ignoreError } from "../base/ignored-errors.ts";
 import { familyOf, ipOf, parseIpOrPrefix } from "../base/ip.ts";
 import { routesNeedDefaultNetwork } from "../features/containers/container-routes.ts";
-import type { Gateways } from "../features/containers/gateway.ts";
+import type { Gateways } from "../features/containers/dual-address.ts";
 import type { Joining } from "../features/containers/life-cycle/requests.ts";
 import { type AddressOwner, portOf } from "../features/containers/owners.ts";
 import { namespaceOf } from "../features/containers/plugin-namespace.ts";

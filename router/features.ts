@@ -13,12 +13,9 @@ import { allowlistOf } from "../features/containers/allowlist.ts";
 import { Containers } from "../features/containers/containers.ts";
 import { Directory } from "../features/containers/directory.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
-import { Exposure } from "../features/containers/exposure.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
 import { containersHandlers } from "../features/containers/handlers.ts";
-import { HostAddress } from "../features/containers/host-address.ts";
 import { HostRecord } from "../features/containers/host-record.ts";
-import { Ingress } from "../features/containers/ingress.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { ownerBy, routeOwner } from "../features/containers/owners.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
@@ -29,6 +26,10 @@ import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { HostDocker } from "../features/docker/host-docker.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
+import { Exposure } from "../features/host-access/exposure.ts";
+import { hostAccessHandlers } from "../features/host-access/handlers.ts";
+import { HostAddress } from "../features/host-access/host-address.ts";
+import { Ingress } from "../features/host-access/ingress.ts";
 import { lanFeature } from "../features/lan/feature.ts";
 import { MeshFileFeature } from "../features/mesh-file/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
@@ -246,10 +247,8 @@ export function featuresOf(
     refusedSenders,
     overview,
     meshFile,
-    {
-      name: "containers' API",
-      handlers: containersHandlers({ ...context, containers, exposure, record, dns: names }),
-    },
+    { name: "containers' API", handlers: containersHandlers({ ...context, containers, dns: names }) },
+    { name: "host access API", handlers: hostAccessHandlers({ ...context, containers, exposure, record, dns: names }) },
     cniFeature(overlay),
     podmanFeature(overlay, names.servedDomain()),
     // This feature writes into containers' namespaces, so it follows all features that declare state there.

@@ -105,8 +105,12 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["base", "crypto", "gossip", "mesh/members", "mesh", "ipam-crdt", "datapath", "host", "api", "features"],
   },
   "features/containers": {
-    job: "the endpoint table, the host's record and the directory; attach, detach, expose",
+    job: "the endpoint table, the host's record and the directory; attach and detach",
     imports: ["features/networks"],
+  },
+  "features/host-access": {
+    job: "access between the host and the mesh: the host's address, expose, gateways, the ingress guard",
+    imports: ["features/containers", "features/networks"],
   },
   cni: {
     job: "the CNI plugins: their executable, and the router's answers to it",
@@ -122,7 +126,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/dns": {
     job: "names of containers: answers DNS queries from the directory",
-    imports: ["features/containers", "features/networks", "features/subnet-routes"],
+    imports: ["features/containers", "features/host-access", "features/networks", "features/subnet-routes"],
     shells: {
       "dns-address.ts": [],
       "local-names.ts": [],
@@ -184,13 +188,20 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/publish": {
     job: "forwards ports of a host to containers on other hosts",
-    imports: ["features/containers", "features/networks", "features/dns", "features/subnet-routes"],
+    imports: [
+      "features/containers",
+      "features/host-access",
+      "features/networks",
+      "features/dns",
+      "features/subnet-routes",
+    ],
   },
   "features/mesh-file": {
     job: "reads the settings that a mesh file describes, and asks other hosts for theirs",
     imports: [
       "gossip/survey",
       "features/containers",
+      "features/host-access",
       "features/dns",
       "features/networks",
       "features/policy/objects",
@@ -204,7 +215,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/subnet-routes": {
     job: "routes to networks behind hosts: announcements, the choice of gateways, failover",
-    imports: ["features/containers", "datapath/kernel"],
+    imports: ["features/containers", "features/host-access", "datapath/kernel"],
   },
   kube: {
     job: "the Kubernetes agent, in the router's process or beside a host's router",
@@ -300,6 +311,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "weave-cli",
       "mesh/members",
       "features/containers",
+      "features/host-access",
       "features/networks",
       "features/policy",
       "features/policy/objects",

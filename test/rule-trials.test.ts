@@ -7,10 +7,10 @@ import { strangerSetUps } from "../datapath/flood-filter/testing/stranger-trials
 import { fastPathSetUps } from "../datapath/kernel/testing/fast-path-trials.ts";
 import { routedSetUps } from "../datapath/kernel/testing/routed-trials.ts";
 import { allowlistSetUps } from "../features/allowlists/testing/allowlist-trials.ts";
-import { gatewaySetUps } from "../features/containers/testing/gateway-trials.ts";
 import { dnsPortSetUps } from "../features/dns/testing/port-trials.ts";
 import { sandboxSetUps } from "../features/dns/testing/sandbox-trials.ts";
 import { dockerDnsSetUps } from "../features/docker/testing/dns-trials.ts";
+import { gatewaySetUps } from "../features/host-access/testing/gateway-trials.ts";
 import { reversePathSetUps } from "../features/networks/testing/reverse-path-trials.ts";
 import { compiledSetUps } from "../features/policy/testing/compiled-trials.ts";
 import { clientSetUps } from "../features/subnet-routes/testing/client-trials.ts";

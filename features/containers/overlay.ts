@@ -11,18 +11,17 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { podRoutesOf } from "./container-routes.ts";
 import type { Containers } from "./containers.ts";
+import type { Gateways } from "./dual-address.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
-import type { Exposure } from "./exposure.ts";
-import type { Ingress } from "./ingress.ts";
 
 export type Overlay = Readonly<ReturnType<typeof overlayOfRouter>>;
 
 interface OverlayParts extends FeatureContext {
   readonly containers: Containers;
-  readonly exposure: Exposure;
+  readonly exposure: { gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<Gateways> };
   readonly networks: Networks;
   readonly table: EndpointsView<EndpointRow>;
-  readonly ingress: Ingress;
+  readonly ingress: { apply(): Promise<unknown> };
   readonly policy: { routeOf(pod: string, signal: AbortSignal): Promise<string | undefined> };
   ready(): Promise<ReadyView>;
 }

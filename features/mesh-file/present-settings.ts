@@ -2,10 +2,10 @@
 import type { GrantView, HostSettings, SettingsView } from "../../api/mesh-file.ts";
 import { cidrContains, formatCidr, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
-import type { Exposure } from "../containers/exposure.ts";
 import { exposedOwner, externOwner } from "../containers/owners.ts";
 import { approvedName, nameApprovals } from "../dns/approval.ts";
 import type { FeatureContext } from "../feature.ts";
+import type { Exposure } from "../host-access/exposure.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { policyValues } from "../policy/objects/shared-values.ts";
 import { mappingText, type Publication, publishApprovals } from "../publish/ports.ts";

@@ -18,7 +18,7 @@ import { allowlistOf, assertEnforceable, assertNoOtherNetworks, egressLabel } fr
 import { interfaceTable } from "../containers/allowlist-guards.ts";
 import { type Reported, settingsIn } from "../containers/descriptions.ts";
 import { checkedAddress } from "../containers/dns-name.ts";
-import type { Gateways } from "../containers/gateway.ts";
+import type { Gateways } from "../containers/dual-address.ts";
 import type { Joining } from "../containers/life-cycle/requests.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { namespaceOf } from "../containers/plugin-namespace.ts";

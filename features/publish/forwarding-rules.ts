@@ -1,5 +1,5 @@
 /**
- * The NAT rules of the publishing host. features/containers/ingress-rules.ts admits the connections that these rules
+ * The NAT rules of the publishing host. features/host-access/ingress-rules.ts admits the connections that these rules
  * translate. Pure.
  */
 import { type IpFamily, ipFamilies, publicIpv6 } from "../../base/ip.ts";

@@ -7,8 +7,8 @@ import { ipv6Of, linkLocalOfMac } from "../../base/ipv6.ts";
 import { carriesIpv6 } from "../../host/devices/sysctl.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import { canForwardIpv6, outsideInterfaces } from "../containers/forwarding-interfaces.ts";
-import { gatewayState } from "../containers/gateway.ts";
+import { canForwardIpv6, outsideInterfaces } from "../host-access/forwarding-interfaces.ts";
+import { gatewayState } from "../host-access/gateway.ts";
 
 /**
  * The metric that Linux gives an IPv6 route by default. A declared route must state it, or it would not compare equal

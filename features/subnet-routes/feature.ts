@@ -1,6 +1,7 @@
 /** Routes to networks behind hosts: `weave route`. */
-import type { Ingress } from "../containers/ingress.ts";
+
 import type { Feature, FeatureContext } from "../feature.ts";
+import type { Ingress } from "../host-access/ingress.ts";
 import { type RoutesDns, routesHandlers, unacceptedRoutesLine } from "./handlers.ts";
 import { MeshRoutes, type MeshRoutesDeps, routesKernel } from "./mesh-routes.ts";
 

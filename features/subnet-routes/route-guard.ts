@@ -1,7 +1,7 @@
 /**
  * The nftables rules of announced routes (gateway-routes.ts). They answer other hosts' liveness probes, masquerade, and
  * keep containers that use announced routes from falling back to the host's own routes.
- * features/containers/ingress-rules.ts decides what the host accepts and forwards.
+ * features/host-access/ingress-rules.ts decides what the host accepts and forwards.
  */
 
 import { overlayBridge } from "../../host/devices/bridge.ts";
@@ -113,7 +113,7 @@ export function bridgedGuard(
     // otherwise reply directly.
     [fromMesh, toOutside, ...isPublishedAt("forwarded"), translate],
     // Both ends of a two-way route see each other's addresses. Accepting the packet would not be enough, because on an
-    // exposed host a later stage masquerades it (containers/gateway.ts).
+    // exposed host a later stage masquerades it (host-access/gateway.ts).
     [fromMesh, toOutside, isIn("ip daddr", "twoWay"), keepSource("IPv4")],
     [fromMesh, toOutside, isIn("ip daddr", "forwarded"), translate],
     // Masquerade packets that this host passes on to another gateway, so that the replies return through this host too.

@@ -64,7 +64,7 @@ export const misaddressedPriority = priorityFor(0x01);
 
 /**
  * The packet priority of a frame that came from another host, was translated (NAT) by this Kubernetes node, and goes
- * back into the mesh (features/containers/u-turn-rules.ts).
+ * back into the mesh (features/host-access/u-turn-rules.ts).
  */
 export const uTurnPriority = priorityFor(0x02);
 

@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import { gatewayState } from "../../features/containers/gateway.ts";
+import { gatewayState } from "../../features/host-access/gateway.ts";
 import { type AttachRequest, reconcileAttachments } from "../containers/attach.ts";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "../devices/bridge.ts";
 import { kernelOf } from "../kernel/reconciler.ts";

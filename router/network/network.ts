@@ -19,7 +19,7 @@ import {
 import { otherControlPortsMax } from "../../datapath/kernel/fast-path-rules.ts";
 import { ensureRouted, guardRouted, isRoutedTap } from "../../datapath/kernel/routed.ts";
 import type { KernelSettings } from "../../datapath/kernel/settings.ts";
-import { forwardFrom, noInterfaces } from "../../features/containers/forwarding-interfaces.ts";
+import { forwardFrom, noInterfaces } from "../../features/host-access/forwarding-interfaces.ts";
 import { releaseLanPorts, tapMtu } from "../../features/lan/lan-interface.ts";
 import { reconcileAttachments, rejoinNetwork, removeAttachments } from "../../host/containers/attach.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";

@@ -8,12 +8,12 @@ import { strangerSetUps } from "../../datapath/flood-filter/testing/stranger-tri
 import { fastPathSetUps } from "../../datapath/kernel/testing/fast-path-trials.ts";
 import { routedSetUps } from "../../datapath/kernel/testing/routed-trials.ts";
 import { allowlistSetUps } from "../../features/allowlists/testing/allowlist-trials.ts";
-import { gatewaySetUps } from "../../features/containers/testing/gateway-trials.ts";
-import { ingressSetUps } from "../../features/containers/testing/ingress-trials.ts";
 import { dnsPortSetUps } from "../../features/dns/testing/port-trials.ts";
 import { sandboxSetUps } from "../../features/dns/testing/sandbox-trials.ts";
 import { dockerDnsSetUps } from "../../features/docker/testing/dns-trials.ts";
 import { swarmSetUp } from "../../features/docker/testing/swarm-trials.ts";
+import { gatewaySetUps } from "../../features/host-access/testing/gateway-trials.ts";
+import { ingressSetUps } from "../../features/host-access/testing/ingress-trials.ts";
 import { lanSetUps } from "../../features/lan/testing/port-trials.ts";
 import { reversePathSetUps } from "../../features/networks/testing/reverse-path-trials.ts";
 import { compiledSetUps } from "../../features/policy/testing/compiled-trials.ts";

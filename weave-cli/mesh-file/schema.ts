@@ -7,7 +7,7 @@ import { parseIp } from "../../base/ip.ts";
 import { listOf, textThat } from "../../base/json/schema.ts";
 import { isFields } from "../../base/json/values.ts";
 import { nameOf } from "../../features/containers/dns-name.ts";
-import { isOrigin, originsMax } from "../../features/containers/ingress-rules.ts";
+import { isOrigin, originsMax } from "../../features/host-access/ingress-rules.ts";
 import { defaultNetworkName, isNetworkName } from "../../features/networks/network.ts";
 import { readPorts } from "../../features/publish/ports.ts";
 import { whyNotRoutable } from "../../features/subnet-routes/destinations.ts";

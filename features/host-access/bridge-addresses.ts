@@ -9,11 +9,12 @@ import { ipv6Of, linkLocalOfMac } from "../../base/ipv6.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { anyBridge, bridgeOf, networkOfBridge } from "../../host/devices/network-devices.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
+import type { DualAddress } from "../containers/dual-address.ts";
+import { exposedOwner, gatewayOwner, hostOwner, isHostExposed } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { announceAddresses, type DualAddress, forwardsIpv6, gatewayState, translationTable } from "./gateway.ts";
+import { announceAddresses, forwardsIpv6, gatewayState, translationTable } from "./gateway.ts";
 import type { Ingress } from "./ingress.ts";
-import { exposedOwner, gatewayOwner, hostOwner, isHostExposed } from "./owners.ts";
 
 export interface BridgeAddressesDeps extends FeatureContext {
   readonly networks: Networks;

@@ -18,6 +18,7 @@ import { mainTable } from "../../host/netlink/route.ts";
 import { hasChain } from "../../host/nftables/listing.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
+import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import {
@@ -37,7 +38,6 @@ import {
   markingTable,
   originsMax,
 } from "./ingress-rules.ts";
-import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
 import { allowUTurns } from "./u-turn-port.ts";
 
 type IngressDeps = FeatureContext & {

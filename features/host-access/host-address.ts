@@ -32,11 +32,11 @@ import { ipv4NameServers } from "../../host/system/resolved.ts";
 import { routeCovering } from "../../host/underlay/route.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
+import { hostAddressIn, hostOwner, isHostExposed } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { announceAddresses } from "./gateway.ts";
 import type { Ingress } from "./ingress.ts";
-import { hostAddressIn, hostOwner, isHostExposed } from "./owners.ts";
 
 type HostAddressDeps = FeatureContext & {
   readonly ingress: Pick<Ingress, "apply">;

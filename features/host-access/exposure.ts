@@ -32,14 +32,15 @@ import { ipv4NameServers } from "../../host/system/resolved.ts";
 import { ownNetworks, routeCovering, routesOverlapping } from "../../host/underlay/route.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import { addressRequestsOf, granted } from "../containers/address-requests.ts";
+import { type Gateways, gatewaysAt } from "../containers/dual-address.ts";
+import { exposedKey, exposedOwner, gatewayOwner, hostAddressIn } from "../containers/owners.ts";
+import { assertOutsideOthers, requestIn } from "../containers/placement.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
-import { addressRequestsOf, granted } from "./address-requests.ts";
 import { BridgeAddresses, type BridgeAddressesDeps, isGateway, isOwn } from "./bridge-addresses.ts";
-import { forwardsIpv6, type Gateways, gatewaysAt } from "./gateway.ts";
+import { forwardsIpv6 } from "./gateway.ts";
 import { type HostAddress, hostLabel } from "./host-address.ts";
 import { assertOrigins } from "./ingress.ts";
-import { exposedKey, exposedOwner, gatewayOwner, hostAddressIn } from "./owners.ts";
-import { assertOutsideOthers, requestIn } from "./placement.ts";
 
 interface ExposureDeps extends BridgeAddressesDeps {
   readonly hostAddress: Pick<

@@ -10,25 +10,14 @@
  * Traffic within the mesh is never translated, also where it is routed and not switched.
  */
 
-import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
-import { familyOf, ipOf } from "../../base/ip.ts";
+import { formatCidr } from "../../base/address.ts";
+import { familyOf } from "../../base/ip.ts";
 import { carriesIpv6, readSysctl } from "../../host/devices/sysctl.ts";
 import { type KernelState, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import type { Address } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
 import { masquerade, match, type Rule } from "../../host/nftables/rules.ts";
-
-/** An address or a subnet in both families. `ipv6` includes the prefix length, and is undefined without IPv6. */
-export interface DualAddress {
-  readonly ipv4: Cidr;
-  readonly ipv6: string | undefined;
-}
-
-/** A gateway's address in each family, without prefix length. */
-export interface Gateways {
-  readonly ipv4?: string | undefined;
-  readonly ipv6?: string | undefined;
-}
+import type { DualAddress } from "../containers/dual-address.ts";
 
 export interface Translation {
   /** The address range of the whole mesh. */
@@ -72,10 +61,6 @@ export function gatewayState(
 export async function announceAddresses(bridge: string): Promise<void> {
   const link = await getLink(bridge);
   if (link !== undefined) await setLink(bridge, { mac: link.mac });
-}
-
-export function gatewaysAt({ ipv4, ipv6 }: DualAddress): Gateways {
-  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6 && ipOf(ipv6) };
 }
 
 /** Whether containers may be given this host as their default gateway in IPv6. */
