@@ -4,20 +4,20 @@ import { LongestFirst } from "./test/longest-first.ts";
 import { modules } from "./test/modules.ts";
 
 const exclude = ["**/node_modules/**", "build/**"];
-const cluster = "test/{cluster,k3s}/**/*.test.ts";
-const conformance = "test/conformance/**/*.test.ts";
+const cluster = "test/kubernetes/{real-cluster,k3s-guides}/**/*.test.ts";
+const conformance = "test/kubernetes/upstream-conformance/**/*.test.ts";
 const packages = "test/package/**/*.test.ts";
 const allLabs = "test/lab/**/*.test.ts";
 // The suffix of a lab test's file name says when it runs. A file without one of these suffixes runs in `./test/run`.
 /** Lab tests that run in `./test/run --slow`. */
-const labsSlow = "test/lab/*.slow.test.ts";
+const labsSlow = "test/lab/**/*.slow.test.ts";
 /**
  * Lab tests of `./test/run --slow` that run while no other test does, because they count every packet or byte of
  * memory, or keep all processors busy.
  */
-const labsAlone = "test/lab/*.alone.test.ts";
+const labsAlone = "test/lab/**/*.alone.test.ts";
 /** Lab tests that run only in `./test/run --full`: soak tests and rarer setups. */
-const labsNightly = "test/lab/*.nightly.test.ts";
+const labsNightly = "test/lab/**/*.nightly.test.ts";
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 /** Unit tests that run only in `./test/run --slow`, because each takes many seconds. */
 const unitSlow = [

@@ -1,4 +1,4 @@
-/** The plugin folder of a node that has some plugins. test/k3s/guide.test.ts runs the real ones. */
+/** The plugin folder of a node that has some plugins. test/kubernetes/k3s-guides/guide.test.ts runs the real ones. */
 import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Each failure of a proxy has its own sentence. test/lab/https.test.ts has real squid and nginx. */
+/** Each failure of a proxy has its own sentence. test/lab/connectivity/https.test.ts has real squid and nginx. */
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer, type Server } from "node:net";

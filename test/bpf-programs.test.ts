@@ -1,4 +1,4 @@
-/** The built BPF programs give each frame of their trials its fate. lab/bpf-mutants.nightly.test.ts shows that the trials suffice. */
+/** The built BPF programs give each frame of their trials its fate. lab/security/bpf-mutants.nightly.test.ts shows that the trials suffice. */
 import { globSync } from "node:fs";
 import { expect, test } from "vitest";
 import { installation } from "../host/program.ts";

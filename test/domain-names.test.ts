@@ -13,7 +13,7 @@ import { readManifest } from "../features/policy/objects/manifest.ts";
 import { Objects } from "../features/policy/objects/objects.ts";
 import { decisionOn, relationOf } from "../features/policy/verdict.ts";
 import { type Packet, packetBench } from "../host/testing/packet-bench.ts";
-import { clusterPolicy } from "./lab/container-lab.ts";
+import { clusterPolicy } from "./lab/support/container-lab.ts";
 
 const clients = { a: ["10.32.0.2", "fd00::2"], b: ["10.32.0.3", "fd00::3"] };
 const servers = ["203.0.113.7", "203.0.113.8", "2001:db8::7"];

@@ -30,21 +30,25 @@ function nightly(file: string, names: readonly string[], why: string): Skip {
 
 export const skips: readonly Skip[] = [
   nightly("datapath/native/fuzz/fuzz.test.ts", ["the packet thread"], "builds and runs fuzzers"),
-  nightly("test/kube/helm.test.ts", ["with the real program"], "downloads Helm"),
-  nightly("test/lab/containerd.slow.test.ts", ["cnitool speaks"], "needs Go"),
-  nightly("test/lab/bad-links.slow.test.ts", ["TCP cut: no packet is lost"], "waits for a timer of the product"),
+  nightly("test/kubernetes/fake-api/helm.test.ts", ["with the real program"], "downloads Helm"),
+  nightly("test/lab/runtimes/containerd.slow.test.ts", ["cnitool speaks"], "needs Go"),
   nightly(
-    "test/lab/datapath-hostile.test.ts",
+    "test/lab/connectivity/bad-links.slow.test.ts",
+    ["TCP cut: no packet is lost"],
+    "waits for a timer of the product",
+  ),
+  nightly(
+    "test/lab/datapath/datapath-hostile.test.ts",
     ["is no worse than the router's word"],
     "waits for a timer of the product",
   ),
   nightly(
-    "test/lab/routed.slow.test.ts",
+    "test/lab/datapath/routed.slow.test.ts",
     ["with encryption and a trusted underlay"],
     "waits for a timer of the product",
   ),
-  nightly("test/lab/behind-nats.test.ts", ["without its server"], "repeats a journey in a rarer mesh"),
-  nightly("test/lab/nat-kinds.alone.test.ts", ["every kind of NAT"], "needs eighteen routers"),
+  nightly("test/lab/connectivity/behind-nats.test.ts", ["without its server"], "repeats a journey in a rarer mesh"),
+  nightly("test/lab/connectivity/nat-kinds.alone.test.ts", ["every kind of NAT"], "needs eighteen routers"),
   nightly("test/simulation/mutants.test.ts", ["a rule notices that"], "tests the simulator, not the product"),
   nightly(
     "test/simulation/simulation.test.ts",
@@ -54,23 +58,27 @@ export const skips: readonly Skip[] = [
 
   // Cells of a table of cases that have no meaning.
   {
-    file: "test/lab/api.slow.test.ts",
+    file: "test/lab/commands/api.slow.test.ts",
     names: ["answers what is allowed as described"],
     reason: "the operation ends the router, or its response never ends",
   },
   {
-    file: "test/lab/api.slow.test.ts",
+    file: "test/lab/commands/api.slow.test.ts",
     names: ["refuses what is not"],
     reason: "the operation has no input that could be wrong",
   },
   {
-    file: "test/lab/datapath-hostile.test.ts",
+    file: "test/lab/datapath/datapath-hostile.test.ts",
     names: ["limits the probes of all pairs together", "drops and counts what is replayed"],
     reason: "the case has no encryption",
   },
-  { file: "test/lab/datapath.slow.test.ts", names: ["drops a forged record"], reason: "the case has no encryption" },
   {
-    file: "test/lab/routed.slow.test.ts",
+    file: "test/lab/datapath/datapath.slow.test.ts",
+    names: ["drops a forged record"],
+    reason: "the case has no encryption",
+  },
+  {
+    file: "test/lab/datapath/routed.slow.test.ts",
     names: ["sends plain packets for as long as"],
     reason: "hosts in two segments send no plain packets",
   },
@@ -80,7 +88,7 @@ export const skips: readonly Skip[] = [
     reason: "concerns only the other package manager",
   },
   {
-    file: "test/kube/conformance.test.ts",
+    file: "test/kubernetes/fake-api/conformance.test.ts",
     names: ["a watch under faults"],
     reason: "a real API server cannot be told to fail",
   },
@@ -139,18 +147,18 @@ export const skips: readonly Skip[] = [
     when: () => !existsSync("/usr/bin/systemd-analyze"),
   },
   {
-    file: "test/lab/datapath.slow.test.ts",
+    file: "test/lab/datapath/datapath.slow.test.ts",
     names: ["gives the packet thread time slices"],
     reason: "needs Linux 6.12 with /proc/PID/sched",
     when: () => release().localeCompare("6.12", "en", { numeric: true }) < 0 || !existsSync("/proc/self/sched"),
   },
   {
-    file: "test/lab/routed-tunnels.nightly.test.ts",
+    file: "test/lab/datapath/routed-tunnels.nightly.test.ts",
     names: ["leaves IPIP to another program"],
     reason: "needs IPIP in the kernel; --kernels runs it",
   },
   {
-    file: "test/cluster/multus.test.ts",
+    file: "test/kubernetes/real-cluster/multus.test.ts",
     names: ["beside Multus"],
     reason: "needs Multus, which no package provides: set WEAVE_TEST_MULTUS",
   },

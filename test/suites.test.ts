@@ -67,7 +67,7 @@ describe("the workflows", () => {
 });
 
 describe("a skipped test", () => {
-  const listed = { file: "test/lab/containerd.slow.test.ts", name: "cnitool speaks 1.1.0", full: "" };
+  const listed = { file: "test/lab/runtimes/containerd.slow.test.ts", name: "cnitool speaks 1.1.0", full: "" };
 
   /** The exit status and the last line of `summary.ts` for a run with one passed and one skipped test. */
   function summaryOf({ file, name, full }: typeof listed) {
@@ -94,7 +94,7 @@ describe("a skipped test", () => {
 
   test.each([
     ["with another name", { name: "cnitool is missing" }],
-    ["in another file", { file: "test/lab/cni.slow.test.ts" }],
+    ["in another file", { file: "test/lab/runtimes/cni.slow.test.ts" }],
     ["in a run for which its reason does not hold", { full: "1" }],
   ])("fails %s", (_difference, change) => {
     expect(summaryOf({ ...listed, ...change })).toEqual([1, "1 passed, 1 failed, 0 skipped"]);

@@ -72,7 +72,7 @@ jobs:
           artifact-ids: ${{ needs.build.outputs.artifact }}
           merge-multiple: true
           path: build/release
-      - run: sudo sh test/k3s/run.sh build/release
+      - run: sudo sh test/kubernetes/k3s-guides/run.sh build/release
 
   distributions:
     needs: build

@@ -1,4 +1,4 @@
-# Alerts for Prometheus (rule_files); see docs/guides/monitor.md. test/lab/alerts.slow.test.ts causes the fault of each.
+# Alerts for Prometheus (rule_files); see docs/guides/monitor.md. test/lab/commands/alerts.slow.test.ts causes the fault of each.
 groups:
   - name: weave
     rules:

@@ -1,4 +1,4 @@
-/** Approval of the node role, and authority over reports of intruders. test/lab/node-role.slow.test.ts has real routers. */
+/** Approval of the node role, and authority over reports of intruders. test/lab/kubernetes/node-role.slow.test.ts has real routers. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { testVariants } from "../../base/testing/variants.ts";

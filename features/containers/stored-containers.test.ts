@@ -1,4 +1,4 @@
-/** How long a container's lease lasts, with the real allocator. The runtimes are in test/lab/docker.test.ts and runtimes.slow.test.ts. */
+/** How long a container's lease lasts, with the real allocator. The runtimes are in test/lab/runtimes/docker.test.ts and runtimes.slow.test.ts. */
 import { afterEach, expect, test, vi } from "vitest";
 import { formatIpv4 } from "../../base/address.ts";
 import type { IpamRequest } from "../../ipam-crdt/ipam-types.ts";

@@ -1,4 +1,4 @@
-/** Requests of Docker that are refused or may be repeated. Real Docker is in test/lab/docker.test.ts. */
+/** Requests of Docker that are refused or may be repeated. Real Docker is in test/lab/runtimes/docker.test.ts. */
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";

@@ -1,4 +1,4 @@
-/** Hostile members. `test/lab/joining.slow.test.ts` has real hosts that move. */
+/** Hostile members. `test/lab/membership/joining.slow.test.ts` has real hosts that move. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { chosen, hostAddresses } from "./statements.ts";

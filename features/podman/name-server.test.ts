@@ -1,4 +1,4 @@
-/** Which contents of resolv.conf get the DNS server back. test/lab/reference/changes.ts has real podman delete it. */
+/** Which contents of resolv.conf get the DNS server back. test/lab/support/reference/changes.ts has real podman delete it. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test } from "vitest";

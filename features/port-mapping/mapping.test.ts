@@ -1,4 +1,4 @@
-/** Hostile gateways, each at a loopback address of its own. `test/lab/port-mapping.nightly.test.ts` has a real one. */
+/** Hostile gateways, each at a loopback address of its own. `test/lab/connectivity/port-mapping.nightly.test.ts` has a real one. */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:http";

@@ -1,4 +1,4 @@
-/** Weave's exceptions among other programs' rules, with both variants of iptables. Needs root. test/lab/survey/ has the real neighbours. */
+/** Weave's exceptions among other programs' rules, with both variants of iptables. Needs root. test/lab/support/attacks/survey.ts has the real neighbours. */
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { describe, expect, onTestFinished, test, vi } from "vitest";

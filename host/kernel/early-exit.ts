@@ -6,7 +6,7 @@
  * every stage can skip them all. Most rules begin with the same few matches, and each of those is tested once.
  *
  * The exit is derived and not declared, so it cannot let a packet skip a rule that applies to it. A rule with an
- * unselective first match makes the host slower, but not less safe. test/lab/base-chains.slow.test.ts limits the number
+ * unselective first match makes the host slower, but not less safe. test/lab/host/base-chains.slow.test.ts limits the number
  * of matches.
  */
 import { isSameJson } from "../../base/json/values.ts";

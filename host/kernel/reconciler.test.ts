@@ -1,4 +1,4 @@
-/** The reconciler on a real kernel. test/lab/repair.test.ts damages the tables of a whole router. */
+/** The reconciler on a real kernel. test/lab/host/repair.test.ts damages the tables of a whole router. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { accept, counterNamed, discard, jump, match, set } from "../nftables/rules.ts";

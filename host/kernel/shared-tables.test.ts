@@ -1,4 +1,4 @@
-/** The owner of the hooks on a real kernel. test/lab/repair.test.ts damages the sections of a whole router. */
+/** The owner of the hooks on a real kernel. test/lab/host/repair.test.ts damages the sections of a whole router. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { listCounters } from "../nftables/listing.ts";

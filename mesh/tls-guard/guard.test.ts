@@ -1,4 +1,4 @@
-/** The transport against hostile peers on loopback, in both roles. test/lab/handshakes.slow.test.ts attacks a whole router. */
+/** The transport against hostile peers on loopback, in both roles. test/lab/security/handshakes.slow.test.ts attacks a whole router. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls, createSecureContext } from "node:tls";

@@ -1,4 +1,4 @@
-/** Each pair of roles, on real files. Needs root. test/lab/roles.slow.test.ts has real routers and policies. */
+/** Each pair of roles, on real files. Needs root. test/lab/kubernetes/roles.slow.test.ts has real routers and policies. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -52,7 +52,7 @@ async function startJob(name: string): Promise<void> {
   await shell(`${command.replace("runc run", "runc run --detach")} >/dev/console 2>&1`);
 }
 
-/** A script that enters a cgroup as the dockerd of `test/lab/docker-host.ts` does, and runs a container that prints its memory limit. */
+/** A script that enters a cgroup as the dockerd of `test/lab/support/runtimes/docker-host.ts` does, and runs a container that prints its memory limit. */
 function labScript(lab: string, resources = {}): string {
   const container = writeBundle(lab, `/${lab}/box`, `cat ${cgroups}/memory.max || true`, resources);
   return `mkdir -p ${cgroups}/${lab}/h1; echo $$ >${cgroups}/${lab}/h1/cgroup.procs; ${container}`;

@@ -10,10 +10,10 @@ import { run } from "../../host/run.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import type { DoctorView } from "../../weave-cli/doctor/doctor.ts";
 import { isProblem } from "../../weave-cli/doctor/finding.ts";
-import { cniCaller } from "../lab/cni-calls.ts";
-import { peerOf } from "../lab/fast-path-lab.ts";
-import { lanLab } from "../lab/lan-lab.ts";
-import { meshLab, until } from "../lab/mesh-lab.ts";
+import { peerOf } from "../lab/support/datapath/fast-path-lab.ts";
+import { meshLab, until } from "../lab/support/mesh-lab.ts";
+import { cniCaller } from "../lab/support/runtimes/cni-calls.ts";
+import { lanLab } from "../lab/support/topologies/lan-lab.ts";
 import { denyAll, isSilent, namespaceOf, reaches } from "./traffic.ts";
 
 /** By the version, so that the tests do not depend on weave's own probes. */

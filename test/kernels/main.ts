@@ -15,7 +15,7 @@ const vms: readonly Vm[] = [
     name: "ipip",
     kernel: "6.1",
     architecture: "amd64",
-    file: "test/lab/routed-tunnels.nightly.test.ts",
+    file: "test/lab/datapath/routed-tunnels.nightly.test.ts",
     environment: ["WEAVE_TEST_IPIP=1"],
   },
 ];

@@ -1,7 +1,7 @@
 /** Steps that the tests in virtual machines share. They poll slowly, because waiting costs a virtual machine nothing and programs cost much. */
 import { expect } from "vitest";
 import { netnsOfName } from "../../host/netns.ts";
-import { type MeshLab, until } from "../lab/mesh-lab.ts";
+import { type MeshLab, until } from "../lab/support/mesh-lab.ts";
 
 export function namespaceOf(lab: MeshLab, container: string): string {
   return netnsOfName(lab.containers().find(({ name }) => name === container)?.netns ?? "");

@@ -5,7 +5,7 @@
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../host/run.ts";
-import { until } from "../lab/mesh-lab.ts";
+import { until } from "../lab/support/mesh-lab.ts";
 import { Machine } from "../package/machine.ts";
 import type { EventKind } from "./plan.ts";
 import type { Usage } from "./records.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StatusView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
-import { until } from "../lab/mesh-lab.ts";
+import { until } from "../lab/support/mesh-lab.ts";
 import { othersRemembered } from "../package/remembered.ts";
 import { Host, patienceMs, type Site } from "./host.ts";
 import { Pings } from "./pings.ts";

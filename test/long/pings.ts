@@ -1,6 +1,6 @@
 /**
  * Pings between the containers of all hosts, five a second for each ordered pair, counted as they happen.
- * `lab/ping-stream.ts` counts only at the end, and cannot show when a ping was lost.
+ * `lab/support/traffic/ping-stream.ts` counts only at the end, and cannot show when a ping was lost.
  */
 import type { ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";

@@ -9,9 +9,9 @@ import { fileURLToPath } from "node:url";
 import type { Browser } from "playwright-core";
 import type { MapLinkView } from "../../api/mesh-map.ts";
 import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
-import { dockerClient, endContainers, startDocker } from "../lab/docker-host.ts";
-import { meshLab, until } from "../lab/mesh-lab.ts";
-import { busyboxImage, makeBusyboxImage } from "../lab/podman-host.ts";
+import { meshLab, until } from "../lab/support/mesh-lab.ts";
+import { dockerClient, endContainers, startDocker } from "../lab/support/runtimes/docker-host.ts";
+import { busyboxImage, makeBusyboxImage } from "../lab/support/runtimes/podman-host.ts";
 import { openBrowser, type VisitOptions, visit } from "./browser.ts";
 import { internetOf, sendVisitors } from "./visitors.ts";
 

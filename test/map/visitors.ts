@@ -1,8 +1,8 @@
 /** The internet of a lab whose map is looked at: a namespace with all addresses of two networks, one for sites and one for visitors. */
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
-import { netnsOf } from "../lab/fast-path-lab.ts";
-import type { MeshLab } from "../lab/mesh-lab.ts";
+import { netnsOf } from "../lab/support/datapath/fast-path-lab.ts";
+import type { MeshLab } from "../lab/support/mesh-lab.ts";
 
 const [sites, visitors] = ["203.0.113.0/24", "198.51.100.0/24"];
 

@@ -241,8 +241,8 @@ export const areas: Readonly<Record<string, Area>> = {
     tests: [
       "kube/controller/named-keys.test.ts",
       "kube/controller/roster.test.ts",
-      "test/kube/admissions.access.test.ts",
-      "test/kube/admissions.test.ts",
+      "test/kubernetes/fake-api/admissions.access.test.ts",
+      "test/kubernetes/fake-api/admissions.test.ts",
     ],
   },
   map: {
@@ -331,7 +331,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   "controller-lease": {
     code: { "kube/controller/lease.ts": all },
-    tests: ["test/kube/lease.access.test.ts"],
+    tests: ["test/kubernetes/fake-api/lease.access.test.ts"],
   },
   "iptables-exceptions": {
     code: { "host/filter/firewall-rules.ts": all },

@@ -6,8 +6,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import type { StatusView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
 import type { LabView } from "../../weave-cli/lab/list.ts";
-import { meshLab, until } from "../lab/mesh-lab.ts";
-import { startPing, stopPings } from "../lab/ping-stream.ts";
+import { meshLab, until } from "../lab/support/mesh-lab.ts";
+import { startPing, stopPings } from "../lab/support/traffic/ping-stream.ts";
 import { buildPackage, convertPackage, expectBoringSsl, expectInventory } from "./built.ts";
 import { stepsOf } from "./first-day/reader.ts";
 import { dockerHostFiles, Machine } from "./machine.ts";

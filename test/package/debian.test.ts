@@ -9,8 +9,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { StatusView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
 import { exitStatuses } from "../../weave-cli/exit-code.ts";
-import { programOf } from "../lab/mesh-lab.ts";
-import { startPing, stopPings } from "../lab/ping-stream.ts";
+import { programOf } from "../lab/support/mesh-lab.ts";
+import { startPing, stopPings } from "../lab/support/traffic/ping-stream.ts";
 import {
   buildPackage,
   expectBoringSsl,

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { run } from "../../host/run.ts";
-import { until } from "../lab/mesh-lab.ts";
+import { until } from "../lab/support/mesh-lab.ts";
 import { blocksOf } from "../markdown.ts";
 import { buildPackage } from "./built.ts";
 import { connect, dockerHostFiles, Machine } from "./machine.ts";

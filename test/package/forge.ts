@@ -9,8 +9,8 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { run } from "../../host/run.ts";
-import { makeCertificate } from "../kube/certificate.ts";
-import { until } from "../lab/mesh-lab.ts";
+import { makeCertificate } from "../kubernetes/fake-api/certificate.ts";
+import { until } from "../lab/support/mesh-lab.ts";
 
 const gitea = fileURLToPath(new URL("../../build/package-programs/bin/gitea", import.meta.url));
 const timeoutMs = 300_000;

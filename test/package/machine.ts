@@ -8,7 +8,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { anyStatus, type RunResult, run } from "../../host/run.ts";
-import { until } from "../lab/mesh-lab.ts";
+import { until } from "../lab/support/mesh-lab.ts";
 
 const minute = 60_000;
 const path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

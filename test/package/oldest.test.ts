@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../../host/run.ts";
-import { until } from "../lab/mesh-lab.ts";
+import { until } from "../lab/support/mesh-lab.ts";
 import { buildPackage, newSigningKey, publishRelease, version } from "./built.ts";
 import { repository, serveDownloads } from "./downloads.ts";
 import { Machine, machineFiles } from "./machine.ts";

@@ -7,8 +7,8 @@ import type { MembersView } from "../../api/members.ts";
 import type { StatusView } from "../../api/status.ts";
 import { installation } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
-import { until } from "../lab/mesh-lab.ts";
-import { eventually } from "../lab/steps.ts";
+import { until } from "../lab/support/mesh-lab.ts";
+import { eventually } from "../lab/support/steps.ts";
 import { connect, Machine, machineFiles } from "./machine.ts";
 
 const minute = 60_000;

@@ -3,7 +3,7 @@
  * until it is connected again. So an upgrade begins when this resolves.
  */
 import type { StatusView } from "../../api/status.ts";
-import { until } from "../lab/mesh-lab.ts";
+import { until } from "../lab/support/mesh-lab.ts";
 
 const writtenMs = 10_000;
 

@@ -1,6 +1,6 @@
 /**
  * The published cases, for the compiled rules of two hosts and for the judge of the random tests. Kubernetes' own suite needs a
- * cluster and runs only at night (test/conformance). It has none of Weave Net's cases, and skips those with SCTP there.
+ * cluster and runs only at night (test/kubernetes/upstream-conformance). It has none of Weave Net's cases, and skips those with SCTP there.
  */
 import { expect, test } from "vitest";
 import { Compiler } from "../../features/policy/compiler/compile.ts";

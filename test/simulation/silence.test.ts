@@ -119,7 +119,7 @@ test("false alarms soon stop disturbing other hosts, and a dead host is still no
 
 test.each<[string, Affliction]>([
   ["a round trip of 1.5 s", { delayMs: 750 }],
-  // The simulated listener accepts one round trip earlier than a kernel. test/lab/odd-links.nightly.test.ts has 5 s.
+  // The simulated listener accepts one round trip earlier than a kernel. test/lab/connectivity/odd-links.nightly.test.ts has 5 s.
   ["a round trip of 4.8 s", { delayMs: 2_400 }],
   ["queues of up to 3 s", { jitterMs: 3_000 }],
   ["15 % loss", { loss: 0.15 }],

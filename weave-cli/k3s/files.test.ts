@@ -1,4 +1,4 @@
-/** test/k3s/guide.test.ts gives these files to real k3s. */
+/** test/kubernetes/k3s-guides/guide.test.ts gives these files to real k3s. */
 import { readFileSync } from "node:fs";
 import { Ajv } from "ajv";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** The pure parts. `test/lab/mesh-file-properties.nightly.test.ts` runs random files against real routers. */
+/** The pure parts. `test/lab/commands/mesh-file-properties.nightly.test.ts` runs random files against real routers. */
 import { readFileSync } from "node:fs";
 import { Ajv } from "ajv";
 import { describe, expect, test } from "vitest";

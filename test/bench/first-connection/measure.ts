@@ -11,9 +11,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { run } from "../../../host/run.ts";
 import { atMost } from "../../../host/serialize.ts";
 import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
-import { dockerClient, endContainers, startDocker } from "../../lab/docker-host.ts";
-import { type MeshLab, meshLab, until } from "../../lab/mesh-lab.ts";
-import { busyboxImage, makeBusyboxImage, webImage } from "../../lab/podman-host.ts";
+import { type MeshLab, meshLab, until } from "../../lab/support/mesh-lab.ts";
+import { dockerClient, endContainers, startDocker } from "../../lab/support/runtimes/docker-host.ts";
+import { busyboxImage, makeBusyboxImage, webImage } from "../../lab/support/runtimes/podman-host.ts";
 import { say } from "../progress.ts";
 import { medianIntervalOf, summaryOf } from "../statistics.ts";
 

@@ -22,9 +22,14 @@ import { ipBatch } from "../../../weave-cli/lab/ip-batch.ts";
 import { hostNamed, hostsOf, type Lab, readLab, switchNetns } from "../../../weave-cli/lab/state.ts";
 import { switchBridge, underlayInterface } from "../../../weave-cli/lab/underlay.ts";
 import { makeContainer } from "../../../weave-cli/lab/virtual-host.ts";
-import { type DockerRelease, dockerClient, endContainers, startDocker } from "../../lab/docker-host.ts";
-import { type MeshLab, meshLab, until } from "../../lab/mesh-lab.ts";
-import { busyboxImage, makeBusyboxImage } from "../../lab/podman-host.ts";
+import { type MeshLab, meshLab, until } from "../../lab/support/mesh-lab.ts";
+import {
+  type DockerRelease,
+  dockerClient,
+  endContainers,
+  startDocker,
+} from "../../lab/support/runtimes/docker-host.ts";
+import { busyboxImage, makeBusyboxImage } from "../../lab/support/runtimes/podman-host.ts";
 import { containerMtu } from "../ground.ts";
 import { say } from "../progress.ts";
 import type { Pair } from "./exchange.ts";

@@ -15,7 +15,7 @@ import { labRun } from "../../../weave-cli/lab/exec.ts";
 import { clientOf, processesOf } from "../../../weave-cli/lab/host-process.ts";
 import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import { labUp } from "../../../weave-cli/lab/up.ts";
-import { cniCaller } from "../../lab/cni-calls.ts";
+import { cniCaller } from "../../lab/support/runtimes/cni-calls.ts";
 import { say } from "../progress.ts";
 import { calledPods, podsHere, policyCluster } from "./cluster.ts";
 import { PolicyHost } from "./host.ts";

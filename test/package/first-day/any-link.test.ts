@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { miniupnpdRules, miniupnpdSettings } from "../../lab/two-homes.ts";
-import { unpacked } from "../../lab/unpacked.ts";
+import { miniupnpdRules, miniupnpdSettings } from "../../lab/support/topologies/two-homes.ts";
+import { unpacked } from "../../lab/support/unpacked.ts";
 import { blocksOf } from "../../markdown.ts";
 import { repository } from "./internet.ts";
 import { World } from "./world.ts";

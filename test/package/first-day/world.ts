@@ -20,7 +20,7 @@ const places: Readonly<Record<string, Place>> = {
   home1: { site: "home", number: 10 },
   home2: { site: "cafe", number: 10 },
   copy: { site: "cafe", number: 11 },
-  // Those of test/k3s/journey.test.ts, beside `server`.
+  // Those of test/kubernetes/k3s-guides/journey.test.ts, beside `server`.
   house: { site: "home", number: 12, backup: "office" },
   cloud1: { site: "cloud", number: 10 },
   cloud2: { site: "cloud", number: 11 },

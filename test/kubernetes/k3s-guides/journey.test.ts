@@ -1,0 +1,253 @@
+/**
+ * The main features together, on the Debian package with systemd, Docker and ufw. `server` is rented and runs k3s.
+ * `cloud1` and `cloud2` share the private network of a second cloud, behind its 1:1 NAT. `house` is the admin, behind
+ * two home routers. Each test builds on the ones before it, and after each disruption all earlier checks must hold
+ * again without a command. The machines' logs stay in build/journey-logs.
+ */
+import { globSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import type { StatusView } from "../../../api/status.ts";
+import { type Finding, isProblem } from "../../../weave-cli/doctor/finding.ts";
+import { withVersion } from "../../package/built.ts";
+import { nameServer, repository } from "../../package/first-day/internet.ts";
+import { longBuild, root } from "../real-cluster/images.ts";
+import { K3sWorld, minute, serverAddress, soon } from "./k3s-world.ts";
+
+const k3s = new K3sWorld();
+const { on, world } = k3s;
+const hosts = ["server", "house", "cloud1", "cloud2"];
+const long = { timeout: 20 * minute };
+
+const meshFile = `networks:
+  back: {}
+hosts:
+  house: {}
+  cloud1: {}
+  cloud2: {}
+  server:
+    publish:
+      - { ports: "8080:80", container: shop-site-1, host: house }`;
+
+const composeFile = `name: shop
+x-service: &service { restart: unless-stopped, dns: 169.254.67.83, stop_grace_period: 1s }
+services:
+  site: { <<: *service, image: nginx, networks: [weave, back] }
+  worker: { <<: *service, image: redis, command: sleep inf, networks: [back] }
+  db: { <<: *service, image: redis, networks: [back] }
+networks:
+  weave: { external: true }
+  back: { name: back, driver: weave, ipam: { driver: weave } }`;
+
+beforeAll(() => k3s.build(hosts), longBuild.timeoutMs);
+afterAll(() => k3s.end(join(root, "build/journey-logs")), 10 * minute);
+
+let hasFailed = false;
+beforeEach(({ skip, onTestFailed }) => {
+  skip(hasFailed);
+  onTestFailed(() => {
+    hasFailed = true;
+  });
+});
+
+/** Types lines of the form `host# command`, with the placeholders of the guides. */
+function type(...lines: readonly string[]): Promise<void> {
+  const steps = lines.map((line) => line.split("# ")).map(([host = "", command = ""]) => ({ host, command }));
+  return k3s.reader.follow(steps);
+}
+
+const write = (host: string, file: string, text: string) => on(host, `cat >${file} <<'END'\n${text}\nEND`);
+const install = (host: string) => on(host, `curl -fsSL ${repository}/releases/latest/download/install.sh | sh`);
+const statusOf = async (host: string) => JSON.parse(await on(host, "weave status --json")) as StatusView;
+const download = `wget -T 5 -qO- ${repository}/printer/`;
+const callSite = "sh -c '(echo GET /; sleep 1) | nc -w 3 site.weave.internal 80'";
+
+function expectOutput(host: string, line: string, text: string | RegExp): Promise<void> {
+  return soon(async () => expect(await on(host, line), `${host}# ${line}`).toMatch(text), 3 * minute);
+}
+
+/** Tries only once, because a forbidden connection must never succeed. `reason` excludes other causes of a failure. */
+async function expectRefusal(host: string, line: string, reason: string): Promise<void> {
+  await expect(on(host, line)).rejects.toThrow(reason);
+}
+
+async function expectShopWorks(): Promise<void> {
+  await expectOutput("cloud2", "docker exec shop-worker-1 timeout 5 redis-cli -h db ping", "PONG");
+  await expectOutput("house", "docker exec shop-site-1 sh -c '(echo PING; sleep 1) | nc -w 3 db 6379'", "PONG");
+}
+
+async function expectPolicyHolds(): Promise<void> {
+  await expectRefusal("cloud2", "docker exec shop-worker-1 wget -T 2 -qO- site", "timed out");
+  await expectRefusal("cloud2", "docker run --rm --network back busybox wget -T 2 -qO- db:6379", "timed out");
+}
+
+async function expectJobIsLimited(host: string): Promise<void> {
+  await expectOutput(host, `docker exec job ${download}`, "Printer ready");
+  await expectRefusal(host, "docker exec job nslookup www.example.com", "NXDOMAIN");
+  await expectRefusal(host, "docker exec job wget -T 2 -qO- 203.0.113.60:6783", "timed out");
+  const newJob = "docker run --rm --network weave -l app=job -l weave.egress=downloads.example.net busybox";
+  expect(await on(host, `${newJob} ${download}`)).toContain("Printer ready");
+  await expectRefusal(host, `${newJob} wget -T 2 -qO- ${nameServer}`, "timed out");
+}
+
+async function expectPortIsPublished(): Promise<void> {
+  const visit = () => world.internet.shell("internet", `curl -sS --noproxy '*' -m 3 ${serverAddress}:8080`);
+  await soon(async () => expect(await visit()).toContain("nginx"), 3 * minute);
+}
+
+async function expectClusterWorks(): Promise<void> {
+  await k3s.awaitHealthy(["server"]);
+  await expectOutput("server", `kubectl exec api -- ${callSite}`, "nginx");
+  const callService = "docker run --rm --network weave busybox wget -T 3 -qO- api.default.svc.cluster.local";
+  await expectOutput("cloud1", callService, "hello from api");
+}
+
+async function expectEverything(): Promise<void> {
+  await expectShopWorks();
+  await expectPolicyHolds();
+  await expectPortIsPublished();
+  await expectClusterWorks();
+  await expectRefusal("server", `kubectl exec other -- ${callSite}`, "timed out");
+  for (const host of ["server", "cloud2"]) await expectJobIsLimited(host);
+  for (const host of hosts) {
+    await soon(async () => {
+      const difference = JSON.parse(await on(host, "weave diff mesh.yaml --json"));
+      expect(difference, host).toMatchObject({ changes: [], waiting: [] });
+      const { stdout } = await world.computer(host).type("weave doctor --json");
+      const problems = (JSON.parse(stdout).findings as Finding[]).filter(isProblem);
+      // A busy machine holds the router up, and it rightly warns of that.
+      expect(
+        problems.filter(({ what }) => !what.includes("held up")),
+        host,
+      ).toEqual([]);
+    }, 3 * minute);
+  }
+}
+
+async function addServer(): Promise<void> {
+  await install("server");
+  await on("server", "ufw allow 6783 && ufw allow in on weave to any port 10250 proto tcp && ufw allow 6443/tcp");
+  await type(`house# weave invite --connect ${serverAddress}`, "server# weave join TOKEN");
+}
+
+/** Installs k3s on the server with a token of the admin, and starts two pods and a Service. */
+async function addCluster(inviteFlags = ""): Promise<void> {
+  const { token } = JSON.parse(await on("house", `weave invite --cluster k3s ${inviteFlags} --json`));
+  await type(
+    `server# weave cluster k3s --token ${token} ${serverAddress}`,
+    "house# weave cluster approve server k3s",
+    k3s.withOwnDownload("server# curl -sfL https://get.k3s.io | sh -"),
+  );
+  await k3s.awaitHealthy(["server"]);
+  const serve = "sh -c 'echo hello from api >/tmp/index.html; exec httpd -f -h /tmp'";
+  for (const name of ["api", "other"])
+    await on("server", `kubectl run ${name} --image=busybox:1.37 -l app=${name} -- ${serve}`);
+  await on("server", "kubectl expose pod api --port=80");
+}
+
+function startJob(host: string): Promise<string> {
+  const flags = "--restart unless-stopped --stop-timeout 1 -l app=job -l weave.egress=downloads.example.net";
+  return on(host, `docker run -d --name job --network weave ${flags} busybox sleep inf`);
+}
+
+test("a home and two clouds form a mesh, and apply one file", long, async () => {
+  await Promise.all(["house", "cloud1", "cloud2"].map(install));
+  await type("house# weave launch", "house# rm /var/lib/weave/recovery-phrase");
+  await addServer();
+  for (const host of ["cloud1", "cloud2"])
+    await type("house# weave invite", `${host}# ufw allow 6783`, `${host}# weave join TOKEN`);
+  for (const host of hosts) await write(host, "mesh.yaml", meshFile);
+  await type(
+    "house# weave apply mesh.yaml --accept server --accept cloud1 --accept cloud2",
+    ...["server", "cloud1", "cloud2"].map((host) => `${host}# weave apply mesh.yaml`),
+  );
+});
+
+test("Compose spans the sites, uses the cloud's private network, and has a published port", long, async () => {
+  for (const [host, service] of Object.entries({ cloud1: "db", cloud2: "worker", house: "site" })) {
+    await write(host, "compose.yaml", composeFile);
+    await on(host, `docker compose up -d ${service}`);
+  }
+  await expectShopWorks();
+  await expectPortIsPublished();
+  const withTraffic = "docker exec shop-worker-1 redis-cli -h db -r 5 -i 0.2 ping && weave status";
+  await expectOutput("cloud2", withTraffic, /^cloud1 .* direct .* 172\.31\.0\.10:6783/m);
+});
+
+test("k3s runs on the server, and pods and containers call each other", long, async () => {
+  await addCluster();
+  await expectClusterWorks();
+});
+
+test("a build job reaches only its site, also beside k3s", long, async () => {
+  for (const host of ["server", "cloud2"]) {
+    await startJob(host);
+    await expectJobIsLimited(host);
+  }
+});
+
+test("the suggested policies permit what was seen and refuse the rest, and go into the file", long, async () => {
+  await type(
+    "house# weave policy suggest shop >shop.yaml",
+    "house# weave policy apply --dry-run shop.yaml",
+    "house# weave policy apply shop.yaml",
+  );
+  const exported = await on("house", "weave export");
+  expect(exported).toContain("suggested-db");
+  for (const host of hosts) await write(host, "mesh.yaml", exported);
+  await expectEverything();
+});
+
+test("the shop and its port move to the home's second uplink, and back", long, async () => {
+  await world.internet.shell("home", "sysctl -qw net.ipv4.ip_forward=0");
+  await expectShopWorks();
+  await expectPortIsPublished();
+  await expectClusterWorks();
+  await expectOutput("house", "weave status", "eth0 dead, eth1 in use");
+  await world.internet.shell("home", "sysctl -qw net.ipv4.ip_forward=1");
+  await expectOutput("house", "weave status", "eth0 in use");
+  await expectEverything();
+});
+
+test("all of it returns after a power cut of all machines", long, async () => {
+  await world.powerCut();
+  await expectEverything();
+});
+
+test("without the server the other hosts go on, also after a reboot", long, async () => {
+  await world.remove("server");
+  await expectShopWorks();
+  await world.powerCut([world.computer("house")]);
+  await expectShopWorks();
+  await expectPolicyHolds();
+  await expectJobIsLimited("cloud2");
+});
+
+test("a new server gets the port from the file, and a new cluster the old one's permissions", long, async () => {
+  await world.add("server");
+  await type("house# weave host rm server");
+  await addServer();
+  await write("server", "mesh.yaml", await on("house", "cat mesh.yaml"));
+  await type("house# weave apply mesh.yaml --accept server", "server# weave apply mesh.yaml");
+  await addCluster("--replace");
+  await startJob("server");
+  await expectEverything();
+});
+
+test("an upgrade of all hosts keeps a connection open, and the record of flows", long, async () => {
+  const [deb = ""] = globSync(join(world.packages, "weave_*.deb"));
+  await withVersion(deb, "99.0.0");
+  // Only the stored record can name this container afterwards: the kernel's counters have just its address.
+  await on("cloud1", `docker run --rm --name once --network weave busybox ${download}`);
+  const queries = "while [ ! -e /tmp/stop ]; do echo PING; sleep 0.2; done; echo ECHO survived; sleep 3";
+  await on("house", `docker exec -d shop-site-1 sh -c '(${queries}) | nc db 6379 >/tmp/replies'`);
+  for (const host of hosts) {
+    const before = await statusOf(host);
+    await on(host, "apt-get install -y /packages/weave_99.0.0_*.deb && weave status --wait 60");
+    expect((await statusOf(host)).router.pid).not.toBe(before.router.pid);
+  }
+  await on("server", "weave cluster k3s");
+  await expectOutput("house", "docker exec shop-site-1 sh -c ': >/tmp/stop; busybox cat /tmp/replies'", "survived");
+  expect(await on("cloud1", "weave flows --week")).toMatch(/^once .*downloads.example.net/m);
+  await expectEverything();
+});

@@ -1,0 +1,147 @@
+/** The result of docs/guides/first-day.md as a mesh file, with a server that is replaced. h1 is `home`, h2 `vps` and h3 `office`. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { anyStatus, run } from "../../../host/run.ts";
+import { labFolder } from "../../../weave-cli/lab/state.ts";
+import { networkPolicy, selecting, soon } from "../support/container-lab.ts";
+import { meshLab } from "../support/mesh-lab.ts";
+import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "../support/topologies/site.ts";
+
+const lab = meshLab({ hosts: 3 });
+const visitor = "198.51.100.7";
+const site = siteOf(lab, [visitor]);
+const [home, vps, office] = ["h1", "h2", "h3"] as const;
+const pathOf = (name: string) => join(labFolder(lab.name), name);
+const weave = (host: string, line: string) => lab.ok(host, "weave", ...line.split(" "));
+const attempt = (host: string, line: string) => lab.exec(host, "weave", ...line.split(" "));
+const file = () => pathOf("mesh.yaml");
+
+/** The address that the published server sees; empty: no answer. */
+async function visit(): Promise<string> {
+  const words = ["-s", "--noproxy", "*", "-m1", "--interface", visitor, `${siteAddressOf(vps)}:8080`];
+  return (await run("curl", words, { netns: site.netns(), acceptStatus: anyStatus })).stdout;
+}
+
+async function expectServices(): Promise<void> {
+  await soon(visit).toBe(visitor);
+  await site.becomes(home, machine, siteAddressOf(office));
+  await soon(async () => (await attempt(home, "dns lookup printer")).stdout).toBe(`${machine}\n`);
+  // The site's machine is a device behind the server, as one of WireGuard would be.
+  await soon(() => site.seenAs("site", lab.address("h1c1"))).toBe(await lab.hostAddress(vps));
+}
+
+async function expectNoDifference(): Promise<void> {
+  for (const host of [home, vps, office])
+    await soon(() => attempt(host, `diff --prune ${file()}`)).toMatchObject({ status: 0, stdout: "" });
+}
+
+test("an export of what commands have set up differs on no host", async () => {
+  await Promise.all([site.connect(office), site.connect(vps)]);
+  await lab.ok(vps, "ip", "route", "add", visitor, "via", machine);
+  await run("ip", ["route", "add", "10.32.0.0/13", "via", siteAddressOf(vps)], { netns: site.netns() });
+  await lab.start("h1c1", process.execPath, "-e", addressServer, "80").printed("listening");
+  const policy = networkPolicy("shop/db", { ...selecting("db"), ingress: [{ from: [selecting(home, "weave.host")] }] });
+  writeFileSync(pathOf("db.json"), JSON.stringify(policy));
+  const commands = {
+    [home]: [
+      "network create shared",
+      `host confine ${vps} weave`,
+      `publish approve ${vps} h1c1 80`,
+      `route approve ${siteNetwork} ${office} --name printer=${machine}`,
+      `policy apply ${pathOf("db.json")}`,
+    ],
+    [vps]: ["publish add h1c1 8080:80", "expose --from site"],
+    [office]: ["expose", `route add ${siteNetwork}`],
+  };
+  for (const [host, lines] of Object.entries(commands)) for (const line of lines) await weave(host, line);
+  await expectServices();
+  writeFileSync(file(), await weave(home, "export"));
+  await expectNoDifference();
+  expect(await attempt(office, "export")).toMatchObject({
+    stdout: "",
+    stderr: expect.stringContaining("NOT_AN_ADMIN"),
+  });
+});
+
+test("an export has no setting that a host has only claimed, and no part of a silent host", async () => {
+  const client = lab.client(vps);
+  await client.call("PUT /v1/routes", { network: "192.168.77.0/24" });
+  await client.call("PUT /v1/published", { name: "h3c1", ports: "2222:22" });
+  const exported = await weave(home, "export");
+  expect(exported.replace(/^# Left out: .*\n/gm, "")).toBe(readFileSync(file(), "utf8"));
+  expect(exported).toContain(`# Left out: ${vps}: route 192.168.77.0/24, because no admin has approved it`);
+
+  await weave(vps, "reset --force");
+  const incomplete = await attempt(home, "export");
+  expect(incomplete).toMatchObject({ status: 6, stdout: "", stderr: expect.stringContaining(`answer from ${vps}.`) });
+});
+
+test("a new server gets nothing until the admin accepts it, and then every service answers again", async () => {
+  await weave(home, `host rm ${vps}`);
+  const { token } = await lab.client(home).call("POST /v1/members/invitations", {});
+  await weave(vps, `join --name ${vps} ${token}`);
+  // The server applies first, and from standard input.
+  const early = await lab.ok(vps, "sh", "-c", `weave apply - <${file()}`);
+  expect(early).toContain(`+ ${vps}: published port 8080:80/tcp to h1c1 on ${home}`);
+  expect(early).toContain(`approval to publish 80/tcp of h1c1 waits for weave apply on ${home}`);
+
+  const refused = await attempt(home, `apply ${file()}`);
+  expect(refused).toMatchObject({ status: 5, stdout: expect.stringContaining(`! ${vps}: nobody has accepted`) });
+  expect(refused.stdout).toContain(`~ ${vps}: confinement [weave] (was none)`);
+  expect((await lab.client(home).call("GET /v1/published")).approvals).toEqual([]);
+  expect((await attempt(home, `diff ${file()}`)).status).toBe(1);
+
+  const accepted = await attempt(home, `apply ${file()} --accept ${vps}`);
+  expect(accepted).toMatchObject({ status: 0, stderr: expect.stringContaining(`${vps} has a new key`) });
+  await expectServices();
+  await expectNoDifference();
+});
+
+test("diff names the admin whose settings a file would replace", async () => {
+  const phrase = join(labFolder(lab.name), home, "state", "recovery-phrase");
+  await weave(office, `recover --phrase-file ${phrase}`);
+  const text = readFileSync(file(), "utf8")
+    .replace("confinement: [ weave ]", "confinement: none")
+    .replace("printer", "laser")
+    .replace("app: db", "app: cache");
+  writeFileSync(pathOf("other.yaml"), text);
+  const { status, stdout } = await attempt(office, `diff ${pathOf("other.yaml")} --json`);
+  const { changes } = JSON.parse(stdout) as { changes: { setting: string; replaces: string }[] };
+  expect(status).toBe(1);
+  expect(new Set(changes.map(({ setting }) => setting.split(" ")[0]))).toEqual(
+    new Set(["approval", "policy", "confinement"]),
+  );
+  expect(changes.filter(({ replaces }) => replaces !== home)).toEqual([]);
+});
+
+test("apply prints the warnings of the single commands", async () => {
+  const policy = networkPolicy("shop/typo", selecting("nothing"));
+  const hosts = { [office]: { routes: { [siteNetwork]: { names: { h1c1: machine } } } } };
+  writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts, policies: [policy] }));
+  const { status, stdout, stderr } = await attempt(home, `apply ${pathOf("other.yaml")} --accept ${office}`);
+  expect(status, stdout + stderr).toBe(0);
+  expect(stderr).toContain("warning: the policy shop/typo selects no container");
+  expect(stderr).toMatch(/warning: the name h1c1\S* no longer leads to the container/);
+  await weave(home, `apply --prune ${file()} --accept ${home}`);
+  await soon(() => attempt(office, `diff --prune ${file()}`)).toMatchObject({ status: 0, stdout: "" });
+});
+
+test("--prune removes the network that a user has created, and leaves that of a runtime", async () => {
+  const input = JSON.stringify({ name: "shop_back", id: "0".repeat(64), driver: "weave" });
+  await lab.client(office).call("POST /v1/netavark", { command: "create", netns: "", input });
+  const names = async () => (await lab.client(home).call("GET /v1/networks")).map(({ name }) => name);
+  await soon(names).toEqual(["weave", "shared", "shop_back"]);
+  writeFileSync(file(), readFileSync(file(), "utf8").replace(/^networks:\n.*\n/m, ""));
+  expect(await weave(home, `apply --prune ${file()}`)).toBe("- network shared\n");
+  expect(await names()).toEqual(["weave", "shop_back"]);
+});
+
+test("a new admin inherits the grants and the accepted keys", async () => {
+  const { fingerprint } = await lab.client(office).call("POST /v1/members/recovery-key");
+  await Promise.all([home, vps].map((host) => lab.client(host).call("PUT /v1/members/recovery-key", { fingerprint })));
+  await soon(() => attempt(office, `diff --prune ${file()}`)).toMatchObject({ status: 0, stdout: "" });
+  // The file still has the key of the lost server.
+  writeFileSync(file(), readFileSync(file(), "utf8").replace("8080:80", "8080:81"));
+  expect(await weave(office, `apply ${file()}`)).toContain(`+ ${vps}: approval to publish 81/tcp of h1c1`);
+});

@@ -1,0 +1,181 @@
+/** Each command that declares something can be repeated. A new command needs a row in `rows`, or a place in `declareNothing`. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Command } from "commander";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { addCommandsFor } from "../../../weave-cli/commands/tables.ts";
+import { meshLab } from "../support/mesh-lab.ts";
+
+/** A command, which changes something the first time and not the second. Then a similar one that must fail, with its exit status. */
+type Row = readonly [host: string, line: string, wrong?: readonly [line: string, status: number]];
+
+/** In order: each row builds on the earlier ones. They run in a folder with the files that they name. */
+const rows: readonly Row[] = [
+  ["h1", "launch", ["launch --mtu 1300", 3]],
+  ["h2", "join $(cat token) --name h2", ["join $(cat token) --name other", 3]],
+  ["h2", "host accept --all", ["host accept", 2]],
+  ["h1", "host confine --undo h2"],
+  ["h2", "set relay=off", ["set relais=off", 2]],
+  ["h2", "set --default relay"],
+  ["h2", "connect 10.99.0.1"],
+  ["h2", "connect --remove 10.99.0.1", ["connect --remove h9", 4]],
+  ["h2", "cluster join shop"],
+  ["h1", "cluster approve h2 shop", ["cluster approve h2", 2]],
+  ["h1", "cluster approve --undo h2", ["cluster approve --undo h9", 4]],
+  ["h2", "cluster leave"],
+  ["h2", "expose"],
+  ["h2", "expose --name gateway --from eth9"],
+  ["h2", "hide", ["hide --network typo", 4]],
+  ["h2", "network create back --subnet 10.36.1.0/24", ["network create back --subnet 10.36.2.0/24", 5]],
+  ["h2", "attach $NETNS"],
+  ["h2", "attach --label app=web $NETNS"],
+  ["h2", "dns add $NETNS --name www", ["dns add typo --name www", 4]],
+  ["h2", "dns add $NETNS --name game", ["publish add gmae 7000", 4]],
+  ["h2", "publish add game 7000-7002/udp", ["publish add game 6783", 5]],
+  ["h2", "publish add game 7100/udp", ["publish add www 7100/udp", 5]],
+  ["h2", "publish rm 7100/udp", ["publish rm 7000-7002", 5]],
+  ["h1", "publish approve h2 game 7000-7002/udp", ["publish approve h2 game 7002-7000", 2]],
+  ["h1", "publish approve --undo h2 game 7000-7002/udp", ["publish approve --undo h2 game 7000/udp", 4]],
+  ["h2", "publish rm 7000-7002/udp"],
+  ["h2", "dns rm $NETNS --name www"],
+  ["h2", "detach $NETNS", ["detach typo", 4]],
+  ["h2", "lan add eth9 --network back", ["lan add eth9", 5]],
+  ["h2", "lan rm eth9", ["lan rm eth8", 4]],
+  ["h2", "network rm back"],
+  ["h2", "route add 192.168.5.0/24", ["route rm 192.168.6.0/24", 4]],
+  ["h1", "route approve 192.168.5.0/24 h2", ["route approve 192.168.5.0/24 h9", 4]],
+  [
+    "h1",
+    "route approve 192.168.5.0/24 h2 --name printer=192.168.5.50",
+    ["route approve default h2 --name a=10.0.0.1", 2],
+  ],
+  [
+    "h1",
+    "route approve 192.168.5.0/24 h2 --name printer=192.168.5.51",
+    ["route approve 192.168.5.0/24 h2 --name printer=10.0.0.1", 2],
+  ],
+  ["h1", "route accept 203.0.113.0/24", ["route accept --undo 203.0.113.0/25", 4]],
+  ["h1", "route accept --undo 203.0.113.0/24", ["route accept default", 2]],
+  ["h1", "route revoke 192.168.5.0/24 h2", ["route revoke 192.168.6.0/24 h2", 4]],
+  ["h2", "route rm 192.168.5.0/24"],
+  ["h1", "dns approve scanner h2"],
+  ["h1", "dns revoke scanner h2", ["dns revoke scaner h2", 4]],
+  ["h1", "policy apply guard.yaml"],
+  ["h1", "policy rm guard", ["policy rm gard", 4]],
+  ["h1", "apply mesh.yaml", ["apply guard.yaml", 2]],
+  ["h1", "setup-cni --bin-dir cni --conf-dir cni"],
+  ["h1", "setup-cni --bin-dir cni --conf-dir cni --remove"],
+  ["h1", "host rename h2 office", ["host rename h9 h1", 4]],
+  ["h1", "host confine office weave", ["host confine office typo", 4]],
+  ["h1", "host confine --undo office"],
+  ["h1", "host rm office", ["host rm ofice", 4]],
+  ["h1", "host rm --undo office"],
+  ["h2", "recover --phrase-file phrase"],
+  ["h2", "stop"],
+  ["h2", "reset --force"],
+];
+
+/** They only read, run for ever, or make a new secret each time. `found` has a test of its own below, and `cluster k3s` one in test/kubernetes/k3s-guides. */
+const declareNothing =
+  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|prepare|found|cluster k3s|.* (ls|lookup|show|explain|suggest))$/;
+
+function leavesOf(command: Command): readonly string[] {
+  return command.commands.flatMap((one) =>
+    one.commands.length === 0 ? one.name() : leavesOf(one).map((leaf) => `${one.name()} ${leaf}`),
+  );
+}
+
+test("no command is forgotten", async () => {
+  const program = new Command("weave");
+  await addCommandsFor("", program);
+  const hasRow = (name: string) => rows.some(([, line]) => `${line} `.startsWith(`${name} `));
+  expect(leavesOf(program).filter((name) => !hasRow(name) && !declareNothing.test(name))).toEqual([]);
+});
+
+describe("two hosts", () => {
+  const lab = meshLab({ hosts: 2, bare: {} });
+  const folder = mkdtempSync(join(tmpdir(), "weave-repeat-"));
+  const netns = `${lab.name}-web`;
+  const shell = (host: string, script: string) =>
+    lab.exec(host, "sh", "-ec", `cd ${folder}; NETNS=${netns}; ${script}`);
+  /** The field `changed`, or the error. */
+  async function changed(host: string, line: string): Promise<unknown> {
+    const { status, stdout, stderr } = await shell(host, `weave ${line} --json`);
+    return status === 0 ? (JSON.parse(stdout) as { changed?: boolean }).changed : stderr;
+  }
+  const invite = async (host: string) => (await lab.client(host).call("POST /v1/members/invitations", {})).token;
+
+  beforeAll(async () => {
+    const egress = [{ action: "Deny", to: [{ networks: ["192.0.2.0/24"] }] }];
+    const spec = { tier: "Admin", priority: 1, subject: { namespaces: { matchLabels: { team: "none" } } }, egress };
+    const policy = {
+      apiVersion: "policy.networking.k8s.io/v1alpha2",
+      kind: "ClusterNetworkPolicy",
+      metadata: { name: "guard" },
+      spec,
+    };
+    writeFileSync(join(folder, "guard.yaml"), JSON.stringify(policy));
+    writeFileSync(join(folder, "mesh.yaml"), "networks: { spare: {} }");
+    await lab.ok(
+      "h2",
+      "sh",
+      "-ec",
+      `ip netns add ${netns}; ip link add eth9 type veth peer cable; ip link set cable up`,
+    );
+  });
+  afterAll(async () => {
+    await lab.exec("h2", "ip", "netns", "delete", netns);
+    rmSync(folder, { recursive: true });
+  });
+
+  test("a repeated command succeeds and changes nothing", { timeout: 500_000 }, async () => {
+    for (const [host, line, wrong] of rows) {
+      expect.soft([await changed(host, line), await changed(host, line)], line).toEqual([true, false]);
+      if (wrong) expect.soft((await shell(host, `weave ${wrong[0]}`)).status, wrong[0]).toBe(wrong[1]);
+      const named = /printer=(\S+)/.exec(line)?.[1];
+      if (named) expect.soft(await lab.ok("h1", "weave", "dns", "lookup", "printer")).toBe(`${named}\n`);
+      if (line !== "launch") continue;
+      // With a token for all networks, `host accept` would have nothing to change.
+      const { token } = await lab.client("h1").call("POST /v1/members/invitations", { networks: ["weave"] });
+      writeFileSync(join(folder, "token"), token);
+      await lab.ok("h1", "weave", "invite", "--cluster=shop");
+      await shell("h1", "mv /var/lib/weave/recovery-phrase phrase");
+    }
+    expect(await changed("h2", "reset")).toBe(false);
+    // A host without an identity can have settings.
+    expect([await changed("h2", "set relay=off"), await changed("h2", "reset --force")]).toEqual([true, true]);
+    expect(await changed("h1", "found")).toBe(false);
+    // The name has ended with the route's approval.
+    expect((await shell("h1", "weave dns lookup printer")).status).toBe(4);
+  });
+
+  test("join takes a token file, and any token of its mesh, also after a new recovery phrase", {
+    timeout: 200_000,
+  }, async () => {
+    await changed("h2", "launch");
+    const foreign = await invite("h2");
+    expect(await changed("h1", `join ${foreign}`)).toContain("another mesh");
+    await changed("h2", "reset --force");
+    const byFile = async (token: string) => {
+      await lab.ok("h2", "sh", "-c", `echo ${token} >/etc/weave/token`);
+      return [await changed("h2", "join /etc/weave/token"), await lab.ok("h2", "find", "/etc/weave", "-name", "token")];
+    };
+    const token = await invite("h1");
+    expect([await byFile(token), await byFile(token)]).toEqual([
+      [true, ""],
+      [false, ""],
+    ]);
+    expect(await changed("h2", "join /etc/weave/token")).toBe(false);
+    const { fingerprint } = await lab.json<{ fingerprint: string }>("h1", "recover", "--new");
+    const accept = `recover --accept ${fingerprint}`;
+    expect([await changed("h2", accept), await changed("h2", accept)]).toEqual([true, false]);
+    expect(await changed("h2", `join ${token}`)).toBe(false);
+  });
+
+  test("an option that was only written to weave.conf is not in effect yet", async () => {
+    await lab.ok("h1", "sh", "-c", "echo 'relay = off' >>/etc/weave/weave.conf");
+    expect(await changed("h1", "launch --relay off")).toContain("other options");
+    expect(await lab.json("h1", "set", "relay=off")).toEqual({ changed: true, restarted: true });
+  });
+});

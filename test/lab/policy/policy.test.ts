@@ -1,0 +1,205 @@
+/** docs/guides/policy.md: labels are given at attach, and policies are applied on the admin and in force on all hosts. */
+import { readFileSync } from "node:fs";
+import { beforeAll, expect, test } from "vitest";
+import { linkLocalOfMac } from "../../../base/ipv6.ts";
+import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
+import { blocksOf } from "../../markdown.ts";
+import { makeAdmin } from "../support/admin.ts";
+import { sendDatagram } from "../support/attacks/forged-datagram.ts";
+import { type Box, clusterPolicy, containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
+import { follow } from "../support/remedy.ts";
+import { macOf } from "../support/traffic/tap-capture.ts";
+
+const lab = containerLab({ hosts: 3, ipv6: true, containers: 0 });
+const { sh, says, pings } = lab;
+const guide = blocksOf(readFileSync(new URL("../../../docs/guides/policy.md", import.meta.url), "utf8"));
+let [db, web, other, free] = [] as unknown as [Box, Box, Box, Box];
+
+const admitting = (...ingress: object[]) => networkPolicy("shop/db", { ...selecting("db"), ingress });
+const onlyWeb = admitting({ from: [selecting("web")] });
+const applyFile = async (text: string, host = "h1") =>
+  says(host, `weave policy apply ${await lab.file("db.yaml", text)}`);
+const applyFromGuide = (word: string) => applyFile(guide.find(({ text }) => text.includes(word))?.text ?? "");
+const explain = (from: string, to: string) => says("h1", `weave policy explain ${from} ${to}`);
+
+/** The containers that reach the database. */
+async function welcome(): Promise<string> {
+  const clients = Object.entries({ web, other, free });
+  const answers = await Promise.all(clients.map(([, client]) => pings(client, db.address)));
+  return clients.flatMap(([name], at) => (answers[at] ? name : [])).join();
+}
+
+beforeAll(async () => {
+  // The label of `other` begins like that of `web`.
+  const inShop = (host: string, app: string) => lab.attach(host, `--namespace shop --label app=${app}`);
+  [db, web, other, free] = await Promise.all([
+    inShop("h1", "db"),
+    inShop("h2", "web"),
+    inShop("h2", "web2 --label constructor=x"),
+    lab.attach("h3"),
+  ]);
+});
+
+test("only an admin applies a policy, and it holds on all hosts, also after a restart", async () => {
+  expect(await applyFile(JSON.stringify(onlyWeb), "h2")).toContain("not an admin");
+  await soon(welcome).toBe("web,other,free");
+  // Every object of JavaScript has a property of this name.
+  await lab.apply(admitting({ from: [{ podSelector: { matchLabels: { constructor: "x" } } }] }));
+  await soon(welcome).toBe("other");
+  expect(await applyFile(JSON.stringify(onlyWeb))).toMatch(/^applied shop\/db\nthe policies now refuse 2 of 3 /);
+  await soon(welcome).toBe("web");
+  expect(await lab.json("h1", "policy", "ls")).toMatchObject({ policies: [{ name: "db", pods: [`shop/${db.name}`] }] });
+  const poser = await lab.attach("h3", "--namespace shop2 --label app=web");
+  await lab.reaches(poser, web.address);
+  await labKill(lab.name, "h1", "router");
+  await labStart(lab.name, "h1", { connected: true });
+  await soon(welcome).toBe("web");
+  expect(await says("h2", "weave policy rm shop/db")).toContain("not an admin");
+  expect(await pings(poser, db.address)).toBe(false);
+});
+
+test("a forged packet from outside the mesh opens no connection past a policy", async () => {
+  await sh("h1", "sysctl -w net.ipv4.ip_forward=1; ip route add default via 10.99.0.2");
+  await sh(db, "nft 'table ip t { chain t { type filter hook input priority 0; udp dport 5300 counter; }; }'");
+  const hop = { from: "h3", device: "eth0", toMac: await macOf(lab, "h1", "eth0") };
+  await sendDatagram(lab, hop, `${db.address}:5300`, `${free.address}:4004`);
+  const send = `import socket; s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("", 4004)); s.sendto(b"", ("${db.address}", 5300))`;
+  for (const client of [free, web]) await client.run("python3", "-c", send);
+  await soon(welcome).toBe("web");
+  expect(await sh(db, "nft list table ip t")).toContain("packets 1 ");
+  await sh("h1", "sysctl -w net.ipv4.ip_forward=0; ip route del default");
+});
+
+test("flows, the policy's counters and the metrics show what was allowed and what was tried in vain", async () => {
+  // A flow that is older than the policy keeps its verdict.
+  const late = await lab.attach("h2", "--namespace shop --label app=web");
+  await lab.reaches(late, db.address);
+  for (const host of ["h1", "h2"]) {
+    const verdicts = async () =>
+      (await lab.client(host).call("GET /v1/flows")).flows
+        .filter(({ protocol, to }) => protocol === "icmp" && to.address === db.address)
+        .map(({ from, verdict, policies }) => [from.address, verdict, ...policies].join(" "));
+    await soon(verdicts).toEqual(
+      expect.arrayContaining([`${late.address} allowed shop/db`, `${other.address} denied shop/db`]),
+    );
+  }
+  expect(await sh("h1", "weave policy ls")).toMatch(
+    /^shop\/db +ingress +1 +[1-9].*^refused on this host: 0 .*, [1-9]/ms,
+  );
+  const metrics = () => sh("h1", "curl -s --noproxy '*' 127.0.0.1:6782/metrics");
+  await soon(metrics).toMatch(/^weave_policy_allowed_connections_total\{policy="shop\/db",rule="ingress 1"\} [1-9]/m);
+  expect(await sh("h1", "weave policy rm shop/db")).toBe("deleted shop/db");
+  await soon(welcome).toBe("web,other,free");
+  // The count and the verdicts outlast the rules, which go with the last policy.
+  await soon(metrics).toMatch(/^weave_datapath_dropped_packets_total\{reason="policy_ingress"\} [1-9]/m);
+  expect(await sh("h1", "weave flows")).toContain("denied by shop/db");
+});
+
+test("the address of a detached interface loses the container's labels on other hosts", async () => {
+  const { address } = await lab.attach("h2", "--interface=eth7", web);
+  await soon(() => explain(address, db.address)).toContain(web.name);
+  await sh("h2", `weave detach --interface=eth7 ${web.path}`);
+  await soon(() => explain(address, db.address)).not.toContain(web.name);
+});
+
+test.each([
+  ["web,other", { namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "shop" } } }],
+  ["free", { namespaceSelector: {}, ...selecting("h3", "weave.host") }],
+  ["web,other,free", { namespaceSelector: {} }],
+])("each container has a namespace and a host that selectors find: %s", async (expected, peer) => {
+  await lab.apply(admitting({ from: [peer] }));
+  await soon(welcome).toBe(expected);
+});
+
+test("the guide's policy that forbids web does that", async () => {
+  await applyFromGuide("NotIn");
+  await soon(welcome).toBe("other,free");
+  await sh("h1", "weave policy rm shop/db");
+});
+
+test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-local addresses", async () => {
+  const linkLocal = `${linkLocalOfMac(db.mac)}%ethwe`;
+  await lab.reaches(web, linkLocal);
+  expect(await applyFromGuide("kind: ClusterNetworkPolicy")).toMatch(
+    /^applied guard\nthe policies now refuse .* guard\n$/s,
+  );
+  await soon(welcome).toBe("other,free");
+  expect(await pings(web, linkLocal)).toBe(false);
+  // A host is known, and an address that no container has is not.
+  await lab.reaches("h3", db.address);
+  expect(await explain(web.address.replace(/\d+$/, "200"), `${db.address}:5432`)).toMatch(
+    /no-web\) denies it\n.*no known/,
+  );
+  await lab.apply(onlyWeb);
+  expect(await welcome()).toBe("");
+  expect(await sh("h1", "weave policy show guard")).toMatch(/^ingress 1 +no-web +Deny +[1-9]/m);
+  await sh("h1", "weave policy rm guard");
+  await soon(welcome).toBe("web");
+  await sh("h1", "weave policy rm shop/db");
+});
+
+test("policies apply between a host and its own container, in both directions", async () => {
+  const host = await sh("h1", "weave expose");
+  const reached = () => Promise.all([pings(db, host), pings("h1", db.address)]);
+  const deny = (network: string) =>
+    lab.apply(clusterPolicy("host", { egress: [{ action: "Deny", to: [{ networks: [network] }] }] }));
+  const [policyTypes, peers] = [["Ingress", "Egress"], [{ ipBlock: { cidr: `${host}/32` } }]];
+  await lab.apply(networkPolicy("shop/host", { policyTypes }));
+  expect(await reached()).toEqual([false, false]);
+  expect(await explain(host, `${db.address}:80`)).toContain("may not");
+  await lab.apply(networkPolicy("shop/host", { policyTypes, ingress: [{ from: peers }], egress: [{ to: peers }] }));
+  await deny("192.0.2.0/24");
+  await soon(reached).toEqual([true, true]);
+  await deny(`${host}/32`);
+  expect(await reached()).toEqual([false, true]);
+  await sh("h1", "weave policy rm --cluster host; weave policy rm shop/host");
+  await soon(reached).toEqual([true, true]);
+});
+
+test("what Kubernetes refuses is refused with its place, and nothing is applied", async () => {
+  const manifests = [networkPolicy("shop/valid", {}), admitting({ form: [] })].map((one) => JSON.stringify(one));
+  expect(await applyFile(manifests.join("\n---\n"))).toContain(
+    'db.yaml:3: shop/db: spec.ingress[0]: unknown field "form"',
+  );
+  expect((await lab.client("h1").call("GET /v1/policy")).policies).toEqual([]);
+});
+
+test("a policy that selects no container says how to label one, and that works", async () => {
+  const policy = JSON.stringify(networkPolicy("shop/db", selecting("free")));
+  await follow(lab, "h3", await applyFile(policy), { CONTAINER: free.path });
+  await soon(() => applyFile(policy)).toMatch(/^applied shop\/db\n(?! +!)/);
+  expect(await pings(other, free.address)).toBe(false);
+});
+
+test("a host whose state is restored while no other router runs keeps the newer policy", async () => {
+  const { stateDirectory: state } = (await lab.client("h1").call("GET /v1/status")).router;
+  const whileStopped = async (script: string) => {
+    await labKill(lab.name, "h1", "router");
+    await sh("h1", script);
+    await labStart(lab.name, "h1");
+  };
+  await whileStopped(`cp -a ${state}/weave.db* ${lab.folder}`);
+  await lab.reaches("h1", db.address);
+  await lab.apply(onlyWeb);
+  for (const host of ["h2", "h3"]) await labKill(lab.name, host, "router");
+  await whileStopped(`rm ${state}/weave.db*; cp -a ${lab.folder}/weave.db* ${state}`);
+  const { policies } = await lab.client("h1").call("GET /v1/policy");
+  expect([policies.map(({ pods }) => pods.length), await pings("h1", db.address)]).toEqual([[1], false]);
+  await labStart(lab.name, "h2");
+  await labStart(lab.name, "h3", { connected: true });
+  await soon(welcome).toBe("web");
+});
+
+test("a container keeps the mesh's policies although a pod of Kubernetes names its address", async () => {
+  const pods = [{ namespace: "shop", name: "db", uid: "1", labels: {}, addresses: [db.address], ports: [] }];
+  const policies = [{ metadata: { namespace: "shop", name: "db" }, spec: { podSelector: {} } }];
+  await lab
+    .client("h1")
+    .call("PUT /v1/policy/kubernetes", { namespaces: [{ name: "shop", labels: {} }], pods, policies });
+  expect(await welcome()).toBe("web");
+  await makeAdmin(lab, "h2");
+  await applyFile(JSON.stringify(networkPolicy("shop/open", { ingress: [{}] })), "h2");
+  await soon(() => sh("h1", "weave policy ls")).toMatch(/follow the mesh's: .*shop\/open/);
+  expect(await says("h1", "weave policy rm shop/db; weave policy rm shop/db")).toContain("Delete it with kubectl");
+  await soon(welcome).toBe("web,other,free");
+});
