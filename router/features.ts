@@ -31,17 +31,22 @@ import { hostAccessHandlers } from "../features/host-access/handlers.ts";
 import { HostAddress } from "../features/host-access/host-address.ts";
 import { Ingress } from "../features/host-access/ingress.ts";
 import { lanFeature } from "../features/lan/feature.ts";
+import { realLanPlatform } from "../features/lan/platform.ts";
 import { MeshFileFeature } from "../features/mesh-file/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
+import { realMulticastPlatform } from "../features/multicast/platform.ts";
 import { addressReserveFeature } from "../features/networks/address-reserve.ts";
 import { Networks } from "../features/networks/host-networks.ts";
 import { limitReportFeature } from "../features/networks/limit-report.ts";
+import { realNetworksPlatform } from "../features/networks/platform.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { podmanFeature } from "../features/podman/feature.ts";
 import { policyFeature } from "../features/policy/feature.ts";
 import { publishFeature } from "../features/publish/feature.ts";
+import { realPublishPlatform } from "../features/publish/platform.ts";
 import { sourcesFeature } from "../features/sources/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
+import { realRoutesPlatform } from "../features/subnet-routes/platform.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
 import { journalFilesIn } from "../host/files/journal-files.ts";
@@ -73,7 +78,7 @@ export function featuresOf(
   // For true cycles: `const hook = late.add<T>("the ...")`, then `hook.set(...)` when the value exists.
   const late = new LateValues();
   // First the features that others depend on. Each receives only features that are created above it.
-  const networks = new Networks(context, config);
+  const networks = new Networks(context, config, realNetworksPlatform);
   const table = context.endpoints;
   const storedNames = new StoredNames(context.store);
   const stored = new StoredContainers(context, table);
@@ -109,16 +114,20 @@ export function featuresOf(
     !config.isNode,
   );
   const exposure = new Exposure({ ...context, networks, ingress, hostAddress });
-  const routes = routesFeature(context, {
-    ingress,
-    // A Kubernetes node takes no second address for routes. That address could become the source of the node's own
-    // packets, and policies would not recognize it as the node's.
-    hostAddress: isNode ? { take: () => exposure.nodeAddress(), isNeededByRoutes: false } : hostAddress,
-    containerRoutes: containers.hostRoutes,
-    isNode,
-    hasServices: config.isNode,
-    dns: { domain: config.dns.domain, takeoversOf: (gateway, name) => names.takeoversOf(routeOwner, name, gateway) },
-  });
+  const routes = routesFeature(
+    context,
+    {
+      ingress,
+      // A Kubernetes node takes no second address for routes. That address could become the source of the node's own
+      // packets, and policies would not recognize it as the node's.
+      hostAddress: isNode ? { take: () => exposure.nodeAddress(), isNeededByRoutes: false } : hostAddress,
+      containerRoutes: containers.hostRoutes,
+      isNode,
+      hasServices: config.isNode,
+      dns: { domain: config.dns.domain, takeoversOf: (gateway, name) => names.takeoversOf(routeOwner, name, gateway) },
+    },
+    realRoutesPlatform,
+  );
   routes.accepted.changed = (network) => hostAddress.acceptanceChanged(network);
   routes.accepted.assertRemovable = (network) => exposure.assertIndependentOf(network);
   names.server.resolvers = () => routes.resolvers();
@@ -165,6 +174,7 @@ export function featuresOf(
     domain: config.dns.domain,
     namespaces: containers.namespaces,
     isNode: config.isNode,
+    platform: realPublishPlatform,
   };
   const publish = publishFeature({ ...context, ...publishing, table, record, directory, ingress, networks });
   const meshFile = new MeshFileFeature({
@@ -203,7 +213,7 @@ export function featuresOf(
     // that this host publishes about its containers, before that record is first published.
     policy,
     ownTrafficFeature(context),
-    lanFeature(context, { networks, directory }),
+    lanFeature(context, { networks, directory }, realLanPlatform),
     flows,
     suggestFeature({
       members: context.members,
@@ -232,7 +242,7 @@ export function featuresOf(
     // DNS answers the queries that were queued during the restart, so the directory must have this host's entries
     // first.
     names,
-    reversePathFeature(context, networks),
+    reversePathFeature(context, networks, realNetworksPlatform),
     hostNameFeature(context, config),
     limitReportFeature(context),
     routes,
@@ -243,7 +253,7 @@ export function featuresOf(
     intrudersFeature(context),
     publish,
     docker,
-    new HostMulticast({ ...context, networks }),
+    new HostMulticast({ ...context, networks, platform: realMulticastPlatform }),
     refusedSenders,
     overview,
     meshFile,

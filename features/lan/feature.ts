@@ -6,7 +6,7 @@ import type { DirectoryView } from "../containers/directory.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { HostLan } from "./host-lan.ts";
-import { lanKernel } from "./lan-kernel.ts";
+import type { LanPlatform } from "./platform.ts";
 
 /** How long the count of reachable hosts is cached, because reading the datapath's status takes O(hosts). */
 const reachEveryMs = 300;
@@ -17,7 +17,7 @@ const processSilentMsMax = 2_500;
 export function lanFeature(
   context: FeatureContext,
   { networks, directory }: { readonly networks: Networks; readonly directory: DirectoryView },
-  machine = lanKernel,
+  platform: LanPlatform,
 ): HostLan & Feature {
   let last = { reach: 0, at: Number.NEGATIVE_INFINITY };
   const reach = () => {
@@ -32,7 +32,7 @@ export function lanFeature(
     const connections = context.peers()?.get(context.self)?.connections ?? [];
     context.check(connections.map(({ peer }) => peer));
   };
-  const lan = new HostLan({ ...context, networks, directory, machine, reach, keepReachFresh });
+  const lan = new HostLan({ ...context, networks, directory, platform, reach, keepReachFresh });
   const settings = () => lan.list().map(({ port, network, shareDhcp }) => [port, network, shareDhcp]);
   const handlers: Feature["handlers"] = {
     "GET /v1/lan-ports": () => lan.list(),

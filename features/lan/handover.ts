@@ -5,10 +5,10 @@
  */
 import type { Clock, Millis } from "../../base/time.ts";
 import { announcementOf, groupQueries, macsPerHelloMax } from "./hello.ts";
-import type { LanKernel } from "./lan-kernel.ts";
 import type { LanMac } from "./lan-macs.ts";
 import { lanMacsMax } from "./lan-rules.ts";
 import type { LanFrames } from "./lan-socket.ts";
+import type { LanPlatform } from "./platform.ts";
 
 const listEveryMs = 500;
 /**
@@ -28,14 +28,14 @@ const pauseMs = 20;
 export class Handover {
   readonly #port: string;
   readonly #clock: Clock;
-  readonly #machine: LanKernel;
+  readonly #platform: LanPlatform;
   /** The MACs that the forwarder has listed in its hellos. The most recently listed MAC comes last. */
   readonly #heard = new Map<string, LanMac & { readonly at: Millis }>();
   #unsent: readonly LanMac[] = [];
   #listedAt: Millis = 0;
 
-  constructor(port: string, clock: Clock, machine: LanKernel) {
-    this.#machine = machine;
+  constructor(port: string, clock: Clock, platform: LanPlatform) {
+    this.#platform = platform;
     this.#clock = clock;
     this.#port = port;
   }
@@ -46,7 +46,7 @@ export class Handover {
   async nextPage(now: Millis): Promise<readonly LanMac[]> {
     if (this.#unsent.length === 0 && now - this.#listedAt >= listEveryMs) {
       this.#listedAt = now;
-      this.#unsent = await this.#machine.listLanMacs(this.#port);
+      this.#unsent = await this.#platform.listLanMacs(this.#port);
     }
     const page = this.#unsent.slice(0, macsPerHelloMax);
     this.#unsent = this.#unsent.slice(macsPerHelloMax);
@@ -69,7 +69,7 @@ export class Handover {
   async prepare(now: Millis): Promise<void> {
     this.remember(now, []);
     this.#unsent = [];
-    await this.#machine.setLanMacs(this.#port, [...this.#heard.values()]);
+    await this.#platform.setLanMacs(this.#port, [...this.#heard.values()]);
   }
 
   /**
@@ -77,8 +77,8 @@ export class Handover {
    * to forward. It stops sending when `goesOn` returns false.
    */
   async announce(socket: LanFrames, tap: string, goesOn: () => boolean): Promise<void> {
-    const tapIndex = (await this.#machine.getLink(tap))?.index ?? 0;
-    const macs = await this.#machine.listLanMacs(this.#port);
+    const tapIndex = (await this.#platform.getLink(tap))?.index ?? 0;
+    const macs = await this.#platform.listLanMacs(this.#port);
     const send = async (announced: readonly LanMac[]) => {
       // Queries make the devices report their multicast groups. The mesh sends a group's frames to this host only after
       // such a report.
@@ -89,8 +89,8 @@ export class Handover {
       }
     };
     const devices = macs.filter(({ isDevice }) => isDevice).map(({ mac }) => mac);
-    await Promise.all([this.#machine.forgetBehindTap(tap, devices), send(macs)]);
+    await Promise.all([this.#platform.forgetBehindTap(tap, devices), send(macs)]);
     await this.#clock.sleep(againAfterMs);
-    if (goesOn()) await send(await this.#machine.listLanMacs(this.#port));
+    if (goesOn()) await send(await this.#platform.listLanMacs(this.#port));
   }
 }

@@ -4,7 +4,7 @@
 
 import { apiError } from "../../api/error.ts";
 import type { LanPortView } from "../../api/lan.ts";
-import { event } from "../../base/machine.ts";
+import { event } from "../../base/platform.ts";
 import { bridgeOf } from "../../host/devices/network-devices.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { oneAtATime } from "../../host/serialize.ts";
@@ -19,7 +19,7 @@ import { type LanFilter, lanMtu, lanRules } from "./lan-rules.ts";
 import { lanPorts, lanPortsMax, type PortSetting } from "./settings.ts";
 import { endpointsOf, hostEndsOf, surplusEndsWarnings, tunnelEnds } from "./tunnel-ends.ts";
 
-interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "keepReachFresh" | "machine"> {
+interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "keepReachFresh" | "platform"> {
   readonly networks: Pick<Networks, "find" | "get" | "hold" | "release">;
   readonly directory: Pick<DirectoryView, "all" | "watch">;
 }
@@ -67,7 +67,7 @@ export class HostLan {
   async begin(): Promise<void> {
     // Release interfaces that are not in the settings: the previous router may have stopped in the middle of
     // `weave lan add` or `weave lan rm`.
-    await this.#parts.machine.releaseLanPorts(this.#settings.map(({ port }) => port));
+    await this.#parts.platform.releaseLanPorts(this.#settings.map(({ port }) => port));
     this.#hasBegun = true;
     this.#parts.directory.watch(({ added, removed }) => {
       if ([...added, ...removed].some(({ macs }) => macs !== undefined)) this.#filterChanged();
@@ -84,9 +84,9 @@ export class HostLan {
    */
   async #shareEnds(): Promise<void> {
     if (this.#isClosed) return;
-    const { self: host, machine, port } = this.#parts;
+    const { self: host, platform, port } = this.#parts;
     const isNeeded = this.#shared.all().length > 0 && this.#parts.confinement() === undefined;
-    const value = isNeeded ? hostEndsOf(machine.ownAddresses(), port) : undefined;
+    const value = isNeeded ? hostEndsOf(platform.ownAddresses(), port) : undefined;
     if (!this.#ends.has({ host }, value)) await this.#ends.set({ host }, value);
   }
 
@@ -157,7 +157,7 @@ export class HostLan {
         ),
     ]);
     const meshHasPorts = this.#shared.all().length > 0;
-    return [...ofPorts, ...(meshHasPorts ? surplusEndsWarnings(this.#parts.machine.ownAddresses()) : [])];
+    return [...ofPorts, ...(meshHasPorts ? surplusEndsWarnings(this.#parts.platform.ownAddresses()) : [])];
   }
 
   /**
@@ -206,7 +206,7 @@ export class HostLan {
   }
 
   async #assertInterface(port: string): Promise<void> {
-    if (!interfaceNamePattern.test(port) || (await this.#parts.machine.getLink(port)) === undefined)
+    if (!interfaceNamePattern.test(port) || (await this.#parts.platform.getLink(port)) === undefined)
       throw apiError("LAN_PORT_UNKNOWN", `this host has no interface ${port}; ip link lists them`, { port });
   }
 
@@ -266,9 +266,9 @@ export class HostLan {
   async #ensure(setting: PortSetting): Promise<string | undefined> {
     const { port } = setting;
     if (this.#parts.settings().isRouted) return routedRefusal;
-    const link = await this.#parts.machine.getLink(port);
+    const link = await this.#parts.platform.getLink(port);
     if (link === undefined) return "the interface is missing";
-    const refusal = await this.#parts.machine.refusalOf(link);
+    const refusal = await this.#parts.platform.refusalOf(link);
     if (refusal !== undefined) return refusal;
     // An adapter that was unplugged and plugged in again is a new interface with the old name, so the old state is
     // dropped.
@@ -282,14 +282,14 @@ export class HostLan {
       // devices could use containers' addresses.
       return (error as Error).message;
     }
-    await this.#parts.machine.takeInterface(link);
+    await this.#parts.platform.takeInterface(link);
     const working = this.#working.get(port);
     if (working !== undefined) {
       if (link.master === undefined) working.rejoin();
       return undefined;
     }
     const { number } = await this.#parts.networks.hold(setting.network, holderOf(port));
-    const isForwarding = link.master === bridgeOf(number) && (await this.#parts.machine.isOpen(port));
+    const isForwarding = link.master === bridgeOf(number) && (await this.#parts.platform.isOpen(port));
     if (!this.#isClosed) this.#working.set(port, new LanPort(this.#portParts(), link, number, isForwarding));
     return undefined;
   }
@@ -298,12 +298,12 @@ export class HostLan {
     await this.#working.get(port)?.stop();
     this.#working.delete(port);
     this.#written.delete(port);
-    await this.#parts.machine.releaseInterface(port);
+    await this.#parts.platform.releaseInterface(port);
     await this.#parts.networks.release(holderOf(port));
   }
 
   #filterOf({ network, shareDhcp }: PortSetting): LanFilter {
-    const own = hostEndsOf(this.#parts.machine.ownAddresses(), this.#parts.port);
+    const own = hostEndsOf(this.#parts.platform.ownAddresses(), this.#parts.port);
     return {
       range: this.#parts.settings().range,
       ipv6Prefix: this.#parts.ipam().ipv6Prefix,

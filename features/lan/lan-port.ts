@@ -6,7 +6,7 @@
 
 import type { LanPortView } from "../../api/lan.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { event } from "../../base/machine.ts";
+import { event } from "../../base/platform.ts";
 import type { Millis } from "../../base/time.ts";
 import { bridgeOf, tapOf } from "../../host/devices/network-devices.ts";
 import type { Link } from "../../host/netlink/link.ts";
@@ -14,12 +14,12 @@ import type { FeatureContext } from "../feature.ts";
 import { Election, helloEveryMs, type Neighbour, silenceMs } from "./election.ts";
 import { Handover } from "./handover.ts";
 import { decodeHello, encodeHello } from "./hello.ts";
-import type { LanKernel } from "./lan-kernel.ts";
 import type { LanRole } from "./lan-rules.ts";
 import type { LanFrames } from "./lan-socket.ts";
+import type { LanPlatform } from "./platform.ts";
 
 export interface LanPortParts extends Pick<FeatureContext, "crypto" | "random" | "identity" | "clock" | "event"> {
-  readonly machine: LanKernel;
+  readonly platform: LanPlatform;
   /** Whether to accept hellos that this host sends for the network with this number. */
   isKnown(host: PeerKey, network: number): boolean;
   /** Whether one of this host's running ports has this session number. */
@@ -66,9 +66,9 @@ export class LanPort {
     this.link = link;
     this.network = network;
     this.session = parts.random.uint32();
-    this.#socket = parts.machine.openSocket(link.index);
+    this.#socket = parts.platform.openSocket(link.index);
     this.#election = new Election(parts.clock.now(), { host: parts.identity.key, session: this.session }, isForwarding);
-    this.#handover = new Handover(link.name, parts.clock, parts.machine);
+    this.#handover = new Handover(link.name, parts.clock, parts.platform);
     this.#role = isForwarding ? "forwarding" : "standby";
     this.#isInBridge = link.master !== undefined;
     this.#running = this.#run();
@@ -133,7 +133,7 @@ export class LanPort {
     const isSent = this.#socket.send(encodeHello(crypto, identity, address, hello));
     // Restart the election if the hello was not sent and the port is blocked. Either the hello was a claim, which must
     // not count if unsent, or the rules have blocked this forwarder and so drop its hellos.
-    if (!isSent && role !== "standby" && !(await this.#parts.machine.isOpen(port))) this.#election.restart(now);
+    if (!isSent && role !== "standby" && !(await this.#parts.platform.isOpen(port))) this.#election.restart(now);
     else await this.#applyRole(now, role);
   }
 
@@ -163,10 +163,10 @@ export class LanPort {
     if (role === "claiming" && before !== role) await this.#handover.prepare(now);
     // Empty the TAP queue when forwarding ends. A stalled datapath would send the devices' queued frames later, and
     // switches would then learn their MACs at this host instead of the new forwarder.
-    if (before === "forwarding" && role !== before) await this.#parts.machine.emptyTap(tap);
+    if (before === "forwarding" && role !== before) await this.#parts.platform.emptyTap(tap);
     const belongsInBridge = role !== "standby";
     if (belongsInBridge !== this.#isInBridge) {
-      const { joinBridge, leaveBridge } = this.#parts.machine;
+      const { joinBridge, leaveBridge } = this.#parts.platform;
       await (belongsInBridge ? joinBridge(port, bridgeOf(this.network), tap) : leaveBridge(port));
       this.#isInBridge = belongsInBridge;
     }

@@ -9,7 +9,6 @@ import { event } from "../../base/machine.ts";
 import { Pacing } from "../../base/pacing.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
 import { networkOfBridge } from "../../host/devices/network-devices.ts";
-import { listGroupEntries } from "../../host/netlink/neighbour.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
@@ -17,6 +16,7 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { memberships } from "./memberships.ts";
+import type { MulticastPlatform } from "./platform.ts";
 import { type GroupRate, multicastView } from "./view.ts";
 
 /**
@@ -32,7 +32,8 @@ const ratesFreshMs = 2_000;
 
 type MulticastDeps = Omit<FeatureContext, "endpoints"> & {
   readonly endpoints: EndpointsView<EndpointRow>;
-  readonly networks: Networks;
+  readonly networks: Pick<Networks, "find">;
+  readonly platform: MulticastPlatform;
 };
 
 export class HostMulticast implements Feature {
@@ -82,7 +83,7 @@ export class HostMulticast implements Feature {
 
   async #view(): Promise<MulticastView> {
     const networkName = (number: number) => this.#deps.networks.find(number)?.name ?? String(number);
-    const groupPorts = (await listGroupEntries()).flatMap(({ bridge, port, group }) => {
+    const groupPorts = (await this.#deps.platform.listGroupEntries()).flatMap(({ bridge, port, group }) => {
       const network = networkOfBridge(bridge);
       return network === undefined ? [] : [{ network, group, port }];
     });

@@ -19,7 +19,6 @@ import type { Millis } from "../../base/time.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Rule } from "../../host/nftables/rules.ts";
-import { isDockerRunning } from "../../host/runtimes/docker-daemon.ts";
 import { coalesced, oneAtATime } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
@@ -30,6 +29,7 @@ import { MeshNetworks } from "./mesh-networks.ts";
 import { defaultNetworkName, isNetworkName, type Network } from "./network.ts";
 import { isolationState } from "./network-isolation.ts";
 import { assertUsable, newNetwork, refused } from "./new-network.ts";
+import type { NetworksPlatform } from "./platform.ts";
 
 interface NetworksOptions {
   /** The default network has IPv6. */
@@ -58,6 +58,7 @@ export class Networks implements Feature {
   };
   readonly #deps: FeatureContext;
   readonly #options: NetworksOptions;
+  readonly #platform: Pick<NetworksPlatform, "isDockerRunning">;
   readonly #declarations: ReturnType<typeof declarations.on>;
   /** The network that each holder keeps on this host. A symbol as the holder stands for an attach in progress. */
   readonly #holds = new Map<string | symbol, Network>();
@@ -70,7 +71,8 @@ export class Networks implements Feature {
   /** Whether `begin` has finished. Before that, the devices do not show which networks this host uses. */
   #hasBegun = false;
 
-  constructor(deps: FeatureContext, options: NetworksOptions = {}) {
+  constructor(deps: FeatureContext, options: NetworksOptions, platform: Pick<NetworksPlatform, "isDockerRunning">) {
+    this.#platform = platform;
     this.#options = options;
     this.#deps = deps;
     this.#declarations = declarations.on(deps);
@@ -453,7 +455,8 @@ export class Networks implements Feature {
   }
 
   #isolate(): Promise<void> {
-    return this.#deps.kernel.set("networks", isolationState(this.here(), isDockerRunning(), this.#allowedBetween));
+    const state = isolationState(this.here(), this.#platform.isDockerRunning(), this.#allowedBetween);
+    return this.#deps.kernel.set("networks", state);
   }
 
   async #notify(): Promise<void> {

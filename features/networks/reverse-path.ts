@@ -7,20 +7,16 @@
  * access with firewall rules instead.
  */
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { familyOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { hasIpv6Guard, ipv6GuardTable } from "../../host/devices/bridge.ts";
-import { anyBridge, bridgeOf, defaultNetwork, isOverlayDevice } from "../../host/devices/network-devices.ts";
-import { readSysctl } from "../../host/devices/sysctl.ts";
-import { firewalldTable } from "../../host/filter/firewall.ts";
+import { ipv6GuardTable } from "../../host/devices/bridge.ts";
+import { anyBridge, bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
 import { type KernelState, stageChains } from "../../host/kernel/state.ts";
-import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import { hasTable } from "../../host/nftables/listing.ts";
 import { drop, match, resetTcp } from "../../host/nftables/rules.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "./host-networks.ts";
+import type { NetworksPlatform } from "./platform.ts";
 
 const name = "IPv6 reverse path";
 /**
@@ -31,7 +27,7 @@ const firstMetric = 6783;
 
 const switchOf = (network: number) => `net/ipv6/conf/${bridgeOf(network)}/disable_ipv6`;
 
-export function reversePathFeature(context: FeatureContext, networks: Networks): Feature {
+export function reversePathFeature(context: FeatureContext, networks: Networks, platform: NetworksPlatform): Feature {
   /**
    * Whether firewalld has been seen on this host. It never becomes false again, so that the routes are in place when
    * firewalld restarts.
@@ -39,13 +35,13 @@ export function reversePathFeature(context: FeatureContext, networks: Networks):
   let isNeeded = false;
 
   const declare = coalesced(async () => {
-    isNeeded ||= (await hasTable(firewalldTable)) || (await hasIpv6Guard());
-    if (!isNeeded || (await readSysctl(switchOf(defaultNetwork))) === undefined) return;
+    isNeeded ||= await platform.hasSeenFirewalld();
+    if (!isNeeded || !(await platform.supportsIpv6())) return;
     const { mode, ipv6Prefix } = context.ipam();
     if (mode !== "bridged" || ipv6Prefix === undefined) return;
     const all = [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()];
     const prefixes = new Map(all.map(({ number, subnet }) => [number, ipv6Of(ipv6Prefix, subnet)]));
-    await context.kernel.set(name, reversePathState(prefixes, await addressedBridges()));
+    await context.kernel.set(name, reversePathState(prefixes, await platform.bridgesWithIpv6()));
   });
 
   return {
@@ -59,17 +55,6 @@ export function reversePathFeature(context: FeatureContext, networks: Networks):
     // reconciler reports them.
     ownersChanged: () => void (isNeeded && declare().catch(() => ignoreError("reverse-path-is-retried"))),
   };
-}
-
-/**
- * Returns the bridges on which the host has an IPv6 address other than a link-local one. The rules of ingress-rules.ts
- * guard these bridges.
- */
-async function addressedBridges(): Promise<readonly string[]> {
-  const own = (await listAddresses()).filter(
-    ({ address }) => familyOf(address) === "IPv6" && !address.startsWith("fe80:"),
-  );
-  return [...new Set(own.map(({ device }) => device).filter(isOverlayDevice))];
 }
 
 /**

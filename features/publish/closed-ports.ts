@@ -6,9 +6,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
-import { sandboxOf } from "../../host/containers/attachment.ts";
-import { listeningPortsIn } from "../../host/underlay/port-holder.ts";
-import { containerKernel } from "../containers/container-kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { type Ports, portsText, type Service } from "./ports.ts";
 import { type ReturnRoutesDeps, serves } from "./return-routes.ts";
@@ -78,13 +75,8 @@ export class ClosedPorts {
    */
   async #closedAmong(row: EndpointRow, ports: readonly Ports[]): Promise<readonly string[]> {
     try {
-      const key = sandboxOf(row);
-      const namespace =
-        (key === undefined ? undefined : await containerKernel.namespaceOfSandbox(key)) ??
-        (await containerKernel.namespaceAt(row.inside?.netns ?? ""));
-      // The namespace's path may name a process that has exited, and whose PID another process has now.
-      if (namespace === undefined || namespace.identity !== row.inside?.identity) return [];
-      const listening = await listeningPortsIn(namespace.netns);
+      const listening = await this.#deps.platform.listeningPortsOf(row);
+      if (listening === undefined) return [];
       const isOpen = ({ protocol, first, last }: Ports) =>
         listening[protocol].some((port) => first <= port && port <= last);
       return [...new Set(ports.filter((range) => !isOpen(range)).map(portsText))];

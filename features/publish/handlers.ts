@@ -1,11 +1,9 @@
 /** The API's handlers for `weave publish`. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { apiError } from "../../api/error.ts";
 import type { PublicationView } from "../../api/publish.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { listeningPorts } from "../../host/underlay/port-holder.ts";
 import { invalid, nameFor } from "../containers/dns-name.ts";
 import { numberOf } from "../networks/network.ts";
 import { firstHostOf, rivalsWarning } from "./binding.ts";
@@ -30,8 +28,8 @@ const containerName = /^\w[\w.-]*$/;
 const newsMsMax = 2_000;
 const pollMs = 50;
 
-async function waitWhile(isPending: () => boolean): Promise<void> {
-  for (let waited = 0; waited < newsMsMax && isPending(); waited += pollMs) await sleep(pollMs);
+async function waitWhile({ clock }: PublishDeps, isPending: () => boolean): Promise<void> {
+  for (let waited = 0; waited < newsMsMax && isPending(); waited += pollMs) await clock.sleep(pollMs);
 }
 
 /** @throws NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_INVALID */
@@ -86,7 +84,7 @@ function refusalOf(deps: PublishDeps, publisher: Publisher, wanted: Service & Pi
   if (deps.ipam().mode === "routed") return "a routed mesh has no gateways. Run a proxy with docker run -p";
   if (!deps.mayUseNetwork(deps.self, numberOf(wanted.network)))
     return `this host is confined to other networks than ${wanted.network}. weave host ls lists them`;
-  const used = publisher.usedAmong(wanted.hostPorts, listeningPorts());
+  const used = publisher.usedAmong(wanted.hostPorts, deps.platform.listeningPorts());
   return used && `${used}. Choose another port of this host, as in HOST_PORT:${wanted.ports.first}`;
 }
 
@@ -144,7 +142,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       if (reason) throw apiError("PUBLISH_REFUSED", `cannot publish ${portsText(added.hostPorts)}: ${reason}`);
       // Refuse an unknown name: with a mistyped name, the port would go to whichever member later takes that name.
       const isUnknown = () => !request.mayBeAbsent && !publishedAt(added.hostPorts) && !publisher.knows(added);
-      await waitWhile(isUnknown);
+      await waitWhile(deps, isUnknown);
       if (isUnknown()) {
         const text = `no container has the name ${added.name} on the network ${added.network}. Start it first; weave ps --all lists the names`;
         throw apiError("PUBLISH_UNKNOWN", text);
@@ -152,7 +150,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       const boundTo = host === undefined ? firstHostOf(deps, added, publishedAt(added.hostPorts)) : host;
       const { changed } = await change(added.hostPorts, { ...added, boundTo });
       const stored = () => publishedAt(added.hostPorts) ?? { ...added, boundTo };
-      await waitWhile(() => publisher.awaitsReturnRoute(stored()));
+      await waitWhile(deps, () => publisher.awaitsReturnRoute(stored()));
       await apply();
       return { changed, ...viewOf(deps, publisher, stored(), publisher.problems().get(stored())) };
     },

@@ -26,7 +26,8 @@ async function publisherWith(stored: unknown, addresses: readonly string[] = [],
   if (ownWeb !== undefined) await host.put(rowOf("web", ownWeb));
   const names = new NameIndex({ isOwn: () => true, networkName: () => "weave" });
   names.add({ name, network: 0, addresses, host: b, owner: "web", level: "container", isAway: false });
-  return new Publisher({ ...host.context, ...host, names, domain, ingress: {} } as unknown as PublishDeps);
+  const platform = { listeningPorts: () => ({ tcp: [], udp: [] }) };
+  return new Publisher({ ...host.context, ...host, platform, names, domain, ingress: {} } as unknown as PublishDeps);
 }
 
 test("an invalid publication in the store costs no other", async () => {

@@ -5,13 +5,11 @@ import * as v from "valibot";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { familyOf, type IpFamily, ipOf } from "../../base/ip.ts";
 import { isSameJson, jsonIn } from "../../base/json/values.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
-import { type Destination, forgetByDestination } from "../../host/filter/tracked-connections.ts";
+import type { Destination } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
-import { listAddresses } from "../../host/netlink/address.ts";
-import { type ListeningPorts, listeningPorts } from "../../host/underlay/port-holder.ts";
+import type { ListeningPorts } from "../../host/underlay/port-holder.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn } from "../containers/endpoint-row.ts";
@@ -26,7 +24,8 @@ import { approvalsIn, routeApprovals, useApprovals } from "../subnet-routes/appr
 import { isDefault, notPublic } from "../subnet-routes/destinations.ts";
 import { hasName, hostNameOf } from "./binding.ts";
 import { type Clients, forwardingTable, publishedConnections } from "./forwarding-rules.ts";
-import { ipv6Beside, ipv6NextHops, ipv6ObstacleOfHost } from "./ipv6.ts";
+import { ipv6Beside, ipv6NextHops } from "./ipv6.ts";
+import type { PublishPlatform } from "./platform.ts";
 import {
   type Approval,
   addCommand,
@@ -52,6 +51,7 @@ export interface PublishDeps extends FeatureContext {
   readonly names: NameIndex;
   readonly domain: string;
   readonly isNode: boolean;
+  readonly platform: PublishPlatform;
 }
 
 const storeKey = "publish/ports";
@@ -70,12 +70,6 @@ const forwardingOf = ({ network, name, hostPorts, ports, masquerade }: Publicati
 ];
 /** Sorts publications by their first host port, and TCP before UDP. */
 const orderOf = ({ hostPorts }: Publication) => 2 * hostPorts.first + (hostPorts.protocol === "udp" ? 1 : 0);
-
-/** Returns this host's IP addresses without prefix lengths: those of `family`, or by default of both families. */
-export async function ownAddresses(family?: IpFamily): Promise<readonly string[]> {
-  const all = (await listAddresses()).map(({ address }) => ipOf(address));
-  return family === undefined ? all : all.filter((address) => familyOf(address) === family);
-}
 
 /**
  * Returns the networks that containers must not route through a publishing host: all that are not public, the mesh's
@@ -145,7 +139,7 @@ export class Publisher {
   /** Chooses the containers again, and updates the kernel. @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED */
   async reconcile(): Promise<void> {
     const { ingress, kernel, directory, networks, mtu } = this.#deps;
-    if (this.all.length > 0) this.#ipv6Obstacle = await ipv6ObstacleOfHost(mtu);
+    if (this.all.length > 0) this.#ipv6Obstacle = await this.#deps.platform.ipv6Obstacle(mtu);
     this.replace(this.all);
     const all = this.all;
     const before = this.#applied;
@@ -175,10 +169,10 @@ export class Publisher {
   async forgetFlows(ended: readonly Publication[]): Promise<void> {
     const udp = this.all.filter(({ ports }) => ports.protocol === "udp");
     if (ended.length + udp.length === 0) return;
-    const own = await ownAddresses();
+    const own = await this.#deps.platform.ownAddresses();
     const isFor = ({ hostPorts: ports }: Publication, { protocol, port = 0 }: Destination) =>
       protocol === protocolNumbers[ports.protocol] && ports.first <= port && port <= ports.last;
-    await forgetByDestination((flow) => {
+    await this.#deps.platform.forgetFlows((flow) => {
       const meant =
         flow.server === flow.address
           ? udp
@@ -193,7 +187,7 @@ export class Publisher {
    */
   problems(): ReadonlyMap<Publication, string | undefined> {
     if (this.all.length === 0) return new Map();
-    const listening = listeningPorts();
+    const listening = this.#deps.platform.listeningPorts();
     return new Map(this.all.map((publication) => [publication, this.#problemOf(publication, listening)]));
   }
 

@@ -4,15 +4,12 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import { formatCidr, formatIpv4, parseIpv4 } from "../../base/address.ts";
+import { formatIpv4, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { Revision } from "../../base/input.ts";
 import { familyOf } from "../../base/ip.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
-import { listAddresses } from "../../host/netlink/address.ts";
-import { hasTable } from "../../host/nftables/listing.ts";
-import { outsideAddresses, ownNetworks } from "../../host/underlay/route.ts";
 import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import type { HostRecord } from "../containers/host-record.ts";
@@ -27,8 +24,8 @@ import { numberOf } from "../networks/network.ts";
 import type { GatewayHealth } from "./gateway-health.ts";
 import { ipv6Beside } from "./ipv6.ts";
 import { type Approval, returnRouteId, type Service } from "./ports.ts";
-import { hostEntryIn, notClients, ownAddresses, type PublishDeps } from "./publisher.ts";
-import { type ReturnRoute, returnRoutesState, returnRoutesTable } from "./return-route-rules.ts";
+import { hostEntryIn, notClients, type PublishDeps } from "./publisher.ts";
+import { type ReturnRoute, returnRoutesState } from "./return-route-rules.ts";
 
 /** Whether the container has the service's name on the service's network. */
 export function serves({ network, names }: EndpointRow, service: Service, domain: string): boolean {
@@ -49,10 +46,7 @@ function alternativesAmong(approvals: readonly Approval[]): readonly PeerKey[] {
  * own addresses and networks, and applies only to routes through other hosts.
  */
 async function exclusionsOf(deps: PublishDeps): Promise<Record<"foreign" | "local", readonly string[]>> {
-  const ipv4 = [...(await ownAddresses("IPv4")).map((ip) => `${ip}/32`), ...(await ownNetworks()).map(formatCidr)];
-  const { addresses, networks } = await outsideAddresses();
-  const ipv6 = [...addresses, ...networks].filter((network) => familyOf(network) === "IPv6");
-  return { foreign: notClients(deps), local: [...ipv4, ...ipv6] };
+  return { foreign: notClients(deps), local: await deps.platform.localNetworks() };
 }
 
 function withoutIpv6(routes: readonly ReturnRoute[]): readonly ReturnRoute[] {
@@ -168,14 +162,14 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
   }
 
   async states(plan: Plan | undefined, entered: Entered): Promise<readonly KernelState[]> {
+    const { platform } = this.#deps;
     // Without a plan, clean up only if the nftables table exists. It is written first and removed last, so without it
     // no return route is left.
-    if (plan === undefined) return (await hasTable(returnRoutesTable, entered.netns)) ? [returnRoutesState([])] : [];
+    if (plan === undefined) return (await platform.hasReturnRoutes(entered.netns)) ? [returnRoutesState([])] : [];
     const lacking = new Map<string, string>();
     for (const port of plan.keys()) {
       const { name } = interfaceOf(entered, port);
-      const addresses = await listAddresses(name, entered.netns);
-      if (!addresses.some(({ address }) => familyOf(address) === "IPv6")) lacking.set(port, name);
+      if (!(await platform.hasIpv6Address(name, entered.netns))) lacking.set(port, name);
     }
     this.#withoutIpv6.set(plan, lacking);
     // The second state has only the IPv4 routes. It is the fallback, so that an IPv6 failure does not cut off IPv4

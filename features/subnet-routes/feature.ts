@@ -3,7 +3,8 @@
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Ingress } from "../host-access/ingress.ts";
 import { type RoutesDns, routesHandlers, unacceptedRoutesLine } from "./handlers.ts";
-import { MeshRoutes, type MeshRoutesDeps, routesKernel } from "./mesh-routes.ts";
+import { MeshRoutes, type MeshRoutesDeps } from "./mesh-routes.ts";
+import type { RoutesPlatform } from "./platform.ts";
 
 export function routesFeature(
   context: FeatureContext,
@@ -11,9 +12,9 @@ export function routesFeature(
     readonly ingress: Pick<Ingress, "apply" | "routes" | "originsOf" | "originsChanged">;
     readonly dns: RoutesDns;
   } & Pick<MeshRoutesDeps, "hostAddress" | "containerRoutes" | "isNode" | "hasServices">,
-  machine = routesKernel,
+  platform: RoutesPlatform,
 ): MeshRoutes & Feature {
-  const routes = new MeshRoutes({ ...context, ...others, machine });
+  const routes = new MeshRoutes({ ...context, ...others, platform });
   others.ingress.routes = () => routes.destinations();
   others.ingress.originsChanged = () => void routes.reconcile();
   const parts = { ...context, routes, dns: others.dns };

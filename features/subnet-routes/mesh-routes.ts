@@ -8,15 +8,12 @@ import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, parseIpv4 }
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { event } from "../../base/machine.ts";
-import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
+import { event } from "../../base/platform.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
-import { ipv4NameServers } from "../../host/system/resolved.ts";
-import { ownIpv4Addresses, ownNetworks } from "../../host/underlay/route.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
 import type { HostRoutes } from "../containers/host-routes.ts";
@@ -26,38 +23,22 @@ import type { Destinations, Ingress } from "../host-access/ingress.ts";
 import { isNetwork } from "../host-access/ingress-rules.ts";
 import { type AcceptanceReason, AcceptedRoutes, whyUnaccepted } from "./accepted-routes.ts";
 import { Announcements, type HostRoute } from "./announcements.ts";
-import { clientAddress, setAnonymousClient } from "./anonymous-client.ts";
+import { clientAddress } from "./anonymous-client.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import { type Candidate, type Election, elect, limitWarnings, probedMax, termToClaim } from "./election.ts";
-import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
 import { isAccepted, problemOf } from "./offers.ts";
 import { conflictOf, exitAddressesOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
+import type { RoutesPlatform } from "./platform.ts";
 import type { RoutedPod } from "./pod-routes.ts";
-import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
-import { hasRouteGuard, removeRouteGuard, routedGuard, setRouteGuard } from "./route-guard.ts";
-
-/**
- * The kernel operations that routes in a bridged mesh need in addition to `FeatureContext.kernel`. The simulator
- * replaces them.
- */
-export const routesKernel = {
-  hasRouteGuard,
-  setGatewayRoutes,
-  removeGatewayRoutes,
-  setAnonymousClient,
-  ownNetworks,
-  ownIpv4Addresses,
-  nameServers: ipv4NameServers,
-  probe: probeByTcp,
-};
-export type RoutesKernel = typeof routesKernel;
+import { Probes, probeEveryMs } from "./probes.ts";
+import { removeRouteGuard, routedGuard, setRouteGuard } from "./route-guard.ts";
 
 export interface MeshRoutesDeps extends FeatureContext {
   /** The host's ingress firewall, which reads `MeshRoutes.destinations` to decide what the host forwards. */
   readonly ingress: Pick<Ingress, "apply" | "originsOf">;
   readonly hostAddress: Pick<HostAddress, "take" | "isNeededByRoutes">;
   readonly containerRoutes: Pick<HostRoutes, "offer">;
-  readonly machine: RoutesKernel;
+  readonly platform: RoutesPlatform;
   /** True if this host is a Kubernetes node whose pod network is weave. */
   readonly isNode: boolean;
   /** True if this host is a Kubernetes node, whether its pod network is weave or another one. */
@@ -123,7 +104,7 @@ export class MeshRoutes {
 
   constructor(deps: MeshRoutesDeps) {
     this.#deps = deps;
-    this.#probes = new Probes(deps.machine.probe);
+    this.#probes = new Probes(deps.platform.probe);
     this.announcements = new Announcements(deps);
     this.accepted = new AcceptedRoutes(deps.store);
   }
@@ -132,7 +113,7 @@ export class MeshRoutes {
   readonly apply = coalesced(async () => {
     const { range, mode } = this.#deps.ipam();
     if (!this.#isRunning || range === undefined) return;
-    this.#isUsed ??= await this.#deps.machine.hasRouteGuard();
+    this.#isUsed ??= await this.#deps.platform.hasRouteGuard();
     await (mode === "routed" ? this.#applyRouted(range) : this.#applyBridged(range));
     this.#failure = undefined;
   });
@@ -272,7 +253,7 @@ export class MeshRoutes {
    * name servers count too, so that a cluster cannot capture the host's DNS queries.
    */
   conflictOf(network: Cidr, isOffer: boolean): Cidr | undefined {
-    const servers = isOffer ? this.#deps.machine.nameServers() : [];
+    const servers = isOffer ? this.#deps.platform.nameServers() : [];
     const own = servers.map((address) => ({ address, prefixLength: 32 }));
     return conflictOf(network, { networks: [...(this.#networks ?? []), ...own] });
   }
@@ -282,10 +263,10 @@ export class MeshRoutes {
    * present settings.
    */
   acceptanceCheck(): (route: Cidr) => AcceptanceReason | undefined {
-    const { machine, confinement, members } = this.#deps;
+    const { platform, confinement, members } = this.#deps;
     // Skip `members`, which costs O(hosts), unless the host is confined. Only then can it have limited its networks.
     const hasLimit = confinement() !== undefined && members().limit !== undefined;
-    const facts = { accepted: this.accepted.all(), nameServers: machine.nameServers(), hasLimit };
+    const facts = { accepted: this.accepted.all(), nameServers: platform.nameServers(), hasLimit };
     return (route) => whyUnaccepted(route, facts);
   }
 
@@ -343,9 +324,9 @@ export class MeshRoutes {
     });
     await this.#change([plan, this.announcements.ownApproved()], async () => {
       await this.#deps.ingress.apply();
-      await this.#deps.machine.setGatewayRoutes(this.#deps.kernel, plan);
+      await this.#deps.platform.setGatewayRoutes(this.#deps.kernel, plan);
       const offered = own.routes.flatMap(({ network, services }) => (services ? network : []));
-      await this.#deps.machine.setAnonymousClient(this.#deps, offered);
+      await this.#deps.platform.setAnonymousClient(this.#deps, offered);
     });
     this.#useOffers(elections);
     if (address !== this.#address) await this.#deps.allowForwarding();
@@ -417,8 +398,8 @@ export class MeshRoutes {
     this.#useOffers([]);
     if (this.#isUsed !== true) return;
     this.#applied = undefined;
-    await this.#deps.machine.setAnonymousClient(this.#deps, []);
-    await this.#deps.machine.removeGatewayRoutes(this.#deps.kernel);
+    await this.#deps.platform.setAnonymousClient(this.#deps, []);
+    await this.#deps.platform.removeGatewayRoutes(this.#deps.kernel);
     this.#address = undefined;
     await this.#deps.ingress.apply();
     this.#reportGateways([]);
@@ -438,7 +419,7 @@ export class MeshRoutes {
     const hostPorts = [0, 1, 2].map((offset) => this.#deps.port + offset).filter((port) => port <= 65_535);
     await this.#change(forwarded, async () => {
       if (routes.length > 0) await setRouteGuard(routedGuard(forwarded, formatCidr(range), hostPorts));
-      await setOutsideNetworks(forwarded);
+      await this.#deps.platform.setOutsideNetworks(forwarded);
       if (routes.length === 0) await removeRouteGuard();
     });
     this.#isUsed = routes.length > 0;
@@ -455,8 +436,8 @@ export class MeshRoutes {
   }
 
   async #surroundings(): Promise<Surroundings> {
-    if (this.#networks === undefined) this.#addresses = await this.#deps.machine.ownIpv4Addresses();
-    this.#networks ??= await this.#deps.machine.ownNetworks();
+    if (this.#networks === undefined) this.#addresses = await this.#deps.platform.ownIpv4Addresses();
+    this.#networks ??= await this.#deps.platform.ownNetworks();
     this.#peers ??= [...new Set(this.#deps.underlayPeers())].toSorted().flatMap((text) => parseIpv4(text) ?? []);
     return { networks: this.#networks, addresses: this.#addresses, peers: this.#peers };
   }

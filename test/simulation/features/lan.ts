@@ -5,9 +5,9 @@
 import { assert } from "../../../base/assert.ts";
 import type { FeatureContext } from "../../../features/feature.ts";
 import { helloEveryMs } from "../../../features/lan/election.ts";
-import type { LanKernel } from "../../../features/lan/lan-kernel.ts";
 import { helloEtherType, lanSets, lanTableOf, leaseMs } from "../../../features/lan/lan-rules.ts";
 import type { LanFrames } from "../../../features/lan/lan-socket.ts";
+import type { LanPlatform } from "../../../features/lan/platform.ts";
 import { lanPorts } from "../../../features/lan/settings.ts";
 import { sleeveMark } from "../../../host/devices/bridge.ts";
 import type { Link } from "../../../host/netlink/link.ts";
@@ -40,7 +40,7 @@ export class Lan {
     return connectedPorts(member).filter((port) => port.master !== undefined && isIn(member, port, lanSets.open.name));
   }
 
-  kernelOf(member: Member, inKernel: <T>(call: () => T) => Promise<T>): LanKernel {
+  kernelOf(member: Member, inKernel: <T>(call: () => T) => Promise<T>): LanPlatform {
     const { machine } = member;
     const portOf = (name: string) => machine.ports.find((port) => port.name === name) as Port;
     const change = (name: string, changes: Partial<Port>) => inKernel(() => machine.changePort(name, changes));

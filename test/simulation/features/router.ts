@@ -23,7 +23,7 @@ import { Networks } from "../../../features/networks/host-networks.ts";
 import type { PolicyKernel } from "../../../features/policy/deps.ts";
 import { policyFeature } from "../../../features/policy/feature.ts";
 import { routesFeature } from "../../../features/subnet-routes/feature.ts";
-import type { RoutesKernel } from "../../../features/subnet-routes/mesh-routes.ts";
+import type { RoutesPlatform } from "../../../features/subnet-routes/platform.ts";
 import { hostError } from "../../../host/error.ts";
 import type { Kernel } from "../../../host/kernel/state.ts";
 import type { KernelChanges } from "../../../host/kernel/watch.ts";
@@ -100,7 +100,7 @@ export class FeatureRouter {
     this.table = table;
     const context = this.#context();
     this.context = context;
-    const networks = new Networks(context);
+    const networks = new Networks(context, {}, { isDockerRunning: () => false });
     this.networks = networks;
     const [stored, storedNames] = [
       new StoredContainers(context, table, () => world.time.now),
@@ -351,7 +351,7 @@ export class FeatureRouter {
     };
   }
 
-  #routesKernel(): RoutesKernel {
+  #routesKernel(): RoutesPlatform {
     const machine = this.#machine;
     const set = (routes: Machine["routes"]) =>
       this.inKernel(() => {
@@ -362,6 +362,7 @@ export class FeatureRouter {
       setAnonymousClient: async () => {},
       setGatewayRoutes: (_kernel, routes) => set(routes),
       removeGatewayRoutes: () => set(undefined),
+      setOutsideNetworks: async () => {},
       ownNetworks: async () => [],
       ownIpv4Addresses: async () => [],
       nameServers: () => [],

@@ -1,4 +1,4 @@
-/** The kernel operations that LAN ports need in addition to `FeatureContext.kernel`. The simulator replaces them. */
+/** What LAN ports need from the machine, in addition to `FeatureContext.kernel`. */
 
 import { emptyTap } from "../../host/devices/tap.ts";
 import { getLink } from "../../host/netlink/link.ts";
@@ -16,9 +16,9 @@ import { forgetBehindTap, listLanMacs, setLanMacs } from "./lan-macs.ts";
 import { lanSets, lanTableOf } from "./lan-rules.ts";
 import { type LanFrames, LanSocket } from "./lan-socket.ts";
 
-export type LanKernel = typeof lanKernel;
+export type LanPlatform = typeof realLanPlatform;
 
-export const lanKernel = {
+export const realLanPlatform = {
   getLink,
   ownAddresses: possibleUnderlayAddresses,
   refusalOf,
