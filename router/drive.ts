@@ -17,12 +17,16 @@ import type { Machine, PersistOutput } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { IpamReply, ReplyOf } from "../ipam-crdt/ipam-types.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "./core/core-types.ts";
+import type { RouterStatus } from "./status/router-status.ts";
 
 /** The outputs that the driver does not carry out itself. */
 type Output = Exclude<RouterOutput, { readonly kind: "persist" | "reply" }>;
 type Listener<Kind> = (output: Extract<Output, { readonly kind: Kind }>) => void;
 
 export const transportKinds = ["dial", "resolve", "write", "trust", "close"] as const;
+
+/** The interface through which features reach the running core. The simulator implements it too. */
+export type RouterDrive = Pick<Drive<RouterStatus>, "on" | "feed" | "request" | "status">;
 
 export interface DriveDeps {
   /** Monotonic milliseconds. */

@@ -54,15 +54,16 @@ import { missingProtections } from "../host/filter/protections.ts";
 import { readRefusedSenders } from "../host/spoofing/spoof.ts";
 import { wasReplaced } from "../mesh/members/member-records.ts";
 import type { RouterConfig } from "./config/config.ts";
+import type { RouterDrive } from "./drive.ts";
 import { hostNameFeature } from "./joining/host-name.ts";
 import { publishedPorts } from "./map/published-ports.ts";
 import { ownTrafficFeature } from "./network/own-traffic.ts";
+import type { Platform } from "./platform.ts";
 import { restAfterWork } from "./process/heap.ts";
 import { flowRecordIn } from "./state/state-dir.ts";
 import { containerReport } from "./status/container-report.ts";
 import { Overview } from "./status/overview.ts";
 import { bridgeProblem, readiness } from "./status/readiness.ts";
-import type { RouterStatus } from "./status/router-status.ts";
 
 export type Features = ReturnType<typeof featuresOf>;
 
@@ -71,10 +72,10 @@ const refusedFreshMs = 1_000;
 /** Creates all features. Returns them as an ordered list, and by name those that the router's own handlers use. */
 export function featuresOf(
   context: Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointTable },
-  config: RouterConfig,
-  paths: RunPaths,
-  status: () => RouterStatus,
+  { config, paths, drive }: { readonly config: RouterConfig; readonly paths: RunPaths; readonly drive: RouterDrive },
+  _platform: Platform,
 ) {
+  const status = () => drive.status();
   // For true cycles: `const hook = late.add<T>("the ...")`, then `hook.set(...)` when the value exists.
   const late = new LateValues();
   // First the features that others depend on. Each receives only features that are created above it.

@@ -12,8 +12,6 @@
 import { mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
 import { assertUnanswered } from "../api/server/http.ts";
-import { Barrier } from "../base/barrier.ts";
-import { Controllers } from "../base/controller.ts";
 import { parseTarget } from "../base/dial-target.ts";
 import { pushAll } from "../base/lists.ts";
 import { type EventOutput, event } from "../base/machine.ts";
@@ -21,24 +19,20 @@ import { SqliteStore } from "../base/store.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import { kernelSettingsOf } from "../datapath/kernel/settings.ts";
-import { isAboutNodeRoles } from "../features/cluster/node-roles.ts";
 import { EndpointTable, rowFilesIn } from "../features/containers/endpoint-table.ts";
-import type { FeatureContext } from "../features/feature.ts";
 import { HostAddresses } from "../features/host-addresses/feature.ts";
 import { LanDiscovery } from "../features/host-addresses/lan-discovery.ts";
 import { Uplinks } from "../features/uplinks/feature.ts";
 import { lackText } from "../host/kernel/options.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { announceUnknownChanges, watchKernel } from "../host/kernel/watch.ts";
-import { sparingly } from "../host/serialize.ts";
 import { systemClock } from "../host/system/clock.ts";
-import { startTasks } from "../host/system/periodic.ts";
 import { assertRequirements } from "../host/system/preflight.ts";
 import { underlayDevices, usableAddresses } from "../host/underlay/underlay-devices.ts";
 import type { Egress } from "../mesh/egress.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
 import type { HostTlsOptions } from "../mesh/tls.ts";
-import { requestOf } from "./allocations.ts";
+import { Composition } from "./composition.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { coreOptions } from "./config/core-options.ts";
 import {
@@ -50,15 +44,11 @@ import {
 import { isWithinNetworks, validateValue } from "./core/shared-values.ts";
 import { createRouterCore } from "./core.ts";
 import { Drive, transportKinds } from "./drive.ts";
-import { meshContextOf } from "./feature-context.ts";
-import { FeatureList } from "./feature-list.ts";
-import { featuresOf } from "./features.ts";
 import { apiHandlers } from "./handlers.ts";
 import { membershipOf, storePreparedMesh } from "./joining/membership.ts";
 import { recoveryPhraseWarnings } from "./joining/recovery-phrase-file.ts";
 import { tokenFileFeature } from "./joining/token-file.ts";
 import { scrapedHosts } from "./map/scraped-hosts.ts";
-import { changeKinds, MeshChanges } from "./mesh-changes.ts";
 import type { Surroundings } from "./network/datapath-process.ts";
 import { gateFeature } from "./network/gate.ts";
 import { bringUpNetwork } from "./network/network.ts";
@@ -67,6 +57,7 @@ import { packetPathOf } from "./network/packet-path.ts";
 import { PortGuard } from "./network/port-guard.ts";
 import { PrivateAddresses } from "./network/private-addresses.ts";
 import { overlayMtuFor, underlayOf } from "./network/underlay.ts";
+import { realPlatform } from "./platform.ts";
 import { keepHeapSmall } from "./process/heap.ts";
 import { leaveAtPowerOff } from "./process/power-off.ts";
 import { type Ends, endsOf } from "./process/shutdown.ts";
@@ -145,7 +136,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const endpoints = new EndpointTable(rowFiles, network.endedPorts);
   for (const warning of config.warnings) log.logger.warn(warning);
 
-  const list = new FeatureList(report);
   const stalls = watchStalls(() => clock.now());
   const driver = new Drive(core, {
     now: () => clock.now(),
@@ -157,22 +147,18 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     crash: (error) => parts.crash(error),
   });
   driver.on("event", report);
-  const barrier = new Barrier(clock);
-  const controllers = new Controllers({ clock, event: report, barrier });
-  const changes = new MeshChanges(clock, report);
-  driver.on(changeKinds, (output) => changes.take(output));
-  driver.on("values-changed", ({ names }) => {
-    list.notify((feature) => feature.update?.(names));
-    if ([...names].some(isAboutNodeRoles)) list.notify((feature) => feature.membersChanged?.());
-  });
-  driver.on(
-    "owners-changed",
-    sparingly(() => list.notify((feature) => feature.ownersChanged?.())),
-  );
-  driver.on("present-changed", () => list.notify((feature) => feature.presentChanged?.()));
-  driver.on("members-changed", () => list.notify((feature) => feature.membersChanged?.()));
   const disk = new FullDisk(store, core.values, report);
-  const request = requestOf(driver, disk, () => list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []));
+  const composition = new Composition({
+    config,
+    paths,
+    core,
+    drive: driver,
+    disk,
+    clock,
+    report,
+    platform: realPlatform,
+  });
+  const { list, controllers, request } = composition;
 
   const addressesKnown = Promise.withResolvers<void>();
   const tls = { crypto: realCrypto, identitySeed: state.identitySeed, secrets: () => members.secrets() };
@@ -193,30 +179,22 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     addresses: ownAddresses,
     privateAddresses,
   });
-  const meshContext = meshContextOf(core, { request, feed: (input) => driver.feed(input) }, config, changes);
   const proxy = config.proxy && proxyAddressesFeature(config.proxy.server.host);
-  const context: FeatureContext = {
-    ...meshContext,
-    underlayPeers: () => [...meshContext.underlayPeers(), ...(proxy?.addresses() ?? [])],
+  const context = composition.contextOf({
+    proxyAddresses: () => proxy?.addresses() ?? [],
     identity,
     mac: id,
     mtu,
     port: config.port,
     kernel,
-    controllers,
-    barrier,
     endpoints,
-    clock,
     random: systemRandom,
     crypto: realCrypto,
-    store: disk.store,
-    event: report,
     datapath: path.context,
-    hooks: list,
     allowForwarding: () => path.hostNetwork.allowForwarding(),
     assureForwarding: () => path.hostNetwork.assureForwarding(),
-  };
-  const features = featuresOf({ ...context, endpoints }, config, paths, () => driver.status());
+  });
+  const features = composition.createFeatures(context);
   const mapper = config.mapsPort ? await import("../features/port-mapping/feature.ts") : undefined;
   const portMapping = mapper && new mapper.PortMapping(context, () => driver.status().mesh.connections);
   const discovery = new LanDiscovery(context, {
@@ -314,7 +292,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   ]);
 
   const powerOff = { ...parts, drive: driver, leavesAtPowerOff: () => members.leavesAtPowerOff(), report };
-  const tasksEnd = new AbortController();
   const ends = endsOf(
     {
       drive: driver,
@@ -327,11 +304,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       closeTransport: () => transport.stop(),
       closeApi: () => servers.end(),
       closeState: (isFinal) => {
-        // End the periodic tasks first, or one of them would restore the rules that `weave reset` removes next.
-        tasksEnd.abort();
-        controllers.close();
         kernel.close();
-        for (const feature of list.all) feature.close?.(isFinal);
+        composition.close(isFinal);
         store.close();
         state[Symbol.dispose]();
       },
@@ -357,15 +331,9 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     longestStallMs: () => stalls.longestMs(),
   });
 
-  await list.begin((name) => announceStep(paths, `starting "${name}"`));
-  controllers.assertStarted();
+  await composition.begin((name) => announceStep(paths, `starting "${name}"`));
   // Other programs may have changed the kernel before a feature began to watch it.
   announceUnknownChanges();
-  startTasks(
-    list.all.flatMap((feature) => feature.tasks ?? []),
-    report,
-    tasksEnd.signal,
-  );
   keepHeapSmall();
   const surveyParts = {
     drive: driver,

@@ -5,8 +5,8 @@
  */
 import { WeaveError } from "../../base/error.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import type { Millis } from "../../base/time.ts";
-import { everythingChanged, type KernelChanges, watchKernel } from "../kernel/watch.ts";
+import type { Clock, Millis } from "../../base/time.ts";
+import { everythingChanged, type KernelChanges, type KernelWatch } from "../kernel/watch.ts";
 
 export interface Task {
   /** The pause from the end of one run to the start of the next, rounded to half a second. Use at least a second. */
@@ -23,16 +23,22 @@ export interface Task {
  */
 const spacingMs: Millis = 500;
 
-/** Repeats each task until `signal` aborts. A failure is logged, and the next run is told that everything changed. */
-export function startTasks(tasks: readonly Task[], report: (event: EventOutput) => void, signal?: AbortSignal): void {
-  for (const task of tasks) startTask(task, report, signal);
+interface TaskDeps {
+  readonly clock: Pick<Clock, "now" | "after">;
+  readonly watchKernel: () => KernelWatch;
+  readonly report: (event: EventOutput) => void;
 }
 
-function startTask(task: Task, report: (event: EventOutput) => void, signal: AbortSignal | undefined): void {
+/** Repeats each task until `signal` aborts. A failure is logged, and the next run is told that everything changed. */
+export function startTasks(tasks: readonly Task[], deps: TaskDeps, signal: AbortSignal): void {
+  for (const task of tasks) startTask(task, deps, signal);
+}
+
+function startTask(task: Task, { clock, watchKernel, report }: TaskDeps, signal: AbortSignal): void {
   const watch = watchKernel();
   let isComplete = false;
   const run = async () => {
-    if (signal?.aborted === true) return;
+    if (signal.aborted) return;
     const taken = watch.take();
     const changed = isComplete ? taken : everythingChanged;
     isComplete = true;
@@ -42,14 +48,15 @@ function startTask(task: Task, report: (event: EventOutput) => void, signal: Abo
       isComplete = false;
       // End the task silently if the router is shutting down: it refuses requests before it stops its tasks.
       if (error instanceof WeaveError && error.code === "API_ROUTER_ENDING") return;
-      report(event("warn", "task-failed", { reason: (error as Error).message }));
+      const code = error instanceof WeaveError ? error.code : "none";
+      report(event("warn", "task-failed", { reason: (error as Error).message, code }));
     }
     runLater();
   };
   const runLater = () => {
-    const now = performance.now();
+    const now = clock.now();
     const dueAt = Math.round((now + task.everyMs) / spacingMs) * spacingMs;
-    setTimeout(() => void run(), Math.ceil(dueAt - now)).unref();
+    clock.after(Math.ceil(dueAt - now), () => void run());
   };
   if (task.startsAtOnce) void run();
   else runLater();

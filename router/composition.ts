@@ -1,0 +1,121 @@
+/**
+ * The composition root: connects the features to the router's core, starts them and closes them. It does no I/O of its
+ * own. The product (launch.ts) and the simulator both use it, each with its own drive, kernel and platform.
+ */
+import type { RunPaths } from "../api/paths.ts";
+import { Barrier } from "../base/barrier.ts";
+import { Controllers } from "../base/controller.ts";
+import type { EventOutput } from "../base/machine.ts";
+import type { Clock } from "../base/time.ts";
+import { isAboutNodeRoles } from "../features/cluster/node-roles.ts";
+import type { EndpointTable } from "../features/containers/endpoint-table.ts";
+import type { FeatureContext, MeshContext } from "../features/feature.ts";
+import { startTasks } from "../host/system/periodic.ts";
+import { requestOf } from "./allocations.ts";
+import type { RouterConfig } from "./config/config.ts";
+import type { RouterCore } from "./core.ts";
+import type { RouterDrive } from "./drive.ts";
+import { meshContextOf } from "./feature-context.ts";
+import { FeatureList } from "./feature-list.ts";
+import { type Features, featuresOf } from "./features.ts";
+import { changeKinds, MeshChanges } from "./mesh-changes.ts";
+import type { Platform } from "./platform.ts";
+import type { FullDisk } from "./state/full-disk.ts";
+
+interface CompositionParts {
+  readonly config: RouterConfig;
+  readonly paths: RunPaths;
+  readonly core: RouterCore;
+  readonly drive: RouterDrive;
+  readonly disk: Pick<FullDisk, "store" | "assertRoom">;
+  readonly clock: Clock;
+  readonly report: (event: EventOutput) => void;
+  readonly platform: Platform;
+}
+
+/** The part of the features' context that depends on the machine and its network. */
+export interface HostContext
+  extends Omit<FeatureContext, keyof MeshContext | "controllers" | "barrier" | "clock" | "store" | "event" | "hooks"> {
+  readonly endpoints: EndpointTable;
+  /** The addresses of the HTTP proxy, which count as underlay peers. */
+  proxyAddresses(): readonly string[];
+}
+
+export class Composition {
+  /** The caller fills it: with the list from `createFeatures`, and its own features before and after that. */
+  readonly list: FeatureList;
+  readonly barrier: Barrier;
+  readonly controllers: Controllers;
+  /** Like `drive.request`, with the router's own rules for allocations. */
+  readonly request: RouterDrive["request"];
+  readonly #parts: CompositionParts;
+  readonly #changes: MeshChanges;
+  readonly #tasksEnd = new AbortController();
+
+  constructor(parts: CompositionParts) {
+    const { drive, disk, clock, report } = parts;
+    const list = new FeatureList(report);
+    this.#parts = parts;
+    this.list = list;
+    this.barrier = new Barrier(clock);
+    this.controllers = new Controllers({ clock, event: report, barrier: this.barrier });
+    this.request = requestOf(drive, disk, clock, () => list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []));
+    this.#changes = new MeshChanges(clock, report);
+    drive.on(changeKinds, (output) => this.#changes.take(output));
+    drive.on("values-changed", ({ names }) => {
+      list.notify((feature) => feature.update?.(names));
+      if ([...names].some(isAboutNodeRoles)) list.notify((feature) => feature.membersChanged?.());
+    });
+    drive.on("owners-changed", () => list.notify((feature) => feature.ownersChanged?.()));
+    drive.on("present-changed", () => list.notify((feature) => feature.presentChanged?.()));
+    drive.on("members-changed", () => list.notify((feature) => feature.membersChanged?.()));
+  }
+
+  /** Builds the features' context. */
+  contextOf({ proxyAddresses, ...host }: HostContext): FeatureContext & Pick<HostContext, "endpoints"> {
+    const { config, core, drive, disk, clock, report } = this.#parts;
+    const { request, controllers, barrier, list } = this;
+    const mesh = meshContextOf(core, { request, feed: (input) => drive.feed(input) }, config, this.#changes);
+    return {
+      ...mesh,
+      ...host,
+      underlayPeers: () => [...mesh.underlayPeers(), ...proxyAddresses()],
+      controllers,
+      barrier,
+      clock,
+      store: disk.store,
+      event: report,
+      hooks: list,
+    };
+  }
+
+  /** Creates the features of features.ts. Call it once. */
+  createFeatures(context: ReturnType<Composition["contextOf"]>): Features {
+    const { config, paths, drive, platform } = this.#parts;
+    return featuresOf(context, { config, paths, drive }, platform);
+  }
+
+  /**
+   * Starts the features in the order of `list`, and then their periodic tasks.
+   * @param onNext is told the name of each feature before it begins
+   * @throws what a feature's `begin` throws, and AssertionFailure if a controller was never started
+   */
+  async begin(onNext?: (name: string) => void): Promise<void> {
+    const { clock, report, platform } = this.#parts;
+    await this.list.begin(onNext);
+    this.controllers.assertStarted();
+    const tasks = this.list.all.flatMap((feature) => feature.tasks ?? []);
+    startTasks(tasks, { clock, report, watchKernel: platform.watchKernel }, this.#tasksEnd.signal);
+  }
+
+  /**
+   * Stops the tasks and the controllers, and closes the features. The kernel keeps its state.
+   * @param isFinal true if no other router will take over
+   */
+  close(isFinal: boolean): void {
+    // End the periodic tasks first, or one of them would restore the rules that `weave reset` removes next.
+    this.#tasksEnd.abort();
+    this.controllers.close();
+    for (const feature of this.list.all) feature.close?.(isFinal);
+  }
+}
