@@ -15,6 +15,7 @@ import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { DatapathStatus } from "../datapath/datapath-types.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
+import type { FlowInput, FlowOutput, SettingsInput, SettingsOutput } from "../gossip/survey/survey-types.ts";
 import type { Attachment } from "../host/containers/attachment.ts";
 import type { Kernel } from "../host/kernel/state.ts";
 import type { Task } from "../host/system/periodic.ts";
@@ -162,6 +163,7 @@ export interface MeshContext extends SharingDeps {
   /** This host's key. */
   readonly self: PeerKey;
   readonly revisions: MeshRevisions;
+  readonly survey: SurveyContext;
 
   readonly ipam: () => IpamStatus;
   /**
@@ -217,6 +219,14 @@ export interface MeshContext extends SharingDeps {
    * also accepted. Undefined if the host may use all networks.
    */
   readonly confinement: () => readonly GrantedNetwork[] | undefined;
+}
+
+/** A feature's access to the survey protocol, in which hosts query each other (gossip/survey). */
+export interface SurveyContext {
+  /** Sends a request or a response to another host. */
+  send(input: FlowInput | SettingsInput): void;
+  /** Calls `received` with each request and response from another host. */
+  watch(received: (output: FlowOutput | SettingsOutput) => void): void;
 }
 
 /**

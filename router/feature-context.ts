@@ -23,7 +23,7 @@ export function meshContextOf(
   core: RouterCore,
   { request, feed }: { readonly request: Drive<unknown>["request"]; readonly feed: (input: RouterInput) => void },
   config: Pick<RouterConfig, "range" | "defaultSubnet" | "mode">,
-  { revisions, watchValues }: MeshChanges,
+  { revisions, watchValues, watchSurvey }: MeshChanges,
 ): MeshContext {
   const { self, idOf, members, ipam } = core.machines;
   let last = { topology: core.topology(), present: presentIn(core.topology()) };
@@ -40,6 +40,7 @@ export function meshContextOf(
   return {
     self,
     revisions,
+    survey: { send: feed, watch: watchSurvey },
     values: core.values,
     watchValues,
     share: (name, value) => request({ kind: "share", name, value }),

@@ -62,7 +62,7 @@ import type { Platform } from "./platform.ts";
 import { restAfterWork } from "./process/heap.ts";
 import { flowRecordIn } from "./state/state-dir.ts";
 import { containerReport } from "./status/container-report.ts";
-import { Overview } from "./status/overview.ts";
+import { Overview, realOverviewPlatform } from "./status/overview.ts";
 import { bridgeProblem, readiness } from "./status/readiness.ts";
 
 export type Features = ReturnType<typeof featuresOf>;
@@ -146,7 +146,7 @@ export function featuresOf(
     names,
     needsFirstQueries: () => policy.hasDomainNames,
   });
-  const overview = new Overview({ ...context, status, directory, networks });
+  const overview = new Overview({ ...context, status, directory, networks }, realOverviewPlatform);
   const flows = new HostFlows(
     {
       ...context,
@@ -274,7 +274,6 @@ export function featuresOf(
     names,
     docker,
     flows,
-    meshFile,
     refusals,
     ownReport,
     published: () => publishedPorts(table.all(), publish.publications()),

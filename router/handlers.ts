@@ -115,10 +115,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   const dialled = () => new Set(drive.status().mesh.targets);
   const map = meshMapOf(parts, status);
   drive.on("describe", () => void map.describe());
-  const { flows, meshFile } = parts.features;
-  meshFile.survey = (input) => drive.feed(input);
-  drive.on("settings-wanted", (output) => meshFile.surveyed(output));
-  drive.on("settings-received", (output) => meshFile.surveyed(output));
+  const { flows } = parts.features;
   flows.survey = (input) => drive.feed(input);
   drive.on("flow-page-wanted", (output) => flows.surveyed(output));
   drive.on("flow-page-received", (output) => flows.surveyed(output));

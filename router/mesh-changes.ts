@@ -3,10 +3,28 @@ import { type Input, Revision } from "../base/input.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Clock, Millis } from "../base/time.ts";
 import { isAboutNodeRoles } from "../features/cluster/node-roles.ts";
-import type { MeshRevisions } from "../features/feature.ts";
+import type { MeshRevisions, SurveyContext } from "../features/feature.ts";
+import type { FlowOutput, SettingsOutput } from "../gossip/survey/survey-types.ts";
 import type { RouterOutput } from "./core/core-types.ts";
 
-export const changeKinds = ["values-changed", "owners-changed", "present-changed", "members-changed"] as const;
+const surveyKinds = [
+  "settings-wanted",
+  "settings-received",
+  "flow-page-wanted",
+  "flow-page-received",
+  "probe-announced",
+] as const;
+export const changeKinds = [
+  "values-changed",
+  "owners-changed",
+  "present-changed",
+  "members-changed",
+  ...surveyKinds,
+] as const;
+
+function isOfSurvey(output: RouterOutput): output is FlowOutput | SettingsOutput {
+  return (surveyKinds as readonly string[]).includes(output.kind);
+}
 
 /** The minimum time between two notices of new address owners. A busy ring changes with every allocation. */
 const ownersPauseMs: Millis = 100;
@@ -16,6 +34,7 @@ export class MeshChanges {
   readonly #members = new Revision();
   readonly #present = new Revision();
   readonly #valueWatchers: ((names: ReadonlySet<string>) => void)[] = [];
+  readonly #surveyWatchers: ((output: FlowOutput | SettingsOutput) => void)[] = [];
   readonly #ownerWatchers: (() => void)[] = [];
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #report: (event: EventOutput) => void;
@@ -41,7 +60,10 @@ export class MeshChanges {
     this.#valueWatchers.push((names) => this.#guard(() => changed(names)));
   };
 
+  readonly watchSurvey: SurveyContext["watch"] = (received) => void this.#surveyWatchers.push(received);
+
   take(output: RouterOutput): void {
+    if (isOfSurvey(output)) for (const received of this.#surveyWatchers) received(output);
     if (output.kind === "values-changed") {
       for (const changed of this.#valueWatchers) changed(output.names);
       if ([...output.names].some(isAboutNodeRoles)) this.#members.advance();

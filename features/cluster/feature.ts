@@ -7,13 +7,11 @@ import { apiError } from "../../api/error.ts";
 import type { NodeRoleView } from "../../api/members.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { toHex } from "../../base/bytes.ts";
+import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
-import { coalesced } from "../../host/serialize.ts";
-import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import { nodeRoleOf, requestIdBytes, roleApprovals, roleRequests } from "./node-roles.ts";
@@ -24,6 +22,8 @@ type Context = Pick<
   | "values"
   | "share"
   | "watchValues"
+  | "revisions"
+  | "controllers"
   | "clock"
   | "random"
   | "event"
@@ -50,7 +50,6 @@ export interface NodeRoleDeps extends Context {
   applyGuard(): Promise<void>;
 }
 
-const retryEveryMs: Millis = 5_000;
 /**
  * A warning appears when the cluster's agent has been silent for this long. A reboot, or an update of the agent's pod,
  * takes less.
@@ -60,7 +59,6 @@ const agentSilenceMs: Millis = 180_000;
 export class NodeRole implements Feature {
   readonly name = "Cluster";
   readonly warningKind = "members";
-  readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: async () => this.#reconcileOrRetry() }];
   readonly handlers: Partial<Handlers> = {
     "PUT /v1/cluster/role": ({ cluster }) => this.#request(cluster),
     "DELETE /v1/cluster/role": () => this.#end(),
@@ -72,34 +70,33 @@ export class NodeRole implements Feature {
   readonly #deps: NodeRoleDeps;
   readonly #requests: ReturnType<typeof roleRequests.on>;
   readonly #approvals: ReturnType<typeof roleApprovals.on>;
-  /**
-   * Whether the kernel is configured for the node role. Undefined if that is unknown: at the start, and during a
-   * change.
-   */
-  #isApplied: boolean | undefined;
+  readonly #controller: Controller;
+  /** Whether the host had the role when it was last applied. */
+  #hadRole = false;
   /** A random id that changes whenever the role has been applied, so that the cluster's agent can notice the change. */
   #session = "";
   #agentHeardAt: Millis = 0;
-  #failure: string | undefined;
-  #hasBegun = false;
 
   constructor(deps: NodeRoleDeps) {
     this.#deps = deps;
     this.#requests = roleRequests.on(deps);
     this.#approvals = roleApprovals.on(deps);
+    // Read the role itself, which costs O(1), so that the controller runs only when the role begins or ends.
+    const hasRole = {
+      get: () => (this.#role() === null ? undefined : deps.hasNodeRole(deps.self)),
+      watch: (changed: () => void) => deps.revisions.members.watch(changed),
+    };
+    this.#controller = deps.controllers.add({
+      name: "this host's node role",
+      warningKind: "members",
+      inputs: { hasRole },
+      // A host that never requested the role keeps its pods.
+      apply: ({ hasRole }) => (hasRole === undefined ? undefined : this.#apply(hasRole)),
+    });
   }
 
-  async begin(): Promise<void> {
-    this.#hasBegun = true;
-    await this.#reconcileOrRetry();
-  }
-
-  close(): void {
-    this.#hasBegun = false;
-  }
-
-  membersChanged(): void {
-    void this.#reconcileOrRetry();
+  begin(): Promise<void> {
+    return this.#controller.start();
   }
 
   /**
@@ -129,8 +126,8 @@ export class NodeRole implements Feature {
 
   warnings(): readonly string[] {
     const { self, clock, hasNodeRole, clusterOf } = this.#deps;
-    if (this.#failure !== undefined) return [`cannot apply the change of this host's node role: ${this.#failure}`];
-    if (!hasNodeRole(self) || clock.now() - this.#agentHeardAt < agentSilenceMs) return [];
+    const isSilent = clock.now() - this.#agentHeardAt >= agentSilenceMs;
+    if (!hasNodeRole(self) || !this.#controller.isApplied() || !isSilent) return [];
     return [
       `this host is a node of the cluster ${clusterOf(self)}, but the cluster's agent does not run here, so no new pod starts and policies are not updated. Check the node with kubectl -n weave get pods -o wide. If Kubernetes was removed from this host, run weave cluster leave`,
     ];
@@ -173,7 +170,7 @@ export class NodeRole implements Feature {
       await this.#requests.set({ host: self }, { cluster, id: toHex(random.bytes(requestIdBytes)), hasEnded: false });
     }
     const approval = isAdmin(self) ? await this.#approve(self, cluster) : undefined;
-    await this.#reconcile();
+    await this.#controller.applied();
     return { changed: !isAsked || approval?.changed === true, isApproved: hasNodeRole(self) };
   }
 
@@ -185,7 +182,7 @@ export class NodeRole implements Feature {
     const request = this.#requests.get(own);
     const changed = request !== undefined && !request.hasEnded;
     if (changed) await this.#requests.set(own, { ...request, hasEnded: true });
-    await this.#reconcile();
+    await this.#controller.applied();
     return { changed };
   }
 
@@ -204,7 +201,7 @@ export class NodeRole implements Feature {
 
   async #setApproval(host: PeerKey, approval: { cluster: string; id: string } | undefined) {
     const changed = await this.#approvals.change({ host }, approval);
-    await this.#reconcile();
+    await this.#controller.applied();
     return { changed };
   }
 
@@ -241,7 +238,7 @@ export class NodeRole implements Feature {
    * undefined if the agent does not know them.
    */
   async #answerAgent(recoveryKey: PeerKey | undefined, cluster: string | undefined) {
-    await this.#reconcile();
+    await this.#controller.applied();
     const refusal = this.#whyOtherCluster(recoveryKey, cluster) ?? this.#whyNoRole(cluster) ?? null;
     if (refusal === null) this.#agentHeardAt = this.#deps.clock.now();
     return { refusal, session: this.#session };
@@ -259,30 +256,16 @@ export class NodeRole implements Feature {
     return `this host has joined the cluster ${role.cluster}, and its kubelet the cluster ${cluster}. There, run \`weave cluster leave\` and \`weave cluster join ${cluster}\``;
   }
 
-  async #reconcileOrRetry(): Promise<void> {
-    await this.#reconcile().catch(() => ignoreError("node-role-is-retried"));
-  }
-
-  readonly #reconcile = coalesced(async () => {
-    const { self, hasNodeRole, clock, random } = this.#deps;
-    const role = this.#role();
-    const hasRole = hasNodeRole(self);
-    if (!this.#hasBegun || role === null || hasRole === this.#isApplied) return;
-    const wasApplied = this.#isApplied;
-    this.#isApplied = undefined;
-    try {
-      await allOf([this.#deps.applyGuard(), ...(hasRole ? [] : [this.#removePods()])]);
-    } catch (error) {
-      this.#failure = (error as Error).message;
-      throw error;
-    }
-    this.#isApplied = hasRole;
-    this.#failure = undefined;
+  async #apply(hasRole: boolean): Promise<void> {
+    const { clock, random } = this.#deps;
+    const cluster = this.#role()?.cluster ?? "";
+    await allOf([this.#deps.applyGuard(), ...(hasRole ? [] : [this.#removePods()])]);
     this.#session = toHex(random.bytes(requestIdBytes));
     this.#agentHeardAt = clock.now();
-    if (hasRole || wasApplied)
-      this.#deps.event(event("info", hasRole ? "node-role-in-force" : "node-role-ended", { cluster: role.cluster }));
-  });
+    if (hasRole || this.#hadRole)
+      this.#deps.event(event("info", hasRole ? "node-role-in-force" : "node-role-ended", { cluster }));
+    this.#hadRole = hasRole;
+  }
 
   /**
    * Disconnects all pods. The cluster's policies are removed last, so that they protect each pod while it is connected.

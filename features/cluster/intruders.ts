@@ -64,7 +64,6 @@ export function intrudersFeature(deps: IntrudersDeps): Feature & { thefts(): rea
     name: "cluster intruders",
     warningKind: "members",
     thefts,
-    update: (names) => void reports.update(names),
     warnings: () => thefts().map(theftText),
     metrics: async () => withReading(intruderMetrics, thefts()),
     handlers: {

@@ -1,7 +1,7 @@
 /** Serves the settings that `weave apply`, `weave diff` and `weave export` read (decision 0181). */
 import { apiError } from "../../api/error.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import type { SettingsInput, SettingsOutput } from "../../gossip/survey/survey-types.ts";
+import type { SettingsOutput } from "../../gossip/survey/survey-types.ts";
 import { pageBytesMax } from "../../gossip/survey/wire.ts";
 import type { Feature } from "../feature.ts";
 import { acceptedKeys } from "./accepted-keys.ts";
@@ -10,8 +10,6 @@ import { ownSettings, type SettingsDeps, settingsView } from "./present-settings
 
 export class MeshFileFeature implements Feature {
   readonly name = "mesh file";
-  /** Sends a request or a response to another host through the survey protocol (gossip/survey). The router sets it. */
-  survey = (_input: SettingsInput): void => {};
   readonly handlers: NonNullable<Feature["handlers"]> = {
     "GET /v1/settings": async (_request, signal) => {
       if (this.#deps.ipam().range === undefined) await this.#deps.awaitRing(signal);
@@ -35,18 +33,19 @@ export class MeshFileFeature implements Feature {
 
   constructor(deps: SettingsDeps) {
     this.#deps = deps;
-    this.#others = new OtherSettings({ ...deps, ask: (host) => this.survey({ kind: "ask-settings", host }) });
+    this.#others = new OtherSettings({ ...deps, ask: (host) => deps.survey.send({ kind: "ask-settings", host }) });
+    deps.survey.watch((output) => {
+      if (output.kind === "settings-received") this.#others.received(output.host, output.settings);
+      if (output.kind === "settings-wanted") this.#answer(output);
+    });
   }
 
-  surveyed(output: SettingsOutput): void {
-    if (output.kind === "settings-received") this.#others.received(output.host, output.settings);
-    else {
-      const whole = utf8Encode(JSON.stringify(ownSettings(this.#deps)));
-      // Truncated settings would look complete, so oversized settings are sent as an empty response. That is invalid,
-      // and makes `weave export` fail with this host's name.
-      const settings = whole.length <= pageBytesMax ? whole : new Uint8Array();
-      this.survey({ kind: "settings", host: output.host, question: output.question, settings });
-    }
+  #answer({ host, question }: Extract<SettingsOutput, { readonly kind: "settings-wanted" }>): void {
+    const whole = utf8Encode(JSON.stringify(ownSettings(this.#deps)));
+    // Truncated settings would look complete, so oversized settings are sent as an empty response. That is invalid,
+    // and makes `weave export` fail with this host's name.
+    const settings = whole.length <= pageBytesMax ? whole : new Uint8Array();
+    this.#deps.survey.send({ kind: "settings", host, question, settings });
   }
 
   #members() {

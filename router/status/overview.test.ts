@@ -1,14 +1,14 @@
 /** The hosts and containers that all views share. */
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { a, b, closedPort, type MemoryHost, MemoryMesh, rowOf } from "../../features/containers/testing/memory-mesh.ts";
-import { Overview, type OverviewHost } from "./overview.ts";
+import { TestMesh } from "../../features/testing/test-mesh.ts";
+import { Overview, type OverviewHost, realOverviewPlatform } from "./overview.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const office: OverviewHost = { key: b, id: "bb", name: "office", downSince: null, ephemeral: false, confined: false };
-afterEach(() => vi.useRealTimers());
 
 /** `peers`: the topology, which forgets a host that is away. */
-function overviewOf({ context, directory }: MemoryHost, peers = new Map(), present = () => new Set([a])): Overview {
+function overviewOf({ context, directory }: MemoryHost, peers = new Map()): Overview {
   const status = () =>
     ({
       mesh: { key: a, peers },
@@ -16,7 +16,9 @@ function overviewOf({ context, directory }: MemoryHost, peers = new Map(), prese
       ipam: { owners: [], disputed: [] },
       datapath: { peers: [] },
     }) as unknown as RouterStatus;
-  return new Overview({ store: context.store, present, status, directory, networks: { find: () => undefined } });
+  const { controllers, revisions } = new TestMesh().launch(a);
+  const deps = { store: context.store, controllers, revisions, status, directory, networks: { find: () => undefined } };
+  return new Overview(deps, realOverviewPlatform);
 }
 
 test("a container is listed once, and only its own host lists one whose labels are not known yet", async () => {

@@ -6,11 +6,12 @@
 import * as v from "valibot";
 import type { MapContainerView } from "../../api/mesh-map.ts";
 import { utf8Encode } from "../../base/bytes.ts";
+import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { jsonIn } from "../../base/json/values.ts";
 import type { Directory } from "../../features/containers/directory.ts";
 import type { RecordEntry } from "../../features/containers/record-entry.ts";
-import type { FeatureContext } from "../../features/feature.ts";
+import type { Feature, FeatureContext } from "../../features/feature.ts";
 import type { Networks } from "../../features/networks/host-networks.ts";
 import { bridgeOf } from "../../host/devices/network-devices.ts";
 import type { ContainerReport } from "./container-report.ts";
@@ -25,29 +26,48 @@ export interface OverviewHost extends Named {
   readonly confined: boolean;
 }
 
-interface Deps extends Pick<FeatureContext, "store" | "present"> {
+interface Deps extends Pick<FeatureContext, "store" | "controllers" | "revisions"> {
   status(): RouterStatus;
   readonly directory: Pick<Directory, "of" | "displaced">;
   readonly networks: Pick<Networks, "find">;
 }
 
+export interface OverviewPlatform {
+  /** Returns the wall-clock time, in milliseconds since 1970. */
+  unixMs(): number;
+}
+
+export const realOverviewPlatform: OverviewPlatform = { unixMs: () => Date.now() };
+
 const storeKey = "overview/down-since";
 const DownSince = v.fallback(v.record(v.string(), v.number()), {});
 
-export class Overview {
+export class Overview implements Feature {
   readonly name = "overview";
-  readonly tasks = [{ everyMs: 5_000, run: async () => this.#store() }];
   readonly #deps: Deps;
+  readonly #platform: OverviewPlatform;
+  readonly #controller: Controller;
   /** For each host that is down, by its key: since when, in milliseconds since 1970. */
   #downSince: Readonly<Record<string, number>>;
   #stored: string;
-  /** The set of present hosts when the periodic task last listed the hosts. */
-  #present: ReadonlySet<PeerKey> | undefined;
 
-  constructor(deps: Deps) {
+  constructor(deps: Deps, platform: OverviewPlatform) {
     this.#deps = deps;
+    this.#platform = platform;
+    this.#controller = deps.controllers.add({
+      name: "the stored times of outages",
+      warningKind: "other",
+      inputs: { present: deps.revisions.present, members: deps.revisions.members },
+      // Listing the hosts needs the router's whole status.
+      pauseMs: 5_000,
+      apply: () => this.#store(),
+    });
     this.#downSince = v.parse(DownSince, jsonIn(deps.store.get(storeKey)));
     this.#stored = JSON.stringify(this.#downSince);
+  }
+
+  begin(): Promise<void> {
+    return this.#controller.start();
   }
 
   /** Returns all hosts, including this one, sorted by name. A host that is down stays listed until it is removed. */
@@ -59,7 +79,7 @@ export class Overview {
       const member = members.get(key);
       const isUp = isConnected(status, key);
       if (!isUp && (member ? member.state === "ejected" : !inUse.has(key))) return [];
-      const downSince = isUp ? null : (this.#downSince[key] ?? Date.now());
+      const downSince = isUp ? null : (this.#downSince[key] ?? this.#platform.unixMs());
       const { ephemeralSeconds, networks } = member?.terms ?? {};
       return { key, ...named, downSince, ephemeral: ephemeralSeconds !== undefined, confined: networks !== undefined };
     });
@@ -109,15 +129,12 @@ export class Overview {
   }
 
   /**
-   * Stores the time at which each unreachable host went down. It runs periodically, so that the start of an outage is
-   * recorded even if no user asks for the status.
+   * Stores the time at which each unreachable host went down. The start of an outage is thus recorded even if no user
+   * asks for the status.
    * @throws STORE_FULL
    */
   #store(): void {
-    // List the hosts only if the present ones have changed, because the list needs the router's whole status.
-    const present = this.#deps.present();
-    if (present !== this.#present) this.hosts();
-    this.#present = present;
+    this.hosts();
     const text = JSON.stringify(this.#downSince);
     if (text === this.#stored) return;
     this.#deps.store.write([{ key: storeKey, value: utf8Encode(text) }]);
