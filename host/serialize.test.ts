@@ -1,7 +1,7 @@
 /** Works that wait for each other: in order, past failures, and never more at a time than agreed. */
 import { setImmediate as turnOfTheLoop } from "node:timers/promises";
-import { expect, test, vi } from "vitest";
-import { atMost, oneAtATime, queuesByName, sparingly } from "./serialize.ts";
+import { expect, test } from "vitest";
+import { atMost, oneAtATime, queuesByName } from "./serialize.ts";
 
 /** Works that note when they begin and end. */
 function noted() {
@@ -42,27 +42,6 @@ test("by name: works of one name wait for each other, those of others do not", a
   await Promise.allSettled([queued("x", work("bad x")), queued("x", work("x")), queued("y", work("y"))]);
   expect(notes.slice(0, 2)).toEqual(["bad x begins", "y begins"]);
   expect(notes.indexOf("x begins")).toBeGreaterThan(notes.indexOf("bad x ends"));
-});
-
-test("sparingly: the first at once, and long work at most a part of the time, after the last call", () => {
-  vi.useFakeTimers({ toFake: ["performance", "setTimeout", "clearTimeout"] });
-  let runs = 0;
-  const ask = sparingly(() => {
-    runs++;
-    vi.advanceTimersByTime(10);
-  }, 20);
-  ask();
-  expect(runs).toBe(1);
-  for (let at = 0; at < 19; at++) {
-    ask();
-    vi.advanceTimersByTime(10);
-  }
-  expect(runs).toBe(1);
-  vi.advanceTimersByTime(10);
-  expect(runs).toBe(2);
-  vi.advanceTimersByTime(1_000);
-  expect(runs).toBe(2);
-  vi.useRealTimers();
 });
 
 test("a job gets no argument from the job before it", async () => {

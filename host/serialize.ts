@@ -30,28 +30,6 @@ export function coalesced<Result = void>(work: () => Promise<Result>): () => Pro
   };
 }
 
-/**
- * Returns a throttled form of `work`. After a run, the next run waits `share` times as long as that run took, so the
- * work takes about 1/`share` of the time at most. Calls during the wait are merged into one run.
- */
-export function sparingly(work: () => void, share = 20): () => void {
-  let notBefore = 0;
-  let timer: NodeJS.Timeout | undefined;
-  const run = () => {
-    timer = undefined;
-    const began = performance.now();
-    work();
-    const ended = performance.now();
-    notBefore = ended + share * (ended - began);
-  };
-  return () => {
-    if (timer !== undefined) return;
-    const waitMs = notBefore - performance.now();
-    if (waitMs <= 0) run();
-    else timer = setTimeout(run, waitMs).unref();
-  };
-}
-
 /** Runs at most `count` jobs at a time. */
 export function atMost(count: number): <T>(work: () => Promise<T>) => Promise<T> {
   let free = count;
