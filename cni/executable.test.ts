@@ -9,7 +9,6 @@ import { writeRow } from "../host/containers/endpoint-files.ts";
 import { ensureBridge, overlayBridge } from "../host/devices/bridge.ts";
 import { run } from "../host/run.ts";
 import { placePlugins } from "../host/runtimes/cni-files.ts";
-import { restorePorts } from "../host/spoofing/spoof.ts";
 import { type ScratchNamespace, scratchNamespace } from "../host/testing/scratch-namespace.ts";
 
 const standardPlugins = "/usr/lib/cni";
@@ -22,7 +21,7 @@ beforeAll(async () => {
   placePlugins({ binDir: folder, confDir: folder });
   host = await scratchNamespace("host");
   await ensureBridge({ name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 }, host.path);
-  await restorePorts(new Map(), host.path);
+  await host.spoofing.restorePorts(new Map());
 });
 afterAll(async () => {
   await host[Symbol.asyncDispose]();
@@ -49,7 +48,7 @@ const done = { status: 0, output: undefined };
 async function attach(pod: ScratchNamespace, name: string, last: number): Promise<void> {
   const addresses: readonly Cidr[] = [{ address: 0x0a20_0000 + last, prefixLength: 12 }];
   const request = { netns: pod.path, containerId: "pod", interface: name, addresses, ipv6: [], mtu: 1400 };
-  writeRow(join(folder, "endpoints"), await attachContainer({ ...request, network: 0 }, [], host.path));
+  writeRow(join(folder, "endpoints"), await attachContainer(host.spoofing, { ...request, network: 0 }, []));
 }
 
 test("DEL takes away the container's interface, and no other", async () => {

@@ -18,6 +18,7 @@ import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
 import type { FlowInput, FlowOutput, SettingsInput, SettingsOutput } from "../gossip/survey/survey-types.ts";
 import type { Attachment } from "../host/containers/attachment.ts";
 import type { Kernel } from "../host/kernel/state.ts";
+import type { AntiSpoofing } from "../host/spoofing/spoof.ts";
 import type { Task } from "../host/system/periodic.ts";
 import type { AddressUsers } from "../ipam-crdt/address-users.ts";
 import type { IpamRequest, IpamStatus, Ownership, ReplyOf } from "../ipam-crdt/ipam-types.ts";
@@ -124,6 +125,8 @@ export interface FeatureContext extends MeshContext {
    * owner.
    */
   readonly kernel: Kernel;
+  /** The rules that tie containers to their addresses, and that check the sources of packets from the mesh. */
+  readonly spoofing: AntiSpoofing;
   /** Creates the loops that keep something in step with its inputs. Start each in the feature's `begin`. */
   readonly controllers: Pick<Controllers, "add">;
   /** Controllers are tracked automatically. Track any other work that continues in the background. */

@@ -44,13 +44,12 @@ import { podmanFeature } from "../features/podman/feature.ts";
 import { policyFeature } from "../features/policy/feature.ts";
 import { publishFeature } from "../features/publish/feature.ts";
 import { realPublishPlatform } from "../features/publish/platform.ts";
-import { sourcesFeature } from "../features/sources/feature.ts";
+import { realSourcesPlatform, sourcesFeature } from "../features/sources/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { realRoutesPlatform } from "../features/subnet-routes/platform.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
 import { journalFilesIn } from "../host/files/journal-files.ts";
-import { missingProtections } from "../host/filter/protections.ts";
 import { readRefusedSenders } from "../host/spoofing/spoof.ts";
 import { wasReplaced } from "../mesh/members/member-records.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -136,7 +135,7 @@ export function featuresOf(
   const ready = async (): Promise<ReadyView> =>
     readiness(status(), context.clock.now(), {
       bridge: await bridgeProblem(),
-      protection: missingProtections().join("; ") || undefined,
+      protection: context.kernel.protections.missing().join("; ") || undefined,
       policy: policy.state().problem ?? undefined,
       names: names.problem() ?? docker.namesProblem(),
     });
@@ -247,7 +246,10 @@ export function featuresOf(
     hostNameFeature(context, config),
     limitReportFeature(context),
     routes,
-    sourcesFeature({ ...context, table, announced: routes.announcements, returnRoutes: publish.returnRoutes }),
+    sourcesFeature(
+      { ...context, table, announced: routes.announcements, returnRoutes: publish.returnRoutes },
+      realSourcesPlatform,
+    ),
     // This feature ends the host's role as a Kubernetes node if that was revoked while no router ran. That changes
     // other features, so it begins after them.
     nodeRole,

@@ -22,7 +22,6 @@ import { flowsMax } from "../gossip/survey/description.ts";
 import type { SurveyStatus } from "../gossip/survey/survey-types.ts";
 import { overlayBridge } from "../host/devices/bridge.ts";
 import { DropCounts } from "../host/filter/drop-counts.ts";
-import { missingProtections } from "../host/filter/protections.ts";
 import { membersHandlers } from "../mesh/members/handlers.ts";
 import { protocolVersion, targetsMax } from "../mesh/wire.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -94,7 +93,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       configuredRange: formatCidr(config.range),
       policy: policy.summary(),
       warnings: [
-        ...warningsOfKind("protection", missingProtections()),
+        ...warningsOfKind("protection", context.kernel.protections.missing()),
         ...parts.controllers.warnings(),
         ...list.warnings(),
         ...(await refusals()).map(({ text }) => ({ kind: "containers" as const, text })),

@@ -24,8 +24,9 @@ import { HostAddresses } from "../features/host-addresses/feature.ts";
 import { LanDiscovery } from "../features/host-addresses/lan-discovery.ts";
 import { Uplinks } from "../features/uplinks/feature.ts";
 import { lackText } from "../host/kernel/options.ts";
-import { kernelOf } from "../host/kernel/reconciler.ts";
+import { Reconciler } from "../host/kernel/reconciler.ts";
 import { announceUnknownChanges, watchKernel } from "../host/kernel/watch.ts";
+import { AntiSpoofing } from "../host/spoofing/spoof.ts";
 import { systemClock } from "../host/system/clock.ts";
 import { assertRequirements } from "../host/system/preflight.ts";
 import { underlayDevices, usableAddresses } from "../host/underlay/underlay-devices.ts";
@@ -126,13 +127,17 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
 
   const clock = systemClock;
   const report = (output: EventOutput) => log.event(clock.now(), output);
-  const kernel = kernelOf();
+  const kernel = new Reconciler();
   kernel.start(report);
+  const spoofing = new AntiSpoofing(kernel);
   const rowFiles = rowFilesIn(paths.endpoints);
   const isRouted = ipam.ownership() !== undefined;
   recordRole(config, paths);
   announceStep(paths, "setting up the host's network");
-  const network = await bringUpNetwork(settings, rowFiles.read(), { isRouted, isNode: config.expectPolicy });
+  const network = await bringUpNetwork({ kernel, spoofing }, settings, rowFiles.read(), {
+    isRouted,
+    isNode: config.expectPolicy,
+  });
   const endpoints = new EndpointTable(rowFiles, network.endedPorts);
   for (const warning of config.warnings) log.logger.warn(warning);
 
@@ -167,6 +172,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const transport = transportOf(driver, config, { ...tls, egress }, addressesKnown.promise, privateAddresses, report);
   const path = packetPathOf({
     ...parts,
+    kernel,
     core,
     driver,
     request,
@@ -187,6 +193,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     mtu,
     port: config.port,
     kernel,
+    spoofing,
     endpoints,
     random: systemRandom,
     crypto: realCrypto,
@@ -238,7 +245,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
         ...firstBootIgnored(config, core.ipamStatus()),
       ],
     },
-    rangeOverlapFeature(config, () => core.ipamStatus().range),
+    rangeOverlapFeature(kernel, config, () => core.ipamStatus().range),
     // Tells the datapath whether the kernel's fast path is available, before the first peer connects.
     { name: "kernel path's devices", begin: () => path.kernelPath.start(network) },
     path.ports,
@@ -274,6 +281,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     path.kernelPath,
     path.hostNetwork,
     underlayOf({
+      kernel,
       targets,
       peers: () => datapath.peerAddresses(),
       changed: path.useUnderlay,
@@ -282,7 +290,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     ...(portMapping ? [portMapping] : []),
     // The gate blocks containers' packets while the firewall rules are missing. This feature opens it, so it begins
     // after all features that declare firewall rules.
-    gateFeature(context, () => features.policy.rewrite()),
+    gateFeature(context, kernel, () => features.policy.rewrite()),
     addresses,
     discovery,
     disk,

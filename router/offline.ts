@@ -10,6 +10,7 @@
  *
  * It prints a failure as a `Problem`, so that the command can report it as its own.
  */
+
 import { existsSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { splitLine } from "../api/config-file.ts";
@@ -26,6 +27,7 @@ import { stopProcess } from "../datapath/process-client.ts";
 import { leaveDockerOffline } from "../features/docker/offline-driver.ts";
 import { forwardFrom, noInterfaces } from "../features/host-access/forwarding-interfaces.ts";
 import { overlayBridge } from "../host/devices/bridge.ts";
+import { Reconciler } from "../host/kernel/reconciler.ts";
 import { resolvedInstance, unrouteDomain } from "../host/system/resolved.ts";
 import { sourceStack } from "../host/system/source-stack.ts";
 import { readConfig } from "./config/config.ts";
@@ -50,7 +52,7 @@ async function main(what: string | undefined): Promise<void> {
     // Except for `stop`, go on: a removal must not end halfway. The command reports a surviving process afterwards.
     if (what === "stop") throw error;
   });
-  await removeFloodFilter();
+  await removeFloodFilter(new Reconciler());
   if (resolvedInstance() !== undefined)
     await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));
   try {

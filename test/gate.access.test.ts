@@ -13,7 +13,6 @@ import { parsePorts } from "../features/publish/ports.ts";
 import { isClosed, namePrefix, phases } from "../host/containers/attachment.ts";
 import { acceptedMark, linkLocalAddress } from "../host/devices/bridge.ts";
 import { bridgeOf, clientDevice, egressBridge } from "../host/devices/network-devices.ts";
-import { GateKeeper } from "../host/kernel/gate-keeper.ts";
 import { writeTable } from "../host/kernel/tables.ts";
 import { frameMaker } from "../host/testing/frame-maker.ts";
 import { type ScratchNamespace, scratchNamespace } from "../host/testing/scratch-namespace.ts";
@@ -118,7 +117,7 @@ test("the gate's mark goes to the frames of weave's ports and LAN ports, and to 
     ...["weave", "docker0"].map((bridge) => `ip link add ${bridge} up type bridge`),
     ...ports.map(([name, bridge], at) => link(name, at, `master ${bridge}`)),
   ]);
-  const gate = new GateKeeper(host.path);
+  const gate = host.kernel.gate;
   await gate.open();
   await gate.update(["egress"]);
 

@@ -13,14 +13,15 @@ const moduleOf = (file: string) => JSON.stringify(new URL(file, import.meta.url)
 const filterProgram = `
   import { XdpFilter } from ${moduleOf("flood-filter-xdp.ts")};
   import { budgets, floodRules, floodTable, floodedSets } from ${moduleOf("flood-filter-rules.ts")};
-  import { kernelOf } from ${moduleOf("../../host/kernel/reconciler.ts")};
+  import { Reconciler } from ${moduleOf("../../host/kernel/reconciler.ts")};
   import { listCounters, listElements } from ${moduleOf("../../host/nftables/listing.ts")};
   // So that a sender on a busy machine is a flood, too.
   for (const budget of Object.values(budgets)) Object.assign(budget, { packets: 1, burst: 10 });
   const ports = { control: ${control}, vxlan: ${vxlan} }, eth0 = { name: "eth0", index: 77 };
   const knownOf = (sessions, peers) => ({ sessions: new Set(sessions), peers: new Set(peers) });
+  const kernel = new Reconciler();
   let known = knownOf([], []), xdp;
-  const declare = (isDropping) => kernelOf().set("flood", { tables: [floodRules(ports, known, isDropping)] });
+  const declare = (isDropping) => kernel.set("flood", { tables: [floodRules(ports, known, isDropping)] });
   const filters = {
     nftables: {
       begin: () => declare(true),

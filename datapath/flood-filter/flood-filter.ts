@@ -10,7 +10,7 @@ import { isIp } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
@@ -39,10 +39,8 @@ const owner = "flood filter";
 const formerNeighboursMax = 1_024;
 
 /** Removes the filter's rules. It never throws: rules that remain stop dropping by themselves after `leaseMs`. */
-export async function removeFloodFilter(): Promise<void> {
-  await kernelOf()
-    .set(owner, { tables: [{ ...floodTable, chains: [] }] })
-    .catch(() => ignoreError("flood-rules-expire"));
+export async function removeFloodFilter(kernel: Kernel): Promise<void> {
+  await kernel.set(owner, { tables: [{ ...floodTable, chains: [] }] }).catch(() => ignoreError("flood-rules-expire"));
 }
 
 export class FloodFilter {
@@ -58,6 +56,7 @@ export class FloodFilter {
       },
     },
   ];
+  readonly #kernel: Kernel;
   readonly #mode: FloodFilterView["mode"];
   readonly #vxlanPort: number;
   readonly #report: (event: EventOutput) => void;
@@ -97,10 +96,12 @@ export class FloodFilter {
   readonly #write = coalesced(() => this.#writeNow());
 
   constructor(
+    kernel: Kernel,
     mode: FloodFilterView["mode"],
     { controlPort, port }: FastPathSettings,
     report: (event: EventOutput) => void,
   ) {
+    this.#kernel = kernel;
     this.#mode = mode;
     this.#report = report;
     this.#vxlanPort = port;
@@ -111,7 +112,7 @@ export class FloodFilter {
    * Removes the earlier router's filter, which would not learn new sessions. Call it before connecting the datapath.
    */
   async begin(): Promise<void> {
-    await removeFloodFilter();
+    await removeFloodFilter(this.#kernel);
   }
 
   /** Observes a message to or from the datapath process, to learn the indexes of sessions and probes. */
@@ -200,11 +201,11 @@ export class FloodFilter {
     if (this.#mode === "xdp") this.#writeXdp(known);
     try {
       const table = floodRules(this.#ports, known, this.#dropsUntil !== undefined);
-      await kernelOf().set(owner, { tables: [{ ...table, revision }] });
+      await this.#kernel.set(owner, { tables: [{ ...table, revision }] });
       delete this.#problems.rules;
     } catch (error) {
       this.#problems.rules = (error as Error).message;
-      await removeFloodFilter();
+      await removeFloodFilter(this.#kernel);
     }
   }
 

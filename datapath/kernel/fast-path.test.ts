@@ -6,7 +6,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { acceptedMark, addBridgePort, ensureBridge, priorityFor, sleeveMark } from "../../host/devices/bridge.ts";
 import { ensureTap } from "../../host/devices/tap.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { everythingChanged } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { droppedFor } from "../../host/testing/dropped.ts";
@@ -76,8 +75,8 @@ const entries: FastPathEntries = {
 
 test("the device is a port that learns nothing and is flooded with nothing, and is put right and removed", async () => {
   await using host = await ground("h");
-  const first = (await ensureFastPath(settings, host.path)) as FastPathDevices;
-  expect(await ensureFastPath(settings, host.path)).toEqual(first);
+  const first = (await ensureFastPath(host.kernel, settings)) as FastPathDevices;
+  expect(await ensureFastPath(host.kernel, settings)).toEqual(first);
   const link = await getLink("weave-vxlan", host.path);
   expect(link).toMatchObject({ index: first.vxlan, mtu: 1400, master: "weave" });
   expect(link?.options).toMatchObject({ IFLA_VXLAN_ID: 6783, IFLA_VXLAN_PORT: 6784, IFLA_VXLAN_LEARNING: 0 });
@@ -87,25 +86,25 @@ test("the device is a port that learns nothing and is flooded with nothing, and 
   expect(await hasDevices(first, host.path)).toBe(true);
   await host.run("ip", "link", "del", "weave-vxlan6");
   expect(await hasDevices(first, host.path)).toBe(false);
-  const again = (await ensureFastPath(settings, host.path)) as FastPathDevices;
+  const again = (await ensureFastPath(host.kernel, settings)) as FastPathDevices;
   expect(await hasDevices(again, host.path)).toBe(true);
   expect(await hasDevices(first, host.path)).toBe(false);
-  await removeFastPath(host.path);
-  await removeFastPath(host.path);
+  await removeFastPath(host.kernel);
+  await removeFastPath(host.kernel);
   expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
   expect((await host.run("nft", "list", "ruleset")).stdout).not.toContain("fast_path");
 });
 
 test("entries are listed as they were written, and go without a trace", async () => {
   await using host = await ground("h");
-  await ensureFastPath(settings, host.path);
+  await ensureFastPath(host.kernel, settings);
   await changeFastPathEntries(noFastPathEntries, entries, host.path);
   expect(await listFastPathEntries(host.path)).toEqual(entries);
   const moved = { ...entries, steered: new Map([[remote, 8]]), forwarded: new Map([[remote, "10.99.0.3"]]) };
   await changeFastPathEntries(entries, moved, host.path);
   expect(await listFastPathEntries(host.path)).toEqual(moved);
   // A launch in the same mode keeps them: traffic goes on. One in another mode does not.
-  await ensureFastPath(settings, host.path);
+  await ensureFastPath(host.kernel, settings);
   expect(await listFastPathEntries(host.path)).toEqual(moved);
   expect((await host.run("bridge", "fdb", "show", "dev", "weave-tap")).stdout).toMatch(
     /02:aa:00:00:00:02 .*extern_learn/,
@@ -114,13 +113,13 @@ test("entries are listed as they were written, and go without a trace", async ()
   expect(await listFastPathEntries(host.path)).toEqual(noFastPathEntries);
   expect((await host.run("bridge", "fdb", "show", "dev", "weave-tap")).stdout).not.toContain(remote);
   await changeFastPathEntries(noFastPathEntries, entries, host.path);
-  await ensureFastPath({ ...settings, mode: "trusted" }, host.path);
+  await ensureFastPath(host.kernel, { ...settings, mode: "trusted" });
   expect(await listFastPathEntries(host.path)).toEqual(noFastPathEntries);
 });
 
 test("hosts behind IPv6 have a device, sets and a map of their own, and may change from one family to the other", async () => {
   await using host = await ground("h");
-  const { vxlan, vxlan6 } = (await ensureFastPath(settings, host.path)) as FastPathDevices;
+  const { vxlan, vxlan6 } = (await ensureFastPath(host.kernel, settings)) as FastPathDevices;
   expect(await getLink("weave-vxlan6", host.path)).toMatchObject({ index: vxlan6, master: "weave" });
   expect(vxlan6).not.toBe(vxlan);
   // No frame is flooded to any peer, not even to the address that gave the device its family.
@@ -142,13 +141,13 @@ test("hosts behind IPv6 have a device, sets and a map of their own, and may chan
   expect(sorted(await listFastPathEntries(host.path))).toEqual(sorted(six));
   await changeFastPathEntries(six, noFastPathEntries, host.path);
   expect(await listFastPathEntries(host.path)).toEqual(noFastPathEntries);
-  await removeFastPath(host.path);
+  await removeFastPath(host.kernel);
   expect(await getLink("weave-vxlan6", host.path)).toBeUndefined();
 });
 
 test("a remote host's word does not move a MAC that is here", async () => {
   await using host = await ground("h");
-  await ensureFastPath(settings, host.path);
+  await ensureFastPath(host.kernel, settings);
   await ipBatch(["link add local type veth peer name local-end", "link set dev local master weave up"], host.path);
   await host.run("bridge", "fdb", "replace", remote, "dev", "local", "master", "static", "sticky");
   await changeFastPathEntries(noFastPathEntries, entries, host.path);
@@ -165,7 +164,7 @@ test("frames take the device only between a flip that renews and one that ends, 
   await host.run("sysctl", "-qw", "net.ipv6.conf.u0.disable_ipv6=1");
   await ipBatch(["link set dev u1 up", "link set dev u0 up", "addr add 10.99.0.1/24 dev u0"], path);
   await ipBatch(["neigh add 10.99.0.2 lladdr 02:00:00:00:00:99 dev u0"], path);
-  await ensureFastPath(settings, path);
+  await ensureFastPath(host.kernel, settings);
   await changeFastPathEntries(noFastPathEntries, entries, path);
   const reach = async (mark = acceptedMark, frame = frameTo(remote), priority = 0) => {
     const before = await sentPackets(host, "weave-vxlan");
@@ -200,10 +199,10 @@ test("frames take the device only between a flip that renews and one that ends, 
 
 test("other hosts' control ports stay closed after each repair", async () => {
   await using host = await ground("h");
-  await closeHostPorts(settings, [{ host: "10.99.0.2", port: 7000 }], host.path);
-  await ensureFastPath(settings, host.path);
+  await closeHostPorts(host.kernel, settings, [{ host: "10.99.0.2", port: 7000 }]);
+  await ensureFastPath(host.kernel, settings);
   await host.run("nft", "flush", "ruleset");
-  await kernelOf(host.path).restore(everythingChanged);
+  await host.kernel.restore(everythingChanged);
   expect((await host.run("nft", "list", "set", "inet", "weave", "host_ports.control_ports")).stdout).toContain("7000");
 });
 
@@ -220,7 +219,7 @@ test("no VXLAN of another network of the host leaves with the host's address, wh
   await host.run("sysctl", "-qw", "net.ipv4.ip_forward=1");
   await host.run("nft", "add table ip t; add chain ip t c { type nat hook postrouting priority 100; }");
   await host.run("nft", "add rule ip t c ip saddr 172.17.0.0/24 masquerade");
-  await guardFastPath({ ...settings, mode: "off" }, host.path);
+  await guardFastPath(host.kernel, { ...settings, mode: "off" });
   await outer.run("nft", "add table ip t; add chain ip t c { type filter hook input priority 0; }");
   const arrives = async (from: ScratchNamespace, port: number) => {
     await outer.run("nft", "flush chain ip t c");
@@ -234,7 +233,7 @@ test("no VXLAN of another network of the host leaves with the host's address, wh
   expect(await arrives(inner, 6784)).toBe(false);
   expect(await arrives(host, 6784)).toBe(true);
   // Nor is one taken from there in another host's name.
-  await ensureFastPath({ ...settings, mode: "plain" }, host.path);
+  await ensureFastPath(host.kernel, { ...settings, mode: "plain" });
   await changeFastPathEntries(
     noFastPathEntries,
     { ...noFastPathEntries, addresses: new Set(["10.99.0.2"]) },
@@ -258,8 +257,8 @@ test("another program's port is left to it, without a guard that would drop its 
   try {
     await once(taker.stdout, "data");
     const taken = { unusable: "another program of this host uses UDP port 6784" };
-    expect(await guardFastPath(settings, host.path)).toEqual(taken);
-    expect(await ensureFastPath(settings, host.path)).toEqual(taken);
+    expect(await guardFastPath(host.kernel, settings)).toEqual(taken);
+    expect(await ensureFastPath(host.kernel, settings)).toEqual(taken);
     expect((await host.run("nft", "list", "ruleset")).stdout).not.toContain("fast_path");
   } finally {
     taker.kill();
@@ -269,21 +268,21 @@ test("another program's port is left to it, without a guard that would drop its 
 test("an interface of another program is left alone, and there is no fast path", async () => {
   await using host = await ground("h");
   await host.run("ip", "link", "add", "weave-vxlan", "type", "veth", "peer", "name", "theirs");
-  expect(await ensureFastPath(settings, host.path)).toMatchObject({
+  expect(await ensureFastPath(host.kernel, settings)).toMatchObject({
     unusable: expect.stringContaining("is not a VXLAN device"),
   });
-  await removeFastPath(host.path);
+  await removeFastPath(host.kernel);
   expect((await getLink("weave-vxlan", host.path))?.kind).toBe("veth");
 });
 
 test("without a steering there is no device, the guard stays, and the answer says why", async () => {
   await using host = await ground("h");
   const expectNone = async (unusable: string) => {
-    expect(await ensureFastPathDevices(settings, host.path)).toEqual({ unusable });
+    expect(await ensureFastPathDevices(host.kernel, settings)).toEqual({ unusable });
     expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
     expect(await countFastPath(host.path)).toBeDefined();
   };
-  expect(await guardFastPath(settings, host.path)).toBeUndefined();
+  expect(await guardFastPath(host.kernel, settings)).toBeUndefined();
   await host.run("ip", "link", "del", "weave-tap");
   await expectNone("interface weave-tap is missing; restart the router");
 });

@@ -17,6 +17,7 @@
  *
  * Each separate network has VXLAN devices with their own VNI, and its own chain and maps in the steering.
  */
+
 import type { Endpoint } from "../../base/address.ts";
 import { type IpFamily, ipFamilies } from "../../base/ip.ts";
 import {
@@ -31,8 +32,7 @@ import { hostError } from "../../host/error.ts";
 import { gateDevice } from "../../host/filter/gate.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { optionText } from "../../host/kernel/options.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
-import type { TableSpec } from "../../host/kernel/state.ts";
+import type { Kernel, TableSpec } from "../../host/kernel/state.ts";
 import {
   addLink,
   deleteLink,
@@ -89,59 +89,59 @@ export type FastPathFound = FastPathDevices | FastPathUnusable | undefined;
  * devices are removed and the result gives the reason.
  * @throws HOST_NFTABLES_REFUSED for the rules that keep containers from the hosts' ports, which every host needs
  */
-export async function guardFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
-  const unusable = await ensureGuard(settings, netns);
+export async function guardFastPath(kernel: Kernel, settings: FastPathSettings): Promise<FastPathUnusable | undefined> {
+  const unusable = await ensureGuard(kernel, settings);
   // Block the hosts' ports even if this host has no fast path, because other hosts may have one.
-  await closeHostPorts(settings, undefined, netns);
+  await closeHostPorts(kernel, settings, undefined);
   return unusable;
 }
 
-async function ensureGuard(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
-  const unusable = await usable(() => guard(settings, netns), netns);
+async function ensureGuard(kernel: Kernel, settings: FastPathSettings): Promise<FastPathUnusable | undefined> {
+  const unusable = await usable(kernel, () => guard(kernel, settings));
   // Remove the guard: either the kernel has refused it, or it would drop the datagrams of another program on this port.
-  if (unusable !== undefined) await remove(guardTable, netns);
+  if (unusable !== undefined) await remove(kernel, guardTable);
   return unusable;
 }
 
 /**
  * The second step of a launch, once bridge and TAP device exist: creates the VXLAN devices and their steering rules.
  */
-export function ensureFastPathDevices(settings: FastPathSettings, netns?: string): Promise<FastPathFound> {
+export function ensureFastPathDevices(kernel: Kernel, settings: FastPathSettings): Promise<FastPathFound> {
   if (!allowsKernelPath(settings)) return Promise.resolve(undefined);
-  return usable(() => ensureNetworkDevices(defaultNetwork, settings, netns), netns);
+  return usable(kernel, () => ensureNetworkDevices(kernel, defaultNetwork, settings));
 }
 
 /** Installs the guard, then the VXLAN devices and their steering rules. It also repairs an existing fast path. */
-export async function ensureFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathFound> {
-  return (await ensureGuard(settings, netns)) ?? (await ensureFastPathDevices(settings, netns));
+export async function ensureFastPath(kernel: Kernel, settings: FastPathSettings): Promise<FastPathFound> {
+  return (await ensureGuard(kernel, settings)) ?? (await ensureFastPathDevices(kernel, settings));
 }
 
-async function usable<T>(work: () => Promise<T>, netns: string | undefined): Promise<T | FastPathUnusable> {
+async function usable<T>(kernel: Kernel, work: () => Promise<T>): Promise<T | FastPathUnusable> {
   try {
     return await work();
   } catch (error) {
-    await removeDevices(netns);
+    await removeDevices(kernel);
     const missing = await missingOptions(["netdevTables", "egress", "reversePath", "fwd", "vxlan"]);
     if (missing.length > 0) return { unusable: `its kernel lacks ${missing.map(optionText).join(" and ")}` };
     return { unusable: (error as Error).message.split("\n")[0] as string };
   }
 }
 
-async function guard(settings: FastPathSettings, netns: string | undefined): Promise<undefined> {
+async function guard(kernel: Kernel, settings: FastPathSettings): Promise<undefined> {
   const { mode, port } = settings;
   if (mode === "off") {
-    await removeDevices(netns);
-    await remove(guardTable, netns);
+    await removeDevices(kernel);
+    await remove(kernel, guardTable);
     return;
   }
-  const found = await getLink(vxlanDevices.IPv4, netns);
+  const found = await getLink(vxlanDevices.IPv4, kernel.netns);
   const isAsBefore = found?.alias === aliasOf(mode) && found.options.IFLA_VXLAN_PORT === port;
-  if (mode === "guarded" || !isAsBefore) await removeDevices(netns);
-  if (!isAsBefore && (await isUdpPortTaken(port, netns))) {
+  if (mode === "guarded" || !isAsBefore) await removeDevices(kernel);
+  if (!isAsBefore && (await isUdpPortTaken(port, kernel.netns))) {
     throw hostError("HOST_PORT_TAKEN", `another program of this host uses UDP port ${port}`, { port });
   }
-  if (!isAsBefore) await declare(guardRules(port, true, mode !== "guarded"), netns);
-  await declare(guardRules(port, false, mode !== "guarded"), netns);
+  if (!isAsBefore) await declare(kernel, guardRules(port, true, mode !== "guarded"));
+  await declare(kernel, guardRules(port, false, mode !== "guarded"));
 }
 
 /**
@@ -150,8 +150,8 @@ async function guard(settings: FastPathSettings, netns: string | undefined): Pro
  */
 const ownerOf = (table: Table) =>
   table.section === hostPortsTable.section ? "hosts' ports" : `fast path (${table.family})`;
-const declare = (table: TableSpec, netns?: string) => kernelOf(netns).set(ownerOf(table), { tables: [table] });
-const remove = (table: Table, netns?: string) => declare({ ...table, chains: [] }, netns);
+const declare = (kernel: Kernel, table: TableSpec) => kernel.set(ownerOf(table), { tables: [table] });
+const remove = (kernel: Kernel, table: Table) => declare(kernel, { ...table, chains: [] });
 
 /**
  * Installs the rules that keep containers from the hosts' control and VXLAN ports.
@@ -159,21 +159,21 @@ const remove = (table: Table, netns?: string) => declare({ ...table, chains: [] 
  * @throws HOST_NFTABLES_REFUSED
  */
 export function closeHostPorts(
+  kernel: Kernel,
   { controlPort, port }: FastPathSettings,
   others: readonly Endpoint[] | undefined,
-  netns?: string,
 ): Promise<void> {
-  return kernelOf(netns).set(ownerOf(hostPortsTable), {
+  return kernel.set(ownerOf(hostPortsTable), {
     protection: "the rules that keep containers from the hosts' ports",
     tables: [hostPortsRules(controlPort, port, others)],
   });
 }
 
 /** Removes the fast path's VXLAN devices and all its rules. */
-export async function removeFastPath(netns?: string): Promise<void> {
-  await removeDevices(netns);
-  await remove(guardTable, netns);
-  await remove(hostPortsTable, netns);
+export async function removeFastPath(kernel: Kernel): Promise<void> {
+  await removeDevices(kernel);
+  await remove(kernel, guardTable);
+  await remove(kernel, hostPortsTable);
 }
 
 /** Whether the default network still has these VXLAN devices, up and in its bridge. */
@@ -208,9 +208,9 @@ export async function damagedNetworks(
 }
 
 /** Removes the steering and the VXLAN devices of a separate network. */
-export async function removeNetworkDevices(network: number, netns?: string): Promise<void> {
-  await steer(network, netns);
-  for (const name of Object.values(vxlanDevicesOf(network))) await deleteLinkOfKind(name, "vxlan", netns);
+export async function removeNetworkDevices(kernel: Kernel, network: number): Promise<void> {
+  await steer(kernel, network);
+  for (const name of Object.values(vxlanDevicesOf(network))) await deleteLinkOfKind(name, "vxlan", kernel.netns);
 }
 
 /**
@@ -218,21 +218,21 @@ export async function removeNetworkDevices(network: number, netns?: string): Pro
  * @throws HOST_INTERFACE_TAKEN, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
  */
 export async function ensureNetworkDevices(
+  kernel: Kernel,
   network: number,
   settings: FastPathSettings,
-  netns?: string,
 ): Promise<FastPathDevices> {
-  await ensureDevice(network, "IPv4", settings, netns);
+  await ensureDevice(network, "IPv4", settings, kernel.netns);
   // A failure of the IPv6 device is tolerated, because the fast path still works over IPv4.
   if (hasIpv6)
-    await ensureDevice(network, "IPv6", settings, netns).catch(() =>
-      deleteLinkOfKind(vxlanDevicesOf(network).IPv6, "vxlan", netns),
+    await ensureDevice(network, "IPv6", settings, kernel.netns).catch(() =>
+      deleteLinkOfKind(vxlanDevicesOf(network).IPv6, "vxlan", kernel.netns),
     );
   const {
     IPv4: vxlan = 0,
     IPv6: vxlan6 = 0,
     tap = 0,
-  } = (await steer(undefined, netns)).find((devices) => devices.network === network) ?? {};
+  } = (await steer(kernel, undefined)).find((devices) => devices.network === network) ?? {};
   if (vxlan !== 0 && tap !== 0) return { vxlan, vxlan6, tap };
   const missing = vxlan === 0 ? vxlanDevicesOf(network).IPv4 : tapOf(network);
   throw hostError("HOST_REQUIREMENT_MISSING", `interface ${missing} is missing; restart the router`, { missing });
@@ -242,14 +242,14 @@ export async function ensureNetworkDevices(
  * Declares the steering rules for each network that has its devices, including those from an earlier router, but not
  * for the network `except`. Returns all networks that have a VXLAN device.
  */
-async function steer(except: number | undefined, netns?: string): Promise<readonly SteeredNetwork[]> {
-  const links = [...(await listLinks("vxlan", netns)), ...(await listLinks("tun", netns))];
+async function steer(kernel: Kernel, except: number | undefined): Promise<readonly SteeredNetwork[]> {
+  const links = [...(await listLinks("vxlan", kernel.netns)), ...(await listLinks("tun", kernel.netns))];
   const indexOf = (name: string) => links.find((link) => link.name === name)?.index ?? 0;
   const networks = [...new Set(links.flatMap(({ name }) => networkOfVxlanDevice(name) ?? []))].map((network) => {
     const { IPv4: ipv4, IPv6: ipv6 } = vxlanDevicesOf(network);
     return { network, tap: indexOf(tapOf(network)), IPv4: indexOf(ipv4), IPv6: indexOf(ipv6) };
   });
-  await declare(steeringRules(networks.filter(({ network, tap }) => network !== except && tap !== 0)), netns);
+  await declare(kernel, steeringRules(networks.filter(({ network, tap }) => network !== except && tap !== 0)));
   return networks;
 }
 
@@ -295,10 +295,10 @@ export function vxlanOptions(vni: number, port: number): LinkOptions {
 /**
  * Removes all networks' VXLAN devices. The steering rules are removed first, so that none points to a missing device.
  */
-async function removeDevices(netns?: string): Promise<void> {
-  await remove(steeringTable, netns);
-  for (const { name } of await listLinks("vxlan", netns))
-    if (networkOfVxlanDevice(name) !== undefined) await deleteLink(name, netns);
+async function removeDevices(kernel: Kernel): Promise<void> {
+  await remove(kernel, steeringTable);
+  for (const { name } of await listLinks("vxlan", kernel.netns))
+    if (networkOfVxlanDevice(name) !== undefined) await deleteLink(name, kernel.netns);
 }
 
 async function isUdpPortTaken(port: number, netns?: string): Promise<boolean> {

@@ -13,7 +13,7 @@ import { event } from "../../base/machine.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import { tunnelDevices } from "../../host/devices/network-devices.ts";
 import { overlayTap } from "../../host/devices/tap.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import type { MacEntry } from "../../host/netlink/neighbour.ts";
 import { listRoutes, type Route } from "../../host/netlink/route.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
@@ -102,6 +102,7 @@ export class HostRoutes {
     await this.#work;
     const stays = [overlayBridge, overlayTap, undefined];
     await declareRoutes(
+      this.#parts.kernel,
       (await listRoutes({ family: "IPv4", table: routeTable })).filter(({ device }) => stays.includes(device)),
     );
     await setRoutedConsent({ nextHops: [], blocks: new Set(), hosts: new Set() }, undefined);
@@ -120,10 +121,10 @@ export class HostRoutes {
       plan.get(block)?.kind === "direct" ? (this.#declared.get(block) ?? []) : route,
     );
     // The kernel may refuse an outdated route. That must not block the update of the guard and of the new routes.
-    await declareRoutes(meanwhile).catch(() => ignoreError("outdated-route-is-replaced"));
+    await declareRoutes(this.#parts.kernel, meanwhile).catch(() => ignoreError("outdated-route-is-replaced"));
     await this.#allow(now, ingredients);
     this.#declared = wanted;
-    await declareRoutes([...wanted.values()]);
+    await declareRoutes(this.#parts.kernel, [...wanted.values()]);
   }
 
   /** Updates the guard's sets to permit every agreed path, whether its probes are answered or not. */
@@ -158,13 +159,13 @@ interface HostRoute extends Route {
 }
 
 /** Makes `routes` the only routes in the mesh's routing table. @throws HOST_NETLINK_REFUSED */
-export function declareRoutes(routes: readonly HostRoute[], netns?: string): Promise<void> {
+export function declareRoutes(kernel: Kernel, routes: readonly HostRoute[]): Promise<void> {
   const macEntries = routes.flatMap(({ gateway: address, device, mac }): MacEntry[] => {
     if (mac === undefined || device === undefined) return [];
     const kinds = device === tunnelDevices.vxlan ? (["tunnel", "neighbour"] as const) : (["neighbour"] as const);
     return kinds.map((kind) => ({ kind, mac, device, address }));
   });
-  return kernelOf(netns).set("mesh routes", {
+  return kernel.set("mesh routes", {
     claims: { routingNumbers: [routeTable], ruleTables: [] },
     macEntries,
     routes,

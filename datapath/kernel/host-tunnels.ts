@@ -5,6 +5,7 @@
  */
 
 import { tunnelDevices } from "../../host/devices/network-devices.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { deleteLinkOfKind } from "../../host/netlink/link.ts";
 import { errnoOf } from "../../host/netlink/rtnetlink.ts";
 import { guardTunnels } from "./routed.ts";
@@ -12,12 +13,14 @@ import { ensureTunnel, findIpipDevices, type Tunnel, tunnelChains, tunnels } fro
 import { allowsKernelPath, type KernelSettings } from "./settings.ts";
 
 export class HostTunnels {
+  readonly #kernel: Kernel;
   readonly #settings: KernelSettings;
   readonly #refused = new Map<Tunnel, string>();
   /** For each tunnel that this host lacks, the reason. */
   #lacking: ReadonlyMap<Tunnel, string> = new Map(tunnels.map((tunnel) => [tunnel, "it is being prepared"]));
 
-  constructor(settings: KernelSettings) {
+  constructor(kernel: Kernel, settings: KernelSettings) {
+    this.#kernel = kernel;
     this.#settings = settings;
     if (!allowsKernelPath(settings)) for (const tunnel of tunnels) this.#refused.set(tunnel, "the fast path is off");
   }
@@ -68,7 +71,7 @@ export class HostTunnels {
     const kept = tunnels.filter((tunnel) => !lacking.has(tunnel));
     for (const tunnel of lacking.keys()) await deleteLinkOfKind(tunnelDevices[tunnel], tunnel);
     const { port, range, tunnelPort } = this.#settings;
-    await guardTunnels(port, tunnelChains(kept, range, tunnelPort));
+    await guardTunnels(this.#kernel, port, tunnelChains(kept, range, tunnelPort));
   }
 
   #lastingReason(errno: string | undefined): string | undefined {

@@ -5,7 +5,6 @@
  */
 
 import { event } from "../../base/machine.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { userOfUdpPort } from "../../host/underlay/port-holder.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
@@ -47,7 +46,7 @@ export class KernelPath {
   start({ isRouted, fastPath }: { readonly isRouted: boolean; readonly fastPath: FastPathFound }): void {
     if (isRouted) this.#route();
     else this.vxlan.report(fastPath);
-    kernelOf().watch((changed) => (this.#routed ? undefined : this.vxlan.restore(changed)));
+    this.#parts.kernel.watch((changed) => (this.#routed ? undefined : this.vxlan.restore(changed)));
   }
 
   /** Lets the host allocate its own addresses. Call it after attached containers have reclaimed theirs. */
@@ -75,9 +74,9 @@ export class KernelPath {
 
   async #changeOver(): Promise<void> {
     const { settings } = this.#parts;
-    await guardRouted(settings);
+    await guardRouted(this.#parts.kernel, settings);
     await this.vxlan.retire();
-    await ensureRouted(settings);
+    await ensureRouted(this.#parts.kernel, settings);
     this.#route();
   }
 

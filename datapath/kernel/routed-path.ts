@@ -17,7 +17,6 @@ import { fallBackTo } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import { tunnelDevices } from "../../host/devices/network-devices.ts";
 import { overlayTap } from "../../host/devices/tap.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
@@ -69,7 +68,7 @@ export class RoutedShell {
 
   constructor(parts: KernelPathParts) {
     this.#parts = parts;
-    this.#tunnels = new HostTunnels(parts.settings);
+    this.#tunnels = new HostTunnels(parts.kernel, parts.settings);
     this.#routes = new HostRoutes(parts);
   }
 
@@ -77,7 +76,7 @@ export class RoutedShell {
   begin(): void {
     this.#offer();
     this.#timer = setInterval(() => this.#reconcile(), reconcileEveryMs).unref();
-    kernelOf().watch((changed) => this.#mend(changed));
+    this.#parts.kernel.watch((changed) => this.#mend(changed));
   }
 
   /** Reports the addresses at which this host answers probes, if they have changed. Handshakes offer them to peers. */
@@ -126,8 +125,8 @@ export class RoutedShell {
   async #restoreRouted(): Promise<void> {
     if ((await routedHolds(this.#parts.settings)) || this.#isEnded) return;
     this.#parts.event(event("warn", "routed-network-restored"));
-    await guardRouted(this.#parts.settings);
-    await ensureRouted(this.#parts.settings);
+    await guardRouted(this.#parts.kernel, this.#parts.settings);
+    await ensureRouted(this.#parts.kernel, this.#parts.settings);
     this.#routes.doubt();
   }
 
@@ -172,7 +171,7 @@ export class RoutedShell {
       const own = await this.#parts.allocateHostAddress(devices[carrier]);
       const address = formatIpv4(own);
       if (this.#isEnded) return;
-      await setHostAddress(devices[carrier], address);
+      await setHostAddress(this.#parts.kernel, devices[carrier], address);
       if (this.#isEnded) return;
       const socket = await openProbeSocket(address, this.#parts.settings, {
         answers: (from) => this.#targets.get(from) === carrier,

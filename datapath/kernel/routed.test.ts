@@ -25,28 +25,28 @@ async function ground(label: string): Promise<ScratchNamespace> {
 test("what was agreed outlives a launch with the same consent, and no other", async () => {
   await using host = await ground("consent");
   const elements = async () => (await host.run("nft", "list", "set", "inet", "weave", "routed.next_hops")).stdout;
-  await guardRouted(settings, host.path);
-  await ensureRouted(settings, host.path);
+  await guardRouted(host.kernel, settings);
+  await ensureRouted(host.kernel, settings);
   await setRoutedConsent(
     { nextHops: [["eth0", "10.0.0.2"]], blocks: new Set(["10.36.0.0/14", "10.44.0.1/32"]), hosts: new Set() },
     undefined,
     host.path,
   );
   const former = async () => (await host.run("nft", "list", "set", "inet", "weave", "routed.former_blocks")).stdout;
-  await guardRouted(settings, host.path);
+  await guardRouted(host.kernel, settings);
   expect(await elements()).toContain("10.0.0.2");
   // A router that starts has no agreements yet, and may end soon.
   await setRoutedConsent({ nextHops: [], blocks: new Set(), hosts: new Set() }, undefined, host.path);
-  await guardRouted(settings, host.path);
+  await guardRouted(host.kernel, settings);
   for (const block of ["10.36.0.0/14", "10.44.0.1"]) expect(await former()).toContain(`${block} timeout 2m`);
-  await guardRouted({ ...settings, consent: "guarded" }, host.path);
+  await guardRouted(host.kernel, { ...settings, consent: "guarded" });
   expect(await elements()).not.toContain("10.0.0.2");
   expect(await former()).not.toContain("10.36.0.0");
 });
 
 test("what was agreed for a while ends by itself, unless it is renewed", async () => {
   await using host = await ground("lifetime");
-  await guardRouted(settings, host.path);
+  await guardRouted(host.kernel, settings);
   const agreed: RoutedConsent = {
     nextHops: [["eth0", "10.0.0.2"]],
     blocks: new Set(["10.36.0.0/14"]),
@@ -64,7 +64,7 @@ test("what was agreed for a while ends by itself, unless it is renewed", async (
 
 test("what the kernel does not take leaves nothing agreed, rather than what was", async () => {
   await using host = await ground("refused");
-  await guardRouted(settings, host.path);
+  await guardRouted(host.kernel, settings);
   const nextHops = [["eth0", "10.0.0.2"]] as const;
   await setRoutedConsent({ nextHops, blocks: new Set(["10.40.0.0/14"]), hosts: new Set() }, undefined, host.path);
   const overlapping = new Set(["10.36.0.0/14", "10.36.0.0/15"]);
@@ -83,15 +83,15 @@ test("the host's own networks keep their routes, older or newer than ours, and o
   };
   await addNetwork("older", "10.40.0.1/16");
   const [rules, routes] = [await show("rule"), await show("route")];
-  await guardRouted(settings, host.path);
+  await guardRouted(host.kernel, settings);
   // As a launch with another range would have left them.
-  await ensureRouted({ ...settings, range: { address: 0x0a000000, prefixLength: 8 } }, host.path);
-  await ensureRouted(settings, host.path);
+  await ensureRouted(host.kernel, { ...settings, range: { address: 0x0a000000, prefixLength: 8 } });
+  await ensureRouted(host.kernel, settings);
   expect(await show("rule")).not.toContain("10.0.0.0/8");
   const blocks = ["10.40.0.0/16", "10.41.0.0/16", "10.42.0.0/16"];
   await declareRoutes(
+    host.kernel,
     blocks.map((block) => routeOf(block, { kind: "sleeve", owner: peer }, 1376)),
-    host.path,
   );
   await addNetwork("newer", "10.41.0.1/16");
   expect(await show("route", "get", "10.40.0.9")).toContain("dev older");

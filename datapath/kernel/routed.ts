@@ -11,13 +11,13 @@
  * The host's own settings are not changed: forwarding and the reverse-path filter are set on our two interfaces, and
  * obstacles on the underlay's interfaces are reported (segment.ts). All functions are idempotent.
  */
+
 import { formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { overlayTap } from "../../host/devices/tap.ts";
 import { gateDevice } from "../../host/filter/gate.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { mainTableRule } from "../../host/kernel/routing-rules.ts";
-import type { ChainSpec } from "../../host/kernel/state.ts";
+import type { ChainSpec, Kernel } from "../../host/kernel/state.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { commit } from "../../host/nftables/kernel.ts";
@@ -54,28 +54,28 @@ export function isRoutedTap(alias: string | undefined): boolean {
  * agree again one by one.
  * @throws HOST_NFTABLES_REFUSED
  */
-export async function guardRouted({ port, consent, range }: RoutedSettings, netns?: string): Promise<void> {
-  const isAsBefore = (await getLink(overlayTap, netns))?.alias === aliasPrefix + consent;
-  const ofTunnels = await presentTunnelChains(range, netns);
-  if (!isAsBefore) await kernelOf(netns).set(owner, { protection, tables: [routedGuard(port, ofTunnels, true)] });
-  await guardTunnels(port, ofTunnels, netns);
+export async function guardRouted(kernel: Kernel, { port, consent, range }: RoutedSettings): Promise<void> {
+  const isAsBefore = (await getLink(overlayTap, kernel.netns))?.alias === aliasPrefix + consent;
+  const ofTunnels = await presentTunnelChains(range, kernel.netns);
+  if (!isAsBefore) await kernel.set(owner, { protection, tables: [routedGuard(port, ofTunnels, true)] });
+  await guardTunnels(kernel, port, ofTunnels);
   if (!isAsBefore) return;
   const tunnelPeersIn = async (set: "tunnelPeers" | "formerTunnelPeers") =>
-    ((await listElements(routedTable, agreed[set], netns)) ?? []).map(({ key }) => key);
+    ((await listElements(routedTable, agreed[set], kernel.netns)) ?? []).map(({ key }) => key);
   const ending = (key: Element["key"]): Element => ({ key, timeoutMs: formerMs });
   const former = changes();
   // Copy the agreed entries to the sets of former peers only if those are empty. So after several restarts in a row,
   // the entries from before the first restart are kept.
-  if ((await blocksIn("formerBlocks", netns)).length === 0)
-    former.addElements(agreed.formerBlocks, (await blocksIn("blocks", netns)).map(ending));
+  if ((await blocksIn("formerBlocks", kernel.netns)).length === 0)
+    former.addElements(agreed.formerBlocks, (await blocksIn("blocks", kernel.netns)).map(ending));
   if ((await tunnelPeersIn("formerTunnelPeers")).length === 0)
     former.addElements(agreed.formerTunnelPeers, (await tunnelPeersIn("tunnelPeers")).map(ending));
-  await commit(former, netns);
+  await commit(former, kernel.netns);
 }
 
 /** Declares the guard, with `chains` for the tunnels. `port` is the probes' UDP port. @throws HOST_NFTABLES_REFUSED */
-export function guardTunnels(port: number, chains: readonly ChainSpec[], netns?: string): Promise<void> {
-  return kernelOf(netns).set(owner, { protection, tables: [routedGuard(port, chains, false)] });
+export function guardTunnels(kernel: Kernel, port: number, chains: readonly ChainSpec[]): Promise<void> {
+  return kernel.set(owner, { protection, tables: [routedGuard(port, chains, false)] });
 }
 
 /**
@@ -125,23 +125,23 @@ function changes(): Transaction {
  * The guard, the bridge and the TAP device must exist.
  * @throws HOST_NETLINK_REFUSED
  */
-export async function ensureRouted({ mac, consent, range }: RoutedSettings, netns?: string): Promise<void> {
-  const found = await getLink(overlayTap, netns);
+export async function ensureRouted(kernel: Kernel, { mac, consent, range }: RoutedSettings): Promise<void> {
+  const found = await getLink(overlayTap, kernel.netns);
   // Set the MAC only if it differs: even setting the same MAC again makes the kernel forget all neighbour entries.
   await setLink(
     overlayTap,
     { master: "", hasArp: true, alias: aliasPrefix + consent, ...(found?.mac !== mac && { mac }) },
-    netns,
+    kernel.netns,
   );
-  await gateDevice(overlayTap, "none", netns);
+  await gateDevice(overlayTap, "none", kernel.netns);
   const to = formatCidr(range);
-  await kernelOf(netns).set("routed network", {
+  await kernel.set("routed network", {
     claims: { ruleTables: [mainTable, routeTable] },
     sysctls: { ...forwardingOn(overlayBridge), ...forwardingOn(overlayTap) },
     addresses: [{ device: overlayBridge, address: `${linkLocalAddress}/32`, isLocal: true }],
     routingRules: [mainTableRule(priorities.main, to), { priority: priorities.mesh, to, table: routeTable }],
   });
-  await setLink(overlayTap, { isUp: true }, netns);
+  await setLink(overlayTap, { isUp: true }, kernel.netns);
 }
 
 /** Whether the TAP device is still as `ensureRouted` left it. */
@@ -154,9 +154,9 @@ export async function routedHolds({ mac }: Pick<RoutedSettings, "mac">, netns?: 
 /**
  * Makes `address` the only address of the TAP or tunnel `device`. It is in the mesh's range, and probes come from it.
  */
-export function setHostAddress(device: string, address: string, netns?: string): Promise<void> {
+export function setHostAddress(kernel: Kernel, device: string, address: string): Promise<void> {
   const state = { claims: { addressLabels: [device] }, addresses: [{ device, address: `${address}/32` }] };
-  return kernelOf(netns).set(`address of ${device}`, state);
+  return kernel.set(`address of ${device}`, state);
 }
 
 /** The content of the guard's sets: the peers with which this host has agreed on a direct path. */

@@ -1,11 +1,13 @@
 /**
  * The fast path's kernel settings, derived from the launch options, and the services that the router provides to it.
  */
+
 import { createHash } from "node:crypto";
 import type { Cidr, Ipv4 } from "../../base/address.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { vxlanPortOf } from "../../host/devices/network-devices.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import type { FastPathOptions, FastPathPolicy, KernelPathInput } from "../fast-path-types.ts";
 
@@ -38,6 +40,7 @@ export interface KernelSettings extends FastPathOptions {
 }
 
 export interface KernelPathParts {
+  readonly kernel: Kernel;
   readonly settings: KernelSettings;
   event(event: EventOutput): void;
   feed(input: KernelPathInput): void;

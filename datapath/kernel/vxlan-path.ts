@@ -76,7 +76,7 @@ export class FastPathShell {
 
   /**
    * Restores the VXLAN devices and the kernel's entries after another program changed them. The reconciler
-   * (`kernelOf`) has already restored the nftables rules, unless the kernel refuses them.
+   * has already restored the nftables rules, unless the kernel refuses them.
    */
   restore(changed: KernelChanges): Promise<void> {
     const { settings } = this.#parts;
@@ -85,14 +85,14 @@ export class FastPathShell {
       const devices = this.#devices;
       if (this.#isRetired || devices === undefined || !(isTableChanged || changed.devices)) return;
       const isIntact = await hasDevices(devices);
-      if (isTableChanged || !isIntact) this.report(await ensureFastPath(settings));
+      if (isTableChanged || !isIntact) this.report(await ensureFastPath(this.#parts.kernel, settings));
       const damaged = this.#devices ? await damagedNetworks([...this.#networks], this.#devices) : [];
       if (!isIntact || damaged.length > 0) this.#parts.event(event("warn", "kernel-restored", { owner: "fast path" }));
       // The kernel sends no event when forwarding entries change, so they are compared at the reconciler's periodic
       // check.
       else if (!isTableChanged && !(changed.routes && changed.rules)) return;
       this.#listAgain();
-      for (const network of damaged) await ensureNetworkDevices(network, settings);
+      for (const network of damaged) await ensureNetworkDevices(this.#parts.kernel, network, settings);
     });
   }
 
@@ -101,7 +101,7 @@ export class FastPathShell {
     return this.#serialize(async () => {
       this.#networks.add(network);
       if (this.#devices === undefined || this.#isRetired) return;
-      await ensureNetworkDevices(network, this.#parts.settings);
+      await ensureNetworkDevices(this.#parts.kernel, network, this.#parts.settings);
       this.#listAgain();
     });
   }
@@ -111,7 +111,7 @@ export class FastPathShell {
       this.#networks.delete(network);
       if (this.#devices === undefined) return;
       this.#listAgain();
-      await removeNetworkDevices(network);
+      await removeNetworkDevices(this.#parts.kernel, network);
     });
   }
 
@@ -147,7 +147,7 @@ export class FastPathShell {
     this.#wanted = undefined;
     this.#isUnusable = true;
     this.#isRetired = true;
-    return this.#serialize(removeFastPath);
+    return this.#serialize(() => removeFastPath(this.#parts.kernel));
   }
 
   /** Returns the kernel's VXLAN counters for each peer, or undefined if the guard's rules are not installed. */

@@ -5,7 +5,6 @@ import { hasAttachments } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { JournalFiles } from "../../host/files/journal-files.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
-import { countDnsShares } from "../../host/spoofing/spoof.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import { hostAddressIn } from "../containers/owners.ts";
@@ -73,7 +72,7 @@ export function dnsAddressFeature(
       hasBegun = true;
       await declare();
       if (!isNeeded) return;
-      if (hasZones) await countDnsShares();
+      if (hasZones) await context.spoofing.countDnsShares();
       await forgetQueries();
       context.kernel.watch(({ ownTables }) => (ownTables ? forgetQueries() : undefined));
     },

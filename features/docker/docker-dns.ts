@@ -13,7 +13,7 @@ import { formatIpv4, parseIpv4 } from "../../base/address.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { uncountedPort } from "../../host/filter/dns-ports.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { chainsFrom, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import {
@@ -102,8 +102,8 @@ function ownCgroupOf(pid: number): number | undefined {
  * Writes the redirection rules. Pass `hasZones` as false on a kernel without CONFIG_NF_CONNTRACK_ZONES.
  * @throws HOST_NFTABLES_REFUSED
  */
-export function redirectDockerDns(dns: DockerDns, hasZones = true): Promise<void> {
-  return kernelOf().set("Docker's DNS", { tables: [dockerDnsRules(dns, hasZones)] });
+export function redirectDockerDns(kernel: Kernel, dns: DockerDns, hasZones = true): Promise<void> {
+  return kernel.set("Docker's DNS", { tables: [dockerDnsRules(dns, hasZones)] });
 }
 
 export function dockerDnsRules(
@@ -145,6 +145,6 @@ function nameRules(domain: string, action: Statement): readonly Rule[] {
   ]);
 }
 
-export function removeDockerDns(): Promise<void> {
-  return kernelOf().set("Docker's DNS", { tables: [{ ...table, chains: [] }] });
+export function removeDockerDns(kernel: Kernel): Promise<void> {
+  return kernel.set("Docker's DNS", { tables: [{ ...table, chains: [] }] });
 }

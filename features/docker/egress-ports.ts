@@ -20,7 +20,7 @@ import type { LinkSummary } from "../../host/netlink/link-message.ts";
 import { resolveNeighbours } from "../../host/netlink/neighbour.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { heldPortsTable } from "../../host/spoofing/egress-rules.ts";
-import { egressInterfacesOf, guardEgressPorts } from "../../host/spoofing/spoof.ts";
+import { egressInterfacesOf } from "../../host/spoofing/spoof.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -39,14 +39,13 @@ export const egressKernel = (kernel: Kernel) => ({
   linkSummaries,
   getLink: getLink as (name: string) => Promise<Veth | undefined>,
   gateDevice,
-  guardEgressPorts,
   pinForwardingEntries,
   resolveNeighbours,
   forgetConnections,
   swarm: new SwarmIsolation(kernel) as Pick<SwarmIsolation, "begin" | "update" | "isPending" | "problem">,
 });
 
-interface Deps extends Pick<FeatureContext, "kernel" | "clock"> {
+interface Deps extends Pick<FeatureContext, "kernel" | "spoofing" | "clock"> {
   readonly overlay: Pick<Overlay, "endpoints" | "containers">;
   readonly adapter: Pick<DockerAdapter, "egressInterfaces">;
 }
@@ -290,7 +289,7 @@ export class EgressPorts {
     for (const port of foreign) if (!this.#isForeign(port)) await kernel.gateDevice(port, "foreignPort");
     for (const port of this.#shut) if (guarded.get(port) === undefined) this.#shut.delete(port);
     const opened = fresh.filter(({ addresses }) => addresses.length > 0);
-    await Promise.all([kernel.guardEgressPorts({ ours, foreign }), kernel.pinForwardingEntries(opened)]);
+    await Promise.all([this.#deps.spoofing.guardEgressPorts({ ours, foreign }), kernel.pinForwardingEntries(opened)]);
     this.#guarded = guarded;
     this.#areRulesCurrent = true;
     await this.hold();

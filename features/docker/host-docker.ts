@@ -105,7 +105,7 @@ export class HostDocker implements Feature {
 
   async begin(): Promise<void> {
     await this.#overlay.egressPorts.begin();
-    await (this.#dns?.redirection.reconcile() ?? removeDockerDns());
+    await (this.#dns?.redirection.reconcile() ?? removeDockerDns(this.#context.kernel));
     await this.#dns?.resolvers.takeOver();
     this.#hasReadAll = !this.#hasContainers();
   }

@@ -12,7 +12,7 @@ import type { EndpointsView, FeatureContext } from "../feature.ts";
 import { type DockerDns, readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
 import type { DockerResolvers } from "./resolvers.ts";
 
-interface Deps extends Pick<FeatureContext, "event" | "clock"> {
+interface Deps extends Pick<FeatureContext, "kernel" | "event" | "clock"> {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly resolvers: Pick<DockerResolvers, "needsRedirection">;
   readonly domain: string;
@@ -56,11 +56,11 @@ export class HostRedirection {
   readonly reconcile = coalesced(() => this.#write().catch((error: Error) => this.#report(error)));
 
   async #write(): Promise<void> {
-    const { clock, endpoints, domain } = this.#deps;
+    const { kernel, clock, endpoints, domain } = this.#deps;
     if (this.#isClosed) return;
     if (endpoints.all().some((row) => this.isNeededBy(row))) this.#neededAt = clock.now();
     if (clock.now() - this.#neededAt > lingerMs) {
-      if (this.#inForce !== "none") await removeDockerDns();
+      if (this.#inForce !== "none") await removeDockerDns(kernel);
       this.#inForce = "none";
       return;
     }
@@ -68,14 +68,14 @@ export class HostRedirection {
     const wanted = daemon && (await readDockerDns(domain, daemon.pid, endpoints.all()));
     if (wanted === undefined || isDeepStrictEqual(wanted, this.#inForce)) return;
     this.#inForce = undefined;
-    await redirectDockerDns(wanted).catch((error: Error) => {
+    await redirectDockerDns(kernel, wanted).catch((error: Error) => {
       this.#report(error);
       // Retry with fewer kernel features: without the cgroup match, which needs Linux 5.13, and then without conntrack
       // zones.
       const plain = { ...wanted, cgroup: undefined };
-      return redirectDockerDns(plain)
-        .catch(() => redirectDockerDns(wanted, false))
-        .catch(() => redirectDockerDns(plain, false));
+      return redirectDockerDns(kernel, plain)
+        .catch(() => redirectDockerDns(kernel, wanted, false))
+        .catch(() => redirectDockerDns(kernel, plain, false));
     });
     this.#inForce = wanted;
   }

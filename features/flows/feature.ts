@@ -53,7 +53,7 @@ const shownMax = 1_000;
 /** The maximum number of DNS names recorded for one connection. Thousands of names can resolve to the same address. */
 const namesMax = 8;
 
-interface Deps extends HoldersDeps, Pick<FeatureContext, "event" | "clock" | "present" | "settings"> {
+interface Deps extends HoldersDeps, Pick<FeatureContext, "kernel" | "event" | "clock" | "present" | "settings"> {
   /** All hosts of the mesh, also those that are down. */
   hosts(): readonly NamedHost[];
   /** The names for which a container got an address from the DNS server, the latest first. */
@@ -115,7 +115,12 @@ export class HostFlows {
     this.#isCounting = isCounting;
     this.#holders = new Holders(deps, () => void this.#readForChange());
     const range = () => formatCidr(deps.settings().range);
-    this.#reader = new FlowReader({ event: deps.event, range, take: (reading) => this.#take(reading) });
+    this.#reader = new FlowReader({
+      kernel: deps.kernel,
+      event: deps.event,
+      range,
+      take: (reading) => this.#take(reading),
+    });
     this.#others = new OtherRecords({
       ...deps,
       ask: (host, after) => this.survey({ kind: "ask-flow-page", host, after }),
@@ -126,7 +131,7 @@ export class HostFlows {
     const { file } = this.#deps;
     if (!this.#isCounting) {
       await this.#useFile("delete", () => removeRecordFile(file));
-      return endCountingFlows();
+      return endCountingFlows(this.#deps.kernel);
     }
     await this.#useFile("read", async () => {
       const text = await readRecordFile(file);

@@ -33,12 +33,12 @@ afterAll(async () => {
 async function begin(isFiltered = false): Promise<void> {
   const settings = ["ip", "ip6"].map((name) => `net.bridge.bridge-nf-call-${name}tables=${Number(isFiltered)}`);
   await host.run("sysctl", "-w", ...settings);
-  await endCountingFlows(host.path);
+  await endCountingFlows(host.kernel);
   await count("all", isFiltered);
 }
 
 function count(packets: Counting["packets"], isFiltered = false): Promise<void> {
-  return hookFlows({ switched: isFiltered ? [] : versions, range: "10.32.0.0/12", packets }, host.path);
+  return hookFlows(host.kernel, { switched: isFiltered ? [] : versions, range: "10.32.0.0/12", packets });
 }
 
 async function python(namespace: ScratchNamespace, program: string): Promise<void> {
@@ -119,7 +119,7 @@ test("counting rests and goes on; and when nothing counts, that is known", async
     await send(a!, 40_000, "10.32.0.2", 53, 10);
   }
   expect(await udp()).toEqual(["10.32.0.1 -> 10.32.0.2 53: 30 of 72"]);
-  await endCountingFlows(host.path);
+  await endCountingFlows(host.kernel);
   expect(await countFlows(host.path)).toBeUndefined();
 });
 

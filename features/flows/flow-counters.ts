@@ -5,7 +5,7 @@
 
 import { pushAll } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 import { type Counting, flowRules, flowTables } from "./flow-rules.ts";
@@ -58,12 +58,12 @@ export function textOfKey({ client, server, protocol, port }: FlowKey): string {
  * Starts counting flows, or changes which packets are counted. Existing counters are kept.
  * @throws HOST_NFTABLES_REFUSED
  */
-export function hookFlows(counting: Counting, netns?: string): Promise<void> {
-  return kernelOf(netns).set("flows", { tables: flowRules(counting) });
+export function hookFlows(kernel: Kernel, counting: Counting): Promise<void> {
+  return kernel.set("flows", { tables: flowRules(counting) });
 }
 
-export function endCountingFlows(netns?: string): Promise<void> {
-  return kernelOf(netns).set("flows", { tables: flowTables.map((table) => ({ ...table, chains: [] })) });
+export function endCountingFlows(kernel: Kernel): Promise<void> {
+  return kernel.set("flows", { tables: flowTables.map((table) => ({ ...table, chains: [] })) });
 }
 
 /** Reads all flow counters. Returns undefined if the rules are missing, as after another program has flushed them. */

@@ -26,7 +26,7 @@ export interface Reading {
   readonly hasSkippedDatagrams: boolean;
 }
 
-interface Deps extends Pick<FeatureContext, "event"> {
+interface Deps extends Pick<FeatureContext, "kernel" | "event"> {
   /** The mesh's IPv4 range, as a prefix. */
   range(): string;
   take(reading: Reading): void;
@@ -68,7 +68,7 @@ export class FlowReader {
   async begin(): Promise<void> {
     if (this.#hasEnded) return;
     try {
-      await endCountingFlows();
+      await endCountingFlows(this.#deps.kernel);
       await this.#hasHostChanged();
       await this.#count("all");
       this.#readAt = performance.now();
@@ -79,7 +79,7 @@ export class FlowReader {
       if (message !== this.problem) this.#deps.event(event("warn", "flows-not-counted", { reason: message }));
       this.problem = message;
       // Withdraw the rules. The kernel may permanently lack an option that they need, so the reconciler must not retry.
-      await endCountingFlows();
+      await endCountingFlows(this.#deps.kernel);
     }
   }
 
@@ -125,7 +125,7 @@ export class FlowReader {
   }
 
   async #count(packets: Counting["packets"]): Promise<void> {
-    await hookFlows({ ...this.#host, packets });
+    await hookFlows(this.#deps.kernel, { ...this.#host, packets });
     this.#packets = packets;
     this.#hasSkippedDatagrams ||= packets === "tracked openings";
   }

@@ -67,7 +67,10 @@ export class HostLan {
   async begin(): Promise<void> {
     // Release interfaces that are not in the settings: the previous router may have stopped in the middle of
     // `weave lan add` or `weave lan rm`.
-    await this.#parts.platform.releaseLanPorts(this.#settings.map(({ port }) => port));
+    await this.#parts.platform.releaseLanPorts(
+      this.#parts.kernel,
+      this.#settings.map(({ port }) => port),
+    );
     this.#hasBegun = true;
     this.#parts.directory.watch(({ added, removed }) => {
       if ([...added, ...removed].some(({ macs }) => macs !== undefined)) this.#filterChanged();
@@ -298,7 +301,7 @@ export class HostLan {
     await this.#working.get(port)?.stop();
     this.#working.delete(port);
     this.#written.delete(port);
-    await this.#parts.platform.releaseInterface(port);
+    await this.#parts.platform.releaseInterface(this.#parts.kernel, port);
     await this.#parts.networks.release(holderOf(port));
   }
 

@@ -9,7 +9,7 @@ import { fallBackTo } from "../../base/ignored-errors.ts";
 import { ipFamilies } from "../../base/ip.ts";
 import { readSysctl, releaseSysctls, writeSysctls } from "../../host/devices/sysctl.ts";
 import { gateDevice } from "../../host/filter/gate.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { getLink, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
@@ -95,7 +95,7 @@ export async function takeInterface(link: Link): Promise<void> {
 }
 
 /** Adds the port to the bridge, and raises the MTU of the bridge's TAP device to that of the LAN. */
-export async function joinBridge(port: string, bridge: string, tap: string): Promise<void> {
+export async function joinBridge(kernel: Kernel, port: string, bridge: string, tap: string): Promise<void> {
   const mtu = (await getLink(bridge))?.mtu ?? lanMtu;
   if (mtu < lanMtu) {
     // A bridge takes the smallest MTU of its ports unless its own MTU was ever changed. So pin the bridge's MTU by
@@ -105,7 +105,7 @@ export async function joinBridge(port: string, bridge: string, tap: string): Pro
   }
   await gateDevice(port, "port");
   await setLink(port, { master: bridge });
-  await kernelOf().gate.update();
+  await kernel.gate.update();
 }
 
 /** Removes the port from its bridge. Does nothing if the interface no longer exists. */
@@ -119,7 +119,7 @@ export async function leaveBridge(port: string): Promise<void> {
  * Restores the interface's former settings, and removes its nftables rules. Also succeeds if the interface no longer
  * exists, or never was a LAN port.
  */
-export async function releaseInterface(name: string): Promise<void> {
+export async function releaseInterface(kernel: Kernel, name: string): Promise<void> {
   const link = await getLink(name);
   if (link === undefined) releaseSysctls([ipv6Setting(name)]);
   const [, state, ipv6 = "1", alias = ""] = aliasPattern.exec(link?.alias ?? "") ?? [];
@@ -132,15 +132,15 @@ export async function releaseInterface(name: string): Promise<void> {
     releaseSysctls([ipv6Setting(name)]);
     await setLink(name, { alias, ...(isUnused && { isUp: false }) });
   }
-  await kernelOf().set(`LAN port ${name}`, { tables: [{ ...lanTableOf(name), chains: [] }] });
+  await kernel.set(`LAN port ${name}`, { tables: [{ ...lanTableOf(name), chains: [] }] });
 }
 
 /** Releases all LAN ports of this host, except the interfaces named in `kept`. */
-export async function releaseLanPorts(kept: readonly string[] = []): Promise<void> {
+export async function releaseLanPorts(kernel: Kernel, kept: readonly string[] = []): Promise<void> {
   const tables = (await listChains()).map(({ table }) => table.name).filter((name) => name.startsWith(lanTablePrefix));
   const taken = (await listLinks()).filter(isLanPort).map(({ name }) => name);
   for (const name of new Set([...taken, ...tables.map((table) => table.slice(lanTablePrefix.length))]))
-    if (!kept.includes(name)) await releaseInterface(name);
+    if (!kept.includes(name)) await releaseInterface(kernel, name);
 }
 
 /**

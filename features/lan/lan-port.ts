@@ -166,8 +166,10 @@ export class LanPort {
     if (before === "forwarding" && role !== before) await this.#parts.platform.emptyTap(tap);
     const belongsInBridge = role !== "standby";
     if (belongsInBridge !== this.#isInBridge) {
-      const { joinBridge, leaveBridge } = this.#parts.platform;
-      await (belongsInBridge ? joinBridge(port, bridgeOf(this.network), tap) : leaveBridge(port));
+      const { kernel, platform } = this.#parts;
+      await (belongsInBridge
+        ? platform.joinBridge(kernel, port, bridgeOf(this.network), tap)
+        : platform.leaveBridge(port));
       this.#isInBridge = belongsInBridge;
     }
     if ((role === "forwarding") === (before === "forwarding")) return;

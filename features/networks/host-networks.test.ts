@@ -34,7 +34,7 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     random: seededRandom(1),
     settings: () => ({ range: meshRange, defaultSubnet: meshRange, isRouted: false }),
     datapath: { devices } as DatapathContext,
-    kernel: { set: async () => {}, watch: () => {}, changes: () => new Revision(), retry: async () => {} },
+    kernel: { set: async () => {}, watch: () => {}, changes: () => new Revision() } as never,
     endpoints: { all: () => [], get: () => undefined, watch: () => {} },
     event: unexpected,
     allowForwarding: unexpected,

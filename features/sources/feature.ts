@@ -6,7 +6,6 @@ import { isDeepStrictEqual } from "node:util";
 import { type Cidr, cidrContains, parseCidr } from "../../base/address.ts";
 import { derived, type Input, Variable } from "../../base/input.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
-import { guardSources } from "../../host/spoofing/spoof.ts";
 import { type OutsideAddresses, outsideAddresses } from "../../host/underlay/route.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { type EndpointsView, type Feature, type FeatureContext, rowsOf } from "../feature.ts";
@@ -21,14 +20,22 @@ interface SourcesDeps extends FeatureContext {
   readonly announced: Pick<Announcements, "all" | "revision">;
 }
 
-export function sourcesFeature(deps: SourcesDeps): Feature {
+/** What this feature reads from the machine. */
+export interface SourcesPlatform {
+  /** Lists the host's addresses and networks outside the mesh. @throws HOST_NETLINK_REFUSED */
+  outsideAddresses(): Promise<OutsideAddresses>;
+}
+
+export const realSourcesPlatform: SourcesPlatform = { outsideAddresses };
+
+export function sourcesFeature(deps: SourcesDeps, platform: SourcesPlatform): Feature {
   /** The host's addresses and networks outside the mesh. Undefined until they have been read. */
   const host = new Variable<OutsideAddresses | undefined>(undefined, isDeepStrictEqual);
   const hostReader = deps.controllers.add({
     name: "the list of this host's networks",
     warningKind: "protection",
     inputs: { routes: deps.kernel.changes(({ routes }) => routes) },
-    apply: async () => host.set(await outsideAddresses()),
+    apply: async () => host.set(await platform.outsideAddresses()),
   });
 
   const ranges = rangesInput(deps);
@@ -42,7 +49,7 @@ export function sourcesFeature(deps: SourcesDeps): Feature {
     name: "the check of source addresses",
     warningKind: "protection",
     inputs: { sources },
-    apply: ({ sources }) => sources && guardSources(sources),
+    apply: ({ sources }) => sources && deps.spoofing.guardSources(sources),
   });
 
   return {

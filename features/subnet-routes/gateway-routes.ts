@@ -51,14 +51,14 @@ const owner = "gateway routes";
  * @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
  */
 export async function setGatewayRoutes(kernel: Kernel, wanted: GatewayRoutes): Promise<void> {
-  await setRouteGuard(bridgedGuard(wanted.address, wanted.range, wanted.guard, wanted.pods, wanted.origins));
+  await setRouteGuard(kernel, bridgedGuard(wanted.address, wanted.range, wanted.guard, wanted.pods, wanted.origins));
   await kernel.set(owner, stateOf(wanted));
 }
 
 /** Removes the routes first and the firewall rules last, so that no route exists without its rules. */
 export async function removeGatewayRoutes(kernel: Kernel): Promise<void> {
   await kernel.set(owner, { claims });
-  await removeRouteGuard();
+  await removeRouteGuard(kernel);
 }
 
 function stateOf(wanted: GatewayRoutes): KernelState {

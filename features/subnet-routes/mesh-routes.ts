@@ -418,9 +418,10 @@ export class MeshRoutes {
     // the tunnels.
     const hostPorts = [0, 1, 2].map((offset) => this.#deps.port + offset).filter((port) => port <= 65_535);
     await this.#change(forwarded, async () => {
-      if (routes.length > 0) await setRouteGuard(routedGuard(forwarded, formatCidr(range), hostPorts));
+      if (routes.length > 0)
+        await setRouteGuard(this.#deps.kernel, routedGuard(forwarded, formatCidr(range), hostPorts));
       await this.#deps.platform.setOutsideNetworks(forwarded);
-      if (routes.length === 0) await removeRouteGuard();
+      if (routes.length === 0) await removeRouteGuard(this.#deps.kernel);
     });
     this.#isUsed = routes.length > 0;
     if (routes.length === 0) this.#networks = undefined;

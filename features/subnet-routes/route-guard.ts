@@ -6,7 +6,7 @@
 
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import { anyBridge } from "../../host/devices/network-devices.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { hasChain } from "../../host/nftables/listing.ts";
 import {
@@ -158,14 +158,14 @@ function tableWith(sets: Partial<RouteGuardSets>, chains: readonly ChainSpec[]):
 }
 
 /** Writes a table that `bridgedGuard` or `routedGuard` has returned. @throws HOST_NFTABLES_REFUSED */
-export function setRouteGuard(guard: TableSpec): Promise<void> {
-  return kernelOf().set("route guard", { protection: "the guard of weave route", tables: [guard] });
+export function setRouteGuard(kernel: Kernel, guard: TableSpec): Promise<void> {
+  return kernel.set("route guard", { protection: "the guard of weave route", tables: [guard] });
 }
 
 export function hasRouteGuard(): Promise<boolean> {
   return hasChain(table, "forward_access");
 }
 
-export async function removeRouteGuard(): Promise<void> {
-  await kernelOf().set("route guard", { tables: [{ ...table, chains: [] }] });
+export async function removeRouteGuard(kernel: Kernel): Promise<void> {
+  await kernel.set("route guard", { tables: [{ ...table, chains: [] }] });
 }

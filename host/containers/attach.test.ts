@@ -4,9 +4,9 @@ import { describe, expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { ensureBridge, overlayBridge } from "../devices/bridge.ts";
-import { kernelOf } from "../kernel/reconciler.ts";
+import { Reconciler } from "../kernel/reconciler.ts";
 import { getLink } from "../netlink/link.ts";
-import { restorePorts } from "../spoofing/spoof.ts";
+import { AntiSpoofing } from "../spoofing/spoof.ts";
 import { attachOn, requestFor } from "../testing/attached-on.ts";
 import { droppedFor } from "../testing/dropped.ts";
 import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
@@ -19,8 +19,8 @@ async function hostWithBridge(): Promise<ScratchNamespace> {
   const host = await scratchNamespace("h");
   try {
     await ensureBridge({ name: overlayBridge, mac: bridgeMac, mtu: 1400, gsoMaxSize: 62_400 }, host.path);
-    await restorePorts(new Map(), host.path);
-    await kernelOf(host.path).gate.open();
+    await host.spoofing.restorePorts(new Map());
+    await host.kernel.gate.open();
     return host;
   } catch (error) {
     await host[Symbol.asyncDispose]();
@@ -96,13 +96,14 @@ test("a router that comes back finds what is attached, and removes what an inter
   await host.run("nft", "flush", "ruleset");
   const gone = { ...attached, hostInterface: hostInterfaceName("gone", "ethwe") };
   // Another path to the namespace has another reconciler, as a new router would.
-  expect(await reconcileAttachments([attached, gone], `/.${host.path}`)).toEqual([gone]);
+  const ofNewRouter = new AntiSpoofing(new Reconciler(`/.${host.path}`));
+  expect(await reconcileAttachments(ofNewRouter, [attached, gone])).toEqual([gone]);
   expect(await getLink(half, host.path)).toBeUndefined();
   expect((await host.run("nft", "list", "set", "bridge", "weave", "spoofing.macs")).stdout).toContain(attached.mac);
   // And an attach of the half-made one works, without a router in between too.
   await host.run("ip", "link", "add", half, "type", "veth", "peer", "name", "ethwe", "netns", b.path);
   await attachOn(host, requestFor(b, 2));
-  await kernelOf(host.path).gate.open();
+  await host.kernel.gate.open();
   expect((await ping(a, "10.32.0.2")).status).toBe(0);
 });
 
@@ -113,16 +114,16 @@ test("detaching removes the pair, and may be repeated, also after the container'
   // Twice, because the second time the table's contents come from the cache.
   for (let time = 0; time < 2; time++) {
     const attached = await attachOn(host, requestFor(a, 1));
-    expect(await detachContainers([who], host.path)).toBe(1);
+    expect(await detachContainers(host.spoofing, [who])).toBe(1);
     expect(await getLink("ethwe", a.path)).toBeUndefined();
     // The count of its broadcasts ages by itself.
     const { stdout } = await host.run("nft", "list", "table", "bridge", "weave");
     expect(stdout.replace(/set spoofing\.storms \{.*?\n\t\}/s, "")).not.toContain(attached.hostInterface);
   }
-  expect(await detachContainers([who], host.path)).toBe(0);
+  expect(await detachContainers(host.spoofing, [who])).toBe(0);
   await attachOn(host, requestFor(a, 1));
   await a[Symbol.asyncDispose]();
-  await detachContainers([who], host.path);
+  await detachContainers(host.spoofing, [who]);
   expect(await listPorts(host.path)).toEqual([]);
 });
 

@@ -23,7 +23,7 @@ import { ownProtocol } from "../netlink/route.ts";
 import { deleteListed } from "../netlink/rtnetlink.ts";
 import { netnsIdentity } from "../netns.ts";
 import { isAllowed, parseAllowedAddress } from "../spoofing/allowed-address.ts";
-import { allowPort, egressInterfacesOf, forgetPorts, isPortAllowed, restorePorts } from "../spoofing/spoof.ts";
+import { type AntiSpoofing, egressInterfacesOf } from "../spoofing/spoof.ts";
 import { carryOutAttach } from "./attach-program.ts";
 import { type Attachment, containerIdPattern, hostInterfaceName, listPorts } from "./attachment.ts";
 import { type ContainerRoute, routeLine } from "./container-route.ts";
@@ -84,20 +84,21 @@ export const containerInterface = "ethwe";
  * @throws HOST_BRIDGE_MISSING, HOST_INTERFACE_TAKEN, HOST_INVALID_ARGUMENT, HOST_COMMAND_FAILED
  */
 export async function attachContainer(
+  spoofing: AntiSpoofing,
   request: AttachRequest,
   attached: readonly Attachment[],
-  hostNetns?: string,
 ): Promise<Attachment> {
+  const hostNetns = spoofing.netns;
   check(request);
   const hostInterface = hostInterfaceName(request.containerId, request.interface);
-  if (isPortAllowed(hostInterface, hostNetns)) return attachAgain(request, attached, hostNetns);
+  if (spoofing.isPortAllowed(hostInterface)) return attachAgain(spoofing, request, attached);
   const attachment = attachmentFor(request, request.mac ?? randomMac());
   try {
-    await allowPort(hostInterface, portIdentityOf(attachment), hostNetns);
+    await spoofing.allowPort(hostInterface, portIdentityOf(attachment));
     return await carryOut(request, attachment, ["make"], hostNetns);
   } catch (error) {
-    if (isTaken(error)) return attachAgain(request, attached, hostNetns);
-    await removePairs([hostInterface], hostNetns);
+    if (isTaken(error)) return attachAgain(spoofing, request, attached);
+    await removePairs(spoofing, [hostInterface]);
     throw error;
   }
 }
@@ -107,10 +108,11 @@ export async function attachContainer(
  * which may have been interrupted, or from another program.
  */
 async function attachAgain(
+  spoofing: AntiSpoofing,
   request: AttachRequest,
   attached: readonly Attachment[],
-  hostNetns: string | undefined,
 ): Promise<Attachment> {
+  const hostNetns = spoofing.netns;
   const hostInterface = hostInterfaceName(request.containerId, request.interface);
   const [outside, inside] = await Promise.all([
     getLink(hostInterface, hostNetns),
@@ -119,7 +121,7 @@ async function attachAgain(
   const before = outside && attached.find((attachment) => attachment.hostInterface === hostInterface);
   // Revert the port's anti-spoofing rules if the attach fails, because another container may soon get its addresses.
   const allowAsBefore = () =>
-    before ? allowPort(hostInterface, portIdentityOf(before), hostNetns) : forgetPorts([hostInterface], hostNetns);
+    before ? spoofing.allowPort(hostInterface, portIdentityOf(before)) : spoofing.forgetPorts([hostInterface]);
   await allowAsBefore();
   // Throws if the namespace's path is invalid. A path can vanish while the interface still exists, for example when
   // the CNI plugin was killed.
@@ -132,13 +134,13 @@ async function attachAgain(
   // Replace the port if its veth peer is gone, was never fully configured, or is still in a network namespace that an
   // earlier container with this id had.
   if (outside !== undefined && existing === undefined) await deleteLink(hostInterface, hostNetns);
-  await allowPort(hostInterface, portIdentityOf(attachment), hostNetns);
+  await spoofing.allowPort(hostInterface, portIdentityOf(attachment));
   try {
     if (existing === undefined) return await carryOut(request, attachment, ["make"], hostNetns);
     await prepareExisting(request, attachment, existing.mtu, hostNetns);
     return await carryOut(request, attachment, [], hostNetns);
   } catch (error) {
-    await (existing === undefined ? removePairs([hostInterface], hostNetns) : allowAsBefore());
+    await (existing === undefined ? removePairs(spoofing, [hostInterface]) : allowAsBefore());
     throw error;
   }
 }
@@ -149,12 +151,12 @@ async function attachAgain(
  * @throws HOST_COMMAND_FAILED
  */
 export async function detachContainers(
+  spoofing: AntiSpoofing,
   containers: readonly { readonly containerId: string; readonly interface: string }[],
-  hostNetns?: string,
 ): Promise<number> {
   return removePairs(
+    spoofing,
     containers.map((container) => hostInterfaceName(container.containerId, container.interface)),
-    hostNetns,
   );
 }
 
@@ -164,14 +166,15 @@ export async function detachContainers(
  * @returns the attachments in `recorded` whose port no longer exists
  */
 export async function reconcileAttachments(
+  spoofing: AntiSpoofing,
   recorded: readonly Attachment[],
-  hostNetns?: string,
 ): Promise<readonly Attachment[]> {
+  const hostNetns = spoofing.netns;
   const ports = new Map((await listPorts(hostNetns)).map((port) => [port.name, port]));
   const present = recorded.filter(({ hostInterface }) => ports.has(hostInterface));
   const identities = new Map(present.map((attachment) => [attachment.hostInterface, portIdentityOf(attachment)]));
   // The anti-spoofing rules must be in force before any port is put on the bridge.
-  await restorePorts(identities, hostNetns, egressInterfacesOf(present));
+  await spoofing.restorePorts(identities, egressInterfacesOf(present));
   for (const name of ports.keys()) if (!identities.has(name)) await deleteLink(name, hostNetns);
   for (const attachment of present.filter(({ hostInterface }) => ports.get(hostInterface)?.master === undefined))
     if ((await getLink(bridgeOf(attachment.network), hostNetns)) !== undefined) await rejoin(attachment, hostNetns);
@@ -320,7 +323,8 @@ async function interfaceTaken(
   return hostError("HOST_INTERFACE_TAKEN", text, { interface: name, container: containerId, attachedAs: owner });
 }
 
-async function removePairs(hostInterfaces: readonly string[], hostNetns: string | undefined): Promise<number> {
+async function removePairs(spoofing: AntiSpoofing, hostInterfaces: readonly string[]): Promise<number> {
+  const hostNetns = spoofing.netns;
   let removed = 0;
   for (const name of hostInterfaces) {
     const answer = await carryOutAttach(["remove", `outside ${name}`], hostNetns).catch(
@@ -329,7 +333,7 @@ async function removePairs(hostInterfaces: readonly string[], hostNetns: string 
     const wasRemoved = answer === undefined ? await deleteLink(name, hostNetns) : answer === "removed";
     if (wasRemoved) removed++;
   }
-  await forgetPorts(hostInterfaces, hostNetns);
+  await spoofing.forgetPorts(hostInterfaces);
   return removed;
 }
 

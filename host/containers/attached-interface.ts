@@ -4,7 +4,7 @@ import { pinForwardingEntries } from "../devices/bridge.ts";
 import { getLink, listLinks, namesOf, setLink } from "../netlink/link.ts";
 import { namespaceId } from "../netlink/namespace-id.ts";
 import { deleteMacEntries } from "../netlink/neighbour.ts";
-import { allowPort } from "../spoofing/spoof.ts";
+import type { AntiSpoofing } from "../spoofing/spoof.ts";
 import { arePair } from "./attach.ts";
 import type { Attachment } from "./attachment.ts";
 import { learnsMacs, pinnedOf, portIdentityOf } from "./port.ts";
@@ -41,9 +41,10 @@ export async function interfacesIn<Found extends Pick<Attachment, "hostInterface
  * Applies a change of `mac` or `allowed` to the port's anti-spoofing rules and to the bridge's forwarding database.
  * @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
  */
-export async function changePortIdentity(before: Attachment, after: Attachment, hostNetns?: string): Promise<void> {
+export async function changePortIdentity(spoofing: AntiSpoofing, before: Attachment, after: Attachment): Promise<void> {
+  const hostNetns = spoofing.netns;
   const port = after.hostInterface;
-  await allowPort(port, portIdentityOf(after), hostNetns);
+  await spoofing.allowPort(port, portIdentityOf(after));
   await setLink(port, { port: { IFLA_BRPORT_LEARNING: learnsMacs(after) ? 1 : 0 } }, hostNetns);
   if (before.mac === after.mac) return;
   await pinForwardingEntries([pinnedOf(after)], hostNetns);

@@ -5,26 +5,28 @@
  */
 import { hostError } from "../error.ts";
 
-/** The reason of the last failure, by protection. */
-const failures = new Map<string, string>();
+export class Protections {
+  /** The reason of the last failure, by protection. */
+  readonly #failures = new Map<string, string>();
 
-/**
- * Records whether a protection is in force.
- * @param protection the protection's name for users, such as "the anti-spoofing rules"
- * @param failure why it is missing; undefined if the protection is in force, or is no longer needed
- */
-export function recordProtection(protection: string, failure: string | undefined): void {
-  if (failure === undefined) failures.delete(protection);
-  else failures.set(protection, failure);
-}
+  /**
+   * Records whether a protection is in force.
+   * @param protection the protection's name for users, such as "the anti-spoofing rules"
+   * @param failure why it is missing; undefined if the protection is in force, or is no longer needed
+   */
+  record(protection: string, failure: string | undefined): void {
+    if (failure === undefined) this.#failures.delete(protection);
+    else this.#failures.set(protection, failure);
+  }
 
-/** A sentence for each missing protection. */
-export function missingProtections(): readonly string[] {
-  return Array.from(failures, ([protection, reason]) => `this host lacks ${protection}: ${reason}`);
-}
+  /** Returns a sentence for each missing protection. */
+  missing(): readonly string[] {
+    return Array.from(this.#failures, ([protection, reason]) => `this host lacks ${protection}: ${reason}`);
+  }
 
-/** @throws HOST_NOT_PROTECTED if any protection other than `except` is missing */
-export function assertProtected(except?: string): void {
-  if ([...failures.keys()].every((protection) => protection === except)) return;
-  throw hostError("HOST_NOT_PROTECTED", `cannot attach a container, because ${missingProtections().join("; ")}`);
+  /** @throws HOST_NOT_PROTECTED if any protection other than `except` is missing */
+  assertInForce(except?: string): void {
+    if ([...this.#failures.keys()].every((protection) => protection === except)) return;
+    throw hostError("HOST_NOT_PROTECTED", `cannot attach a container, because ${this.missing().join("; ")}`);
+  }
 }

@@ -18,7 +18,7 @@ const program = `
   import { createSocket } from "node:dgram";
   import { GateKeeper } from "${new URL("gate-keeper.ts", import.meta.url).pathname}";
   import { listRules } from "${new URL("../nftables/listing.ts", import.meta.url).pathname}";
-  import { recordProtection } from "${new URL("../filter/protections.ts", import.meta.url).pathname}";
+  import { Protections } from "${new URL("../filter/protections.ts", import.meta.url).pathname}";
   import { forgetByDestination } from "${new URL("../filter/tracked-connections.ts", import.meta.url).pathname}";
 
   const sh = (command) => execSync(command, { encoding: "utf8" });
@@ -27,8 +27,9 @@ const program = `
   const flush = () => sh("nft 'add table bridge weave_gate; delete table bridge weave_gate'");
 
   async function play({ before, meanwhile, isJudged }) {
-    const [keeper, steps] = [new GateKeeper(undefined), []];
-    if (before === "open") await new GateKeeper(undefined).open();
+    const protections = new Protections();
+    const [keeper, steps] = [new GateKeeper(undefined, protections), []];
+    if (before === "open") await new GateKeeper(undefined, protections).open();
     if (before.startsWith("kept")) await keeper.reconcile({ restore: async () => {}, judged: () => () => false });
     await new Promise((sent) => createSocket("udp4").unref().send("", 9, "10.32.0.5", sent));
     if (before === "kept") flush();
@@ -37,7 +38,7 @@ const program = `
       if (isFirst && meanwhile === "new port") await keeper.update(["veth1"]);
       steps.push("restored while " + (await state()));
       if (meanwhile === "failure") throw new Error("refused");
-      if (meanwhile === "missing protection") recordProtection("the test's rules", "refused");
+      if (meanwhile === "missing protection") protections.record("the test's rules", "refused");
       if (isFirst && meanwhile === "flush") flush();
     };
     const judged = () => {

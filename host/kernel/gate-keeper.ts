@@ -9,7 +9,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { namePrefix } from "../containers/attachment.ts";
 import { acceptedMark, overlayBridge } from "../devices/bridge.ts";
 import { egressBridge, networkOfBridge, separateBridgePrefix } from "../devices/network-devices.ts";
-import { assertProtected, recordProtection } from "../filter/protections.ts";
+import type { Protections } from "../filter/protections.ts";
 import { forgetUnlabelled } from "../filter/tracked-connections.ts";
 import { dropWaitingPackets } from "../netlink/neighbour.ts";
 import { check, commit, generation } from "../nftables/kernel.ts";
@@ -87,6 +87,7 @@ export class GateKeeper {
   /** The error message if conntrack entries from the time without rules could not be deleted. */
   problem: string | undefined;
   readonly #netns: string | undefined;
+  readonly #protections: Protections;
   #watch: KernelWatch | undefined;
   readonly #serialize = oneAtATime();
   #isLaunch = true;
@@ -94,8 +95,9 @@ export class GateKeeper {
   /** The marking table as we wrote it last. */
   #written: TableSpec | undefined;
 
-  constructor(netns: string | undefined) {
+  constructor(netns: string | undefined, protections: Protections) {
     this.#netns = netns;
+    this.#protections = protections;
   }
 
   /** Opens the gate without checking that the other rules are in force. For a namespace that has no router. */
@@ -115,9 +117,9 @@ export class GateKeeper {
     this.#watch ??= watchKernel();
     try {
       while (!(await this.#attempt(deps, this.#watch)));
-      recordProtection(protection, undefined);
+      this.#protections.record(protection, undefined);
     } catch (error) {
-      recordProtection(
+      this.#protections.record(
         protection,
         "the router writes them after all other rules, and no packet of a container passes until then",
       );
@@ -133,7 +135,7 @@ export class GateKeeper {
     this.#isLaunch = false;
     if (!isOpen) {
       await deps.restore();
-      assertProtected(protection);
+      this.#protections.assertInForce(protection);
       await this.#forgetGap(deps);
     }
     // If the kernel lacks conntrack labels, write the table without them. All connections then count as unchecked.

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { accept, counterNamed, discard, jump, match, set } from "../nftables/rules.ts";
 import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
 import { scratchProgram } from "../testing/scratch-program.ts";
-import { kernelOf, Reconciler } from "./reconciler.ts";
+import { Reconciler } from "./reconciler.ts";
 import { chainsFrom, setOf, type TableSpec } from "./state.ts";
 import { removeAllTables } from "./tables.ts";
 
@@ -32,9 +32,8 @@ async function listing(host: ScratchNamespace): Promise<string> {
 }
 
 const started = `
-  import { kernelOf } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
-  import { missingProtections } from "${new URL("../filter/protections.ts", import.meta.url).pathname}";
-  const kernel = kernelOf(), events = [];
+  import { Reconciler } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
+  const kernel = new Reconciler(), events = [];
   kernel.start(({ name, facts }) => events.push(name + " " + facts.owner));
   const declare = () => kernel.set("test", { protection: "the test's rules", tables: [${JSON.stringify(table)}] });
 `;
@@ -71,9 +70,9 @@ test("state that the kernel refuses is a missing protection until a retry succee
   using other = scratchProgram(host, owning);
   await expect.poll(() => listing(host), { timeout: 30_000 }).toContain("owner");
   expect(await router.ask("declare().catch(({ code }) => code)")).toBe("HOST_NFTABLES_REFUSED");
-  expect(await router.ask("missingProtections()")).toEqual([expect.stringContaining("the test's rules")]);
+  expect(await router.ask("kernel.protections.missing()")).toEqual([expect.stringContaining("the test's rules")]);
   await other.ask("void nft.stdin.end()");
-  await expect.poll(() => router.ask("missingProtections()"), { timeout: 30_000 }).toEqual([]);
+  await expect.poll(() => router.ask("kernel.protections.missing()"), { timeout: 30_000 }).toEqual([]);
   expect(await listing(host)).toContain("443");
 });
 
@@ -136,7 +135,7 @@ test("any sequence of declarations leaves what the last one alone would leave", 
     });
   await fc.assert(
     fc.asyncProperty(states, async (state) => {
-      await kernelOf(walked.path).set("test", { tables: [state] });
+      await walked.kernel.set("test", { tables: [state] });
       await removeAllTables(direct.path);
       await new Reconciler(direct.path).set("test", { tables: [state] });
       expect(await listing(walked)).toBe(await listing(direct));

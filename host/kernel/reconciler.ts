@@ -13,13 +13,13 @@ import type { Input } from "../../base/input.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
-import { recordProtection } from "../filter/protections.ts";
+import { Protections } from "../filter/protections.ts";
 import { gateTableName } from "../nftables/transaction.ts";
 import { coalesced } from "../serialize.ts";
 import { type GateDeps, GateKeeper } from "./gate-keeper.ts";
 import { Routing } from "./routing.ts";
 import type { Kernel, KernelState, TableSpec } from "./state.ts";
-import { reconcileSysctls } from "./sysctls.ts";
+import { sysctlRestorer } from "./sysctls.ts";
 import { tableId, writeTable } from "./tables.ts";
 import { announceUnknownChanges, everythingChanged, type KernelChanges, watchKernel } from "./watch.ts";
 
@@ -37,16 +37,11 @@ const overflowShare = 20;
 /** The interval of checks for changes that the kernel does not announce. No other timer polls the kernel. */
 const unannouncedEveryMs: Millis = 120_000;
 
-const reconcilers = new Map<string, Reconciler>();
-
-/** Returns the reconciler of a network namespace, by default of this process's own namespace. */
-export function kernelOf(netns?: string): Reconciler {
-  return getOrCreate(reconcilers, netns ?? "", () => new Reconciler(netns));
-}
-
+/** A router has one reconciler for its own network namespace. */
 export class Reconciler implements Kernel {
+  readonly netns: string | undefined;
+  readonly protections = new Protections();
   readonly gate: GateKeeper;
-  readonly #netns: string | undefined;
   readonly #owners = new Map<string, Owner>();
   #report: (event: EventOutput) => void = () => {};
   /** Restores the state that other programs changed. Undefined until `start` is called. */
@@ -55,9 +50,9 @@ export class Reconciler implements Kernel {
   #reopen: (() => Promise<void>) | undefined;
   #isClosed = false;
 
-  constructor(netns: string | undefined) {
-    this.#netns = netns;
-    this.gate = new GateKeeper(netns);
+  constructor(netns?: string) {
+    this.netns = netns;
+    this.gate = new GateKeeper(netns, this.protections);
   }
 
   /**
@@ -69,9 +64,10 @@ export class Reconciler implements Kernel {
     this.#report = report;
     const watch = watchKernel();
     this.#restore = coalesced(() => this.restore(watch.take()));
+    const restoreSysctls = sysctlRestorer(this.protections, report);
     this.watch(async ({ settings, routes, rules }) => {
       if (!(settings || routes || rules)) return;
-      if (!(await reconcileSysctls(report))) throw new Error("the kernel refuses a setting");
+      if (!(await restoreSysctls())) throw new Error("the kernel refuses a setting");
     });
     setInterval(announceUnknownChanges, unannouncedEveryMs).unref();
   }
@@ -107,7 +103,7 @@ export class Reconciler implements Kernel {
   }
 
   async set(name: string, wanted: KernelState): Promise<void> {
-    const owner = getOrCreate(this.#owners, name, () => new Owner(this.#netns));
+    const owner = getOrCreate(this.#owners, name, () => new Owner(this.netns, this.protections));
     owner.want(wanted);
     await this.#reconcile(name, owner);
     if (!owner.hasRemovedAddress) return;
@@ -202,6 +198,7 @@ class Owner {
   readonly routing: Routing;
   readonly reconcile = coalesced(() => this.#write());
   readonly #netns: string | undefined;
+  readonly #protections: Protections;
   #protection: string | undefined;
   #isProtecting = false;
   /** The owner has declared new state, so the next write of its routing state does not count as a repair. */
@@ -212,8 +209,9 @@ class Owner {
   readonly #written = new Map<string, TableSpec>();
   readonly #doubted = new Set<string>();
 
-  constructor(netns: string | undefined) {
+  constructor(netns: string | undefined, protections: Protections) {
     this.#netns = netns;
+    this.#protections = protections;
     this.routing = new Routing(netns);
   }
 
@@ -245,7 +243,7 @@ class Owner {
       (await this.#writeRouting()) ??
       (await this.#writeTables(tables.filter(([, { chains }]) => chains.length === 0)));
     if (this.#protection !== undefined)
-      recordProtection(this.#protection, this.#isProtecting ? failure?.message : undefined);
+      this.#protections.record(this.#protection, this.#isProtecting ? failure?.message : undefined);
     if (failure !== undefined) throw failure;
   }
 

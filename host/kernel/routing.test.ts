@@ -48,11 +48,11 @@ test("each kind of foreign change is undone; an intact state is not reported as 
   await using host = await hostWithBridge();
   using router = scratchProgram(
     host,
-    `import { kernelOf } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
-    const events = [];
-    kernelOf().start(({ name }) => events.push(name));`,
+    `import { Reconciler } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
+    const kernel = new Reconciler(), events = [];
+    kernel.start(({ name }) => events.push(name));`,
   );
-  await router.ask(`kernelOf().set("test", ${JSON.stringify(state)})`);
+  await router.ask(`kernel.set("test", ${JSON.stringify(state)})`);
   const intact = await listing(host);
   expect(intact).toMatch(/10.0.0.1\/32.*10.1.0.0\/16 via 10.9.9.9.*6790:.*:09 PERMANENT.*forwarding = 1/s);
   const damages = {

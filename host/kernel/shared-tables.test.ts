@@ -5,7 +5,6 @@ import { listCounters } from "../nftables/listing.ts";
 import { accept, counterNamed, drop, goto, jump, match, type Rule, set } from "../nftables/rules.ts";
 import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
 import { scratchProgram } from "../testing/scratch-program.ts";
-import { kernelOf } from "./reconciler.ts";
 import { sectionOf, setOf, stageChains, type TableSpec } from "./state.ts";
 import { removeAllTables, writeTable } from "./tables.ts";
 
@@ -46,8 +45,8 @@ async function listing(host: ScratchNamespace): Promise<string> {
 }
 
 const routerWith = (sections: readonly TableSpec[]) => `
-  import { kernelOf } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
-  const kernel = kernelOf();
+  import { Reconciler } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
+  const kernel = new Reconciler();
   kernel.start(() => {});
   const declare = () => Promise.all(${JSON.stringify(sections)}.map((own) => kernel.set(own.section, { tables: [own] })));
 `;
@@ -73,7 +72,7 @@ test("an accept that could not end its section is a programming error", async ()
 
 test("a section that the kernel refuses changes nothing, and the others can still change", async () => {
   await using host = await loopbackHost();
-  const kernel = kernelOf(host.path);
+  const kernel = host.kernel;
   await kernel.set("a", { tables: [blocking("a", [1])] });
   await kernel.set("b", { tables: [blocking("b", [2])] });
   const unwritable: readonly Rule[] = [[toPort(3), jump("missing")]];
@@ -87,7 +86,7 @@ test("a section that the kernel refuses changes nothing, and the others can stil
 
 test("a hook has a base chain only while a section needs it, and counters belong to their section", async () => {
   await using host = await loopbackHost();
-  const kernel = kernelOf(host.path);
+  const kernel = host.kernel;
   const hooks = async () => (await listing(host)).match(/(?<=hook )\w+/g)?.toSorted() ?? [];
   const counting = { ...sectionOf("inet", "a"), counters: ["seen"] };
   const chains = stageChains({ input_accounting: [[toPort(1), counterNamed("seen")]] });
@@ -113,9 +112,9 @@ test("a new router keeps the earlier one's sections in force until it declares t
     await earlier.ask("kernel.close()");
   }
   const before = await listing(host);
-  await kernelOf(host.path).set("a", { tables: [a] });
+  await host.kernel.set("a", { tables: [a] });
   expect(await blockedPorts(host)).toEqual([1, 2]);
-  await kernelOf(host.path).set("b", { tables: [b] });
+  await host.kernel.set("b", { tables: [b] });
   expect(await listing(host)).toBe(before);
 });
 
@@ -157,7 +156,7 @@ test("any sequence of declarations leaves what the last ones alone would leave",
     });
   await fc.assert(
     fc.asyncProperty(sections, async (section) => {
-      await kernelOf(walked.path).set(section.section as string, { tables: [section] });
+      await walked.kernel.set(section.section as string, { tables: [section] });
       latest.set(section.section as string, section);
       await removeAllTables(direct.path);
       for (const own of latest.values()) await writeTable(own, undefined, direct.path);
@@ -204,7 +203,7 @@ test("the base chains follow a section that keeps its name: its rules, its commo
     ...more,
   });
   for (const port of [1, 2]) {
-    await kernelOf(host.path).set("same", { tables: [section([[toPort(port), drop("local_only")]])] });
+    await host.kernel.set("same", { tables: [section([[toPort(port), drop("local_only")]])] });
     expect(await blockedPorts(host)).toEqual([port]);
   }
   const hasShortcut = async (hasCounters: boolean, more?: Partial<TableSpec>) => {

@@ -6,6 +6,7 @@
 import type { Input } from "../../base/input.ts";
 import type { Prefix } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
+import type { Protections } from "../filter/protections.ts";
 import type { Address } from "../netlink/address.ts";
 import type { MacEntry } from "../netlink/neighbour.ts";
 import type { Route } from "../netlink/route.ts";
@@ -16,6 +17,17 @@ import type { SharedFamily, Stage } from "./stages.ts";
 import type { KernelChanges } from "./watch.ts";
 
 export interface Kernel {
+  /** The path of the network namespace that it writes to. Undefined for the process's own namespace. */
+  readonly netns: string | undefined;
+  /** The security-critical state that the kernel currently refuses. */
+  readonly protections: Pick<Protections, "missing" | "assertInForce">;
+  readonly gate: {
+    /**
+     * Updates the set of ports whose frames the gate's rules mark (gate-keeper.ts). Call it after a LAN port has joined
+     * its bridge, and when `egressPorts` change.
+     */
+    update(egressPorts?: readonly string[]): Promise<void>;
+  };
   /**
    * Writes `wanted` to the kernel, and keeps it there. It replaces the state that `owner` declared before, so `{}`
    * removes that state. Resolves when the state is in force. After a failure the reconciler retries by itself, until

@@ -80,9 +80,9 @@ test("a container that comes or goes changes no device, and each watch reports i
   const named = (name: string) => ({ containerId: container.name, interface: name });
   const attach = (name: string) =>
     attachContainer(
+      namespace.spoofing,
       { ...named(name), netns: container.path, addresses: [], ipv6: [], mtu: 1400, network: 0 },
       [],
-      namespace.path,
     );
   // With its first port the bridge gets a carrier, and then a route for IPv6 multicast.
   await attach("first");
@@ -96,7 +96,7 @@ test("a container that comes or goes changes no device, and each watch reports i
   const changed = async () => (await take()).map((changes) => ({ ...changes, rules: false }));
   await attach("second");
   expect(await changed()).toEqual([portsOnly, portsOnly]);
-  await detachContainers([named("second")], namespace.path);
+  await detachContainers(namespace.spoofing, [named("second")]);
   expect(await changed()).toEqual([portsOnly, portsOnly]);
   // As Docker does it. The port gets IPv6 routes.
   const pair = `link add outer type veth peer name inner; link set outer master ${overlayBridge}; link set outer up; link set inner netns ${container.path}`;

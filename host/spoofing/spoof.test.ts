@@ -9,21 +9,20 @@ import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { gatewayState } from "../../features/host-access/gateway.ts";
 import { type AttachRequest, reconcileAttachments } from "../containers/attach.ts";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "../devices/bridge.ts";
-import { kernelOf } from "../kernel/reconciler.ts";
 import { everythingChanged } from "../kernel/watch.ts";
 import { getLink } from "../netlink/link.ts";
 import { attachedOn, attachOn, requestFor } from "../testing/attached-on.ts";
 import { droppedFor } from "../testing/dropped.ts";
 import { frameMaker } from "../testing/frame-maker.ts";
 import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
-import { readRefusedSenders, restorePorts } from "./spoof.ts";
+import { readRefusedSenders } from "./spoof.ts";
 
 async function hostWithBridge(): Promise<ScratchNamespace> {
   const host = await scratchNamespace("h");
   await ensureBridge({ name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 }, host.path);
   await closeWithoutAddress(overlayBridge, host.path);
-  await restorePorts(new Map(), host.path);
-  await kernelOf(host.path).gate.open();
+  await host.spoofing.restorePorts(new Map());
+  await host.kernel.gate.open();
   return host;
 }
 
@@ -76,7 +75,7 @@ test("what a router advertisement left on a port before is taken away at launch"
   await send(a, `[ipv6(lldp, "${linkLocalOfMac(mac)}", "ff02::1", 58, router("${linkLocalOfMac(mac)}"))]`);
   await sleep(200);
   expect((await host.run("ip", "-6", "route", "show", "default")).stdout).toContain(hostInterface);
-  await reconcileAttachments(attachedOn(host), host.path);
+  await reconcileAttachments(host.spoofing, attachedOn(host));
   expect((await host.run("ip", "-6", "route", "show", "default")).stdout).toBe("");
   expect((await host.run("ip", "addr", "show", "dev", hostInterface)).stdout).not.toContain("inet6");
 });
@@ -221,9 +220,9 @@ test("a host takes packets from containers only where it has an address among th
   };
   expect(await arrived()).toEqual([0, 0, 0]);
   const own = ["10.32.0.9/12", "fd00:77::a20:9/96"].map((address) => ({ device: overlayBridge, address }));
-  await kernelOf(host.path).set("gateway", gatewayState(own, ["weave"]));
+  await host.kernel.set("gateway", gatewayState(own, ["weave"]));
   expect(await arrived()).toEqual([1, 1, 0]);
-  await kernelOf(host.path).set("gateway", {});
+  await host.kernel.set("gateway", {});
   await closeWithoutAddress(overlayBridge, host.path);
   expect(await arrived()).toEqual([1, 1, 0]);
 });
@@ -300,7 +299,7 @@ test("a floating address and MAC pass where they are allowed, and what is refuse
     expect((await a.run("ip", "addr", "show", "dev", "ethwe")).stdout).toContain(floating[0]);
     await takeThem();
     expect(await reach(), allowed.join()).toEqual([0, 0]);
-    await reconcileAttachments(attachedOn(host), host.path);
+    await reconcileAttachments(host.spoofing, attachedOn(host));
   }
   // A container that may use any address can be a DHCP server and a router.
   await attach(b, host, 2, { allowed: ["2001:db8::/64"] });
@@ -321,7 +320,7 @@ test("allowed addresses made with the port are as good as those of a second atta
   await using a = await scratchNamespace("a");
   // Also where one network lies in another.
   const allowed = ["10.40.1.1", "10.40.0.0/16", "10.40.0.0/24", "fd00:77::/64", "fd00:77::/64", "02:00:5e:00:01:33"];
-  await reconcileAttachments(attachedOn(host), host.path);
+  await reconcileAttachments(host.spoofing, attachedOn(host));
   await attach(a, host, 1, { allowed });
 });
 
@@ -338,7 +337,7 @@ test("no forged frame passes while the rules are written again", async () => {
   const sending = send(a, `[${frames.join(", ")}] * 20000`).finally(() => {
     isSending = false;
   });
-  while (isSending) await kernelOf(host.path).restore(everythingChanged);
+  while (isSending) await host.kernel.restore(everythingChanged);
   await sending;
   const { stdout } = await b.run("nft", "list", "table", "netdev", "t");
   expect(stdout).toMatch(/10\.32\.0\.1 counter packets [1-9]/);
@@ -353,7 +352,7 @@ test("a port whose record is damaged sends nothing, and the others' entries are 
     ["vethwepl-bad", damaged],
     ["vethwepl-good", good],
   ]);
-  await restorePorts(ports, host.path);
+  await host.spoofing.restorePorts(ports);
   expect((await host.run("nft", "list", "set", "bridge", "weave", "spoofing.macs")).stdout).toContain("vethwepl-good");
   expect((await host.run("nft", "list", "set", "bridge", "weave", "spoofing.macs")).stdout).not.toContain(
     "vethwepl-bad",

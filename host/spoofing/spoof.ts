@@ -25,7 +25,7 @@ import { familyOf, type IpFamily, parseIp } from "../../base/ip.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Attachment, EgressInterface } from "../containers/attachment.ts";
-import { kernelOf } from "../kernel/reconciler.ts";
+import type { Kernel } from "../kernel/state.ts";
 import { listElements } from "../nftables/listing.ts";
 import type { Element, Value } from "../nftables/rules.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
@@ -46,70 +46,84 @@ export interface PortIdentity {
 /** The elements that each set has for one port. */
 type PortElements = Readonly<Record<keyof typeof identitySets, readonly Element[]>>;
 
-const portsByNetns = new Map<string, Map<string, PortElements>>();
-const egressPortsByNetns = new Map<string, EgressPorts>();
-const sourcesByNetns = new Map<string, Sources>();
 const elementsByEgressInterface = new WeakMap<EgressInterface, PortElements>();
-let countsDnsShares = false;
-
-function portsIn(netns = ""): Map<string, PortElements> {
-  return getOrCreate(portsByNetns, netns, () => new Map<string, PortElements>());
-}
-
-/** Replaces all allowed ports with these. The router calls it when it starts. @throws HOST_NFTABLES_REFUSED */
-export function restorePorts(
-  identities: ReadonlyMap<string, PortIdentity>,
-  netns?: string,
-  egressInterfaces: readonly EgressInterface[] = [],
-): Promise<void> {
-  egressPortsByNetns.set(netns ?? "", { ours: egressInterfaces, foreign: [] });
-  const ports = portsIn(netns);
-  ports.clear();
-  for (const [port, identity] of identities) ports.set(port, elementsOf(port, identity));
-  return declare(netns);
-}
-
-/** Lets the port send from exactly this MAC and these addresses. @throws HOST_NFTABLES_REFUSED */
-export function allowPort(port: string, identity: PortIdentity, netns?: string): Promise<void> {
-  portsIn(netns).set(port, elementsOf(port, identity));
-  return declare(netns);
-}
 
 /**
- * Removes the ports from the anti-spoofing sets, so that all their frames are dropped.
- * @throws HOST_NFTABLES_REFUSED
+ * The anti-spoofing rules of one host. Several features contribute to them, and each change declares the whole section
+ * again. The methods that change something resolve when the rules are in force, and throw what `Kernel.set` throws.
  */
-export async function forgetPorts(ports: readonly string[], netns?: string): Promise<void> {
-  const known = ports.filter((port) => portsIn(netns).delete(port));
-  if (known.length > 0) await declare(netns);
-}
+export class AntiSpoofing {
+  /** The host's network namespace, as in `Kernel.netns`. */
+  readonly netns: string | undefined;
+  readonly #kernel: Pick<Kernel, "set" | "gate">;
+  readonly #ports = new Map<string, PortElements>();
+  #egressPorts: EgressPorts = { ours: [], foreign: [] };
+  #sources: Sources | undefined;
+  #countsDnsShares = false;
 
-/**
- * Updates the rules for the ports of Docker's bridge docker_gwbridge. An egress interface without addresses is blocked.
- * @throws HOST_NFTABLES_REFUSED
- */
-export async function guardEgressPorts(ports: EgressPorts): Promise<void> {
-  egressPortsByNetns.set("", ports);
-  await declare(undefined);
-  await kernelOf().gate.update(ports.ours.flatMap(({ port, addresses }) => (addresses.length > 0 ? port : [])));
-}
+  constructor(kernel: Pick<Kernel, "netns" | "set" | "gate">) {
+    this.netns = kernel.netns;
+    this.#kernel = kernel;
+  }
 
-/**
- * Sets the address lists against which the sources of packets from the mesh are checked.
- * @throws HOST_NFTABLES_REFUSED
- */
-export function guardSources(sources: Sources, netns?: string): Promise<void> {
-  sourcesByNetns.set(netns ?? "", sources);
-  return declare(netns);
-}
+  /** Replaces all allowed ports with these. The router calls it when it starts. */
+  restorePorts(
+    identities: ReadonlyMap<string, PortIdentity>,
+    egressInterfaces: readonly EgressInterface[] = [],
+  ): Promise<void> {
+    this.#egressPorts = { ours: egressInterfaces, foreign: [] };
+    this.#ports.clear();
+    for (const [port, identity] of identities) this.#ports.set(port, elementsOf(port, identity));
+    return this.#declare();
+  }
 
-/**
- * Enables the rules that send DNS queries above a client's fair share to a separate socket. They need conntrack zones.
- * @throws HOST_NFTABLES_REFUSED
- */
-export function countDnsShares(): Promise<void> {
-  countsDnsShares = true;
-  return declare(undefined);
+  /** Lets the port send from exactly this MAC and these addresses. */
+  allowPort(port: string, identity: PortIdentity): Promise<void> {
+    this.#ports.set(port, elementsOf(port, identity));
+    return this.#declare();
+  }
+
+  /** Removes the ports from the anti-spoofing sets, so that all their frames are dropped. */
+  async forgetPorts(ports: readonly string[]): Promise<void> {
+    const known = ports.filter((port) => this.#ports.delete(port));
+    if (known.length > 0) await this.#declare();
+  }
+
+  /** Whether the port is in the anti-spoofing sets, and so may send from its own addresses. */
+  isPortAllowed(port: string): boolean {
+    return this.#ports.has(port);
+  }
+
+  /** Updates the rules for the ports of Docker's docker_gwbridge. An egress interface without addresses is blocked. */
+  async guardEgressPorts(ports: EgressPorts): Promise<void> {
+    this.#egressPorts = ports;
+    await this.#declare();
+    await this.#kernel.gate.update(ports.ours.flatMap(({ port, addresses }) => (addresses.length > 0 ? port : [])));
+  }
+
+  /** Sets the address lists against which the sources of packets from the mesh are checked. */
+  guardSources(sources: Sources): Promise<void> {
+    this.#sources = sources;
+    return this.#declare();
+  }
+
+  /** Enables the rules that send DNS queries above a client's fair share to a separate socket. Needs conntrack zones. */
+  countDnsShares(): Promise<void> {
+    this.#countsDnsShares = true;
+    return this.#declare();
+  }
+
+  #declare(): Promise<void> {
+    const open = this.#egressPorts.ours.filter(({ addresses }) => addresses.length > 0);
+    const ports = [...this.#ports.values(), ...open.map(elementsOfEgressInterface)];
+    const tables = spoofTables(
+      (set) => ports.flatMap((port) => port[set]),
+      this.#egressPorts,
+      this.#sources,
+      this.#countsDnsShares,
+    );
+    return this.#kernel.set("anti-spoofing", { protection: "the anti-spoofing rules", tables });
+  }
 }
 
 /**
@@ -121,24 +135,6 @@ export function egressInterfacesOf(attached: readonly Attachment[]): readonly Eg
   return [...Map.groupBy(all, ({ port }) => port).values()].map(
     (same) => same.find(({ phase }) => phase === "open") ?? { ...(same[0] as EgressInterface), addresses: [] },
   );
-}
-
-/** Whether the port is in the anti-spoofing sets, and so may send from its own addresses. */
-export function isPortAllowed(port: string, netns?: string): boolean {
-  return portsIn(netns).has(port);
-}
-
-function declare(netns: string | undefined): Promise<void> {
-  const egressPorts = egressPortsByNetns.get(netns ?? "") ?? { ours: [], foreign: [] };
-  const open = egressPorts.ours.filter(({ addresses }) => addresses.length > 0);
-  const ports = [...portsIn(netns).values(), ...open.map(elementsOfEgressInterface)];
-  const tables = spoofTables(
-    (set) => ports.flatMap((port) => port[set]),
-    egressPorts,
-    sourcesByNetns.get(netns ?? ""),
-    countsDnsShares,
-  );
-  return kernelOf(netns).set("anti-spoofing", { protection: "the anti-spoofing rules", tables });
 }
 
 function elementsOfEgressInterface(egressInterface: EgressInterface): PortElements {

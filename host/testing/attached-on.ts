@@ -9,7 +9,7 @@ const lists = new WeakMap<ScratchNamespace, readonly Attachment[]>();
 export const attachedOn = (host: ScratchNamespace) => lists.get(host) ?? [];
 
 export async function attachOn(host: ScratchNamespace, request: AttachRequest): Promise<Attachment> {
-  const attached = await attachContainer(request, attachedOn(host), host.path);
+  const attached = await attachContainer(host.spoofing, request, attachedOn(host));
   lists.set(host, [...attachedOn(host).filter((one) => one.hostInterface !== attached.hostInterface), attached]);
   return attached;
 }

@@ -2,7 +2,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { parseAddressWithPrefix } from "../../base/address.ts";
 import { priorityFor, sleeveMark } from "../devices/bridge.ts";
-import { kernelOf } from "../kernel/reconciler.ts";
 import type { Rule } from "../nftables/rules.ts";
 import {
   containerCopyRules,
@@ -12,7 +11,6 @@ import {
   sourceFrames,
   sourcePackets,
 } from "../spoofing/source-rules.ts";
-import { allowPort, guardSources } from "../spoofing/spoof.ts";
 import { spoofTables } from "../spoofing/spoof-rules.ts";
 import { everyOf, type Layout, type Packet, packetBench, replyTo, type SetUp, trials } from "./packet-bench.ts";
 
@@ -87,7 +85,6 @@ const sources: Sources = {
 async function benchWith(rpFilter: number, filtersBridges: boolean) {
   const bench = await packetBench(layout);
   try {
-    const { path } = bench.host;
     const identity = (link: string, addresses: string[], ipv6: string[]) => ({
       mac: bench.macOf(link),
       addresses: addresses.flatMap((text) => parseAddressWithPrefix(text) ?? []),
@@ -95,10 +92,10 @@ async function benchWith(rpFilter: number, filtersBridges: boolean) {
       allowed: [],
     });
     const ofWeb = ["10.32.0.2/16", "10.32.0.3/16", "192.168.7.9/24"];
-    await allowPort(web, identity(web, ofWeb, ["fd00::2", "fd00::3", "fd07::9"]), path);
-    await allowPort(worker, identity(worker, ["10.39.0.2/24"], []), path);
-    await guardSources(sources, path);
-    await kernelOf(path).gate.open();
+    await bench.host.spoofing.allowPort(web, identity(web, ofWeb, ["fd00::2", "fd00::3", "fd07::9"]));
+    await bench.host.spoofing.allowPort(worker, identity(worker, ["10.39.0.2/24"], []));
+    await bench.host.spoofing.guardSources(sources);
+    await bench.host.kernel.gate.open();
     const calls = ["iptables", "ip6tables"].map(
       (name) => `net.bridge.bridge-nf-call-${name}=${Number(filtersBridges)}`,
     );

@@ -2,8 +2,6 @@
 import { parseAddressWithPrefix } from "../../base/address.ts";
 import { linkLocalAddress, priorityFor, sleeveMark, uTurnPriority } from "../devices/bridge.ts";
 import { egressBridge } from "../devices/network-devices.ts";
-import { kernelOf } from "../kernel/reconciler.ts";
-import { allowPort, guardSources } from "../spoofing/spoof.ts";
 import { spoofTables } from "../spoofing/spoof-rules.ts";
 import { headerTrials, ipOptions, sourceRoute6, unlistedOptions } from "./header-trials.ts";
 import { droppedWith, everyOf, type Layout, type Packet, packetBench, type SetUp, trials } from "./packet-bench.ts";
@@ -55,18 +53,25 @@ const layoutWith = (filtersBridges: boolean): Layout => ({
 async function benchWith(filtersBridges: boolean) {
   const bench = await packetBench(layoutWith(filtersBridges));
   try {
-    const { path } = bench.host;
     const allow = (port: string, ipv4: readonly string[], ipv6: string, allowed: readonly string[]) => {
       const addresses = ipv4.flatMap((text) => parseAddressWithPrefix(text) ?? []);
-      return allowPort(port, { mac: bench.macOf(port), addresses, ipv6: [ipv6], allowed }, path);
+      return bench.host.spoofing.allowPort(port, { mac: bench.macOf(port), addresses, ipv6: [ipv6], allowed });
     };
     const mesh = [{ from: "10.32.0.0", to: "10.39.255.255" }];
     await Promise.all([
       allow(web, ["10.32.0.2/16", `${unroutable}/24`], "fd00::2", []),
       allow(vm, ["10.32.0.4/16"], "fd00::4", ["192.168.7.0/24", "169.254.0.0/16", "fd07::/64"]),
-      guardSources({ mesh, receivers: mesh, elsewhere: [], own: [], internet: [], routed: [], published: [] }, path),
+      bench.host.spoofing.guardSources({
+        mesh,
+        receivers: mesh,
+        elsewhere: [],
+        own: [],
+        internet: [],
+        routed: [],
+        published: [],
+      }),
     ]);
-    await kernelOf(path).gate.open();
+    await bench.host.kernel.gate.open();
     return bench;
   } catch (error) {
     await bench[Symbol.asyncDispose]();

@@ -9,7 +9,7 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Feature } from "../../features/feature.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { routesOverlapping } from "../../host/underlay/route.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
@@ -84,7 +84,7 @@ export async function assertRangeFree(config: RouterConfig): Promise<void> {
  * Warns while the mesh's range overlaps routes that this host had when it learned the range. `weave doctor` finds
  * overlaps with routes that were added later.
  */
-export function rangeOverlapFeature(config: RouterConfig, meshRange: () => Cidr | undefined): Feature {
+export function rangeOverlapFeature(kernel: Kernel, config: RouterConfig, meshRange: () => Cidr | undefined): Feature {
   const proposed = config.join === undefined || config.rangeExplicit ? config.range : undefined;
   let found = { range: "", routes: "" };
   const check = coalesced(async () => {
@@ -95,7 +95,7 @@ export function rangeOverlapFeature(config: RouterConfig, meshRange: () => Cidr 
   return {
     name: "range",
     begin() {
-      kernelOf().watch(({ host }) => (host ? check() : undefined), 5_000);
+      kernel.watch(({ host }) => (host ? check() : undefined), 5_000);
       return check();
     },
     // A failed check is repeated at the next change.

@@ -8,7 +8,7 @@ import { addressesOn } from "../../features/containers/endpoint-row.ts";
 import type { Feature, FeatureContext } from "../../features/feature.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { devicesWithoutChecksumGuard, forgetDeletedDevices, ungatedDevices } from "../../host/filter/gate.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Reconciler } from "../../host/kernel/reconciler.ts";
 import { isAllowed } from "../../host/spoofing/allowed-address.ts";
 import { isInUserNamespace, privilegeRemedy } from "../../host/system/user-namespace.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
@@ -29,8 +29,11 @@ function shown(devices: readonly string[]): string {
  * Creates the feature that keeps the gate. `restorePolicies` rewrites the policy rules after another program has
  * deleted them. The kernel reconciler restores all other rules by itself.
  */
-export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies: () => Promise<void>): Feature {
-  const kernel = kernelOf();
+export function gateFeature(
+  { endpoints, ipam }: FeatureContext,
+  kernel: Reconciler,
+  restorePolicies: () => Promise<void>,
+): Feature {
   const judged = () => judgedAddresses(endpoints.all(), rangesOf(ipam()));
   return {
     name: "gate",

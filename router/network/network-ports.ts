@@ -4,6 +4,7 @@
  * outlive both the router and the datapath process: the next router adopts them, and hands them to the next process.
  * The caller decides when to add or remove a network.
  */
+
 import { EventEmitter, once } from "node:events";
 import { WeaveError } from "../../base/error.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
@@ -17,13 +18,14 @@ import {
   separateNetworks,
   tapOf,
 } from "../../host/devices/network-devices.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { listLinks } from "../../host/netlink/link.ts";
 import { coalesced, oneAtATime } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { type BridgeSettings, ensureSeparateDevices, removeSeparateDevices } from "./network.ts";
 
 interface NetworkPortsParts {
+  readonly kernel: Kernel;
   readonly bridge: BridgeSettings;
   readonly endpoints: EndpointsView;
   readonly kernelPath: KernelPath;
@@ -67,7 +69,7 @@ export class NetworkPorts {
   async begin(): Promise<void> {
     for (const network of await separateNetworks()) this.#present.add(network);
     void this.#checkAdopted();
-    kernelOf().watch(({ devices }) => (devices ? this.#serialize(() => this.#restore()) : undefined));
+    this.#parts.kernel.watch(({ devices }) => (devices ? this.#serialize(() => this.#restore()) : undefined));
   }
 
   close(): void {

@@ -46,11 +46,13 @@ import {
 } from "../../host/filter/firewall.ts";
 import { gateDevice } from "../../host/filter/gate.ts";
 import { removeAllLinks } from "../../host/kernel/links.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { Reconciler } from "../../host/kernel/reconciler.ts";
 import { removeAllRouting } from "../../host/kernel/routing.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { removeAllTables } from "../../host/kernel/tables.ts";
 import { deleteLinkOfKind, getLink, listLinks, setLink } from "../../host/netlink/link.ts";
 import { coalesced } from "../../host/serialize.ts";
+import type { AntiSpoofing } from "../../host/spoofing/spoof.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { RouterLog } from "../process/log.ts";
 
@@ -72,26 +74,27 @@ export interface HostDevices {
  * @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
  */
 export async function bringUpNetwork(
+  { kernel, spoofing }: { readonly kernel: Kernel; readonly spoofing: AntiSpoofing },
   settings: KernelSettings,
   recorded: readonly Attachment[],
   { isRouted, isNode }: { readonly isRouted: boolean; readonly isNode: boolean },
 ): Promise<HostDevices> {
-  if (isRouted) await guardRouted(settings);
-  if (isRouted) await removeFastPath();
-  const unguarded = isRouted ? undefined : await guardFastPath(settings);
+  if (isRouted) await guardRouted(kernel, settings);
+  if (isRouted) await removeFastPath(kernel);
+  const unguarded = isRouted ? undefined : await guardFastPath(kernel, settings);
   const gsoMaxSize = settings.mode === "plain" && !isRouted ? gsoMaxSizes.kernel : gsoMaxSizes.sleeve;
   const bridge = { mac: settings.mac, mtu: settings.mtu, gsoMaxSize };
   await ensureBridge({ name: overlayBridge, ...bridge });
   if (!isRouted) await closeWithoutAddress(overlayBridge);
-  const endedPorts = (await reconcileAttachments(recorded)).map(({ hostInterface }) => hostInterface);
+  const endedPorts = (await reconcileAttachments(spoofing, recorded)).map(({ hostInterface }) => hostInterface);
   await ensureTap(overlayTap, await tapMtu(overlayTap, settings.mtu));
   if (isRouted) {
-    await ensureRouted(settings);
+    await ensureRouted(kernel, settings);
     await allowForwarding();
     return { bridge, fastPath: undefined, isRouted: true, endedPorts };
   }
   await joinBridge(defaultNetwork, isNode);
-  const fastPath = unguarded ?? (await ensureFastPathDevices(settings));
+  const fastPath = unguarded ?? (await ensureFastPathDevices(kernel, settings));
   await allowForwarding();
   return { bridge, fastPath, isRouted: false, endedPorts };
 }
@@ -133,6 +136,7 @@ export async function removeSeparateDevices(network: number): Promise<void> {
 }
 
 interface HostNetworkParts {
+  readonly kernel: Kernel;
   readonly settings: KernelSettings;
   readonly log: RouterLog;
   readonly isNode: boolean;
@@ -161,13 +165,13 @@ export class HostNetwork {
   }
 
   begin(): void {
-    kernelOf().watch(({ devices }) => (devices ? this.#restoreBridge() : undefined));
-    kernelOf().watch(({ rules, routes, devices }) =>
+    this.#parts.kernel.watch(({ devices }) => (devices ? this.#restoreBridge() : undefined));
+    this.#parts.kernel.watch(({ rules, routes, devices }) =>
       rules || routes || devices ? this.#reconcileFirewalls() : undefined,
     );
     // Changes to firewalld's zones or to the chains of iptables-legacy do not show in `firewallsRevision`, so they need
     // a full check.
-    kernelOf().watch(async (changed) => {
+    this.#parts.kernel.watch(async (changed) => {
       if (changed.table(firewalldTable.name) || (changed.interfaces && (await usesLegacyTables())))
         await this.allowForwarding();
     }, firewallsPauseMs);
@@ -224,13 +228,13 @@ export class HostNetwork {
     for (const endpoint of ports.filter(isNew)) this.#closedPorts.set(`${endpoint.host} ${endpoint.port}`, endpoint);
     for (const oldest of this.#closedPorts.keys())
       if (this.#closedPorts.size > otherControlPortsMax) this.#closedPorts.delete(oldest);
-    await closeHostPorts(this.#parts.settings, [...this.#closedPorts.values()]);
+    await closeHostPorts(this.#parts.kernel, this.#parts.settings, [...this.#closedPorts.values()]);
   }
 }
 
 /** Removes containers' interfaces, the bridges, TAP devices and all rules. Stop the datapath process first. */
 export async function takeDownNetwork({ endpoints, values, role, forwarding }: RunPaths): Promise<void> {
-  await releaseLanPorts();
+  await releaseLanPorts(new Reconciler());
   await removeAttachments();
   for (const { name, master } of await listLinks())
     if ([name, master].includes(egressBridge)) await gateDevice(name, "none");

@@ -2,6 +2,7 @@
  * Connects the parts that move packets: the datapath process, the kernel's own path, the networks' devices and the
  * flood filter.
  */
+
 import type { Cidr } from "../../base/address.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import { FloodFilter } from "../../datapath/flood-filter/flood-filter.ts";
@@ -10,6 +11,7 @@ import { allowsKernelPath, type KernelSettings } from "../../datapath/kernel/set
 import { handOverTap } from "../../datapath/process-client.ts";
 import { addressOwner } from "../../features/containers/owners.ts";
 import type { DatapathContext, EndpointsView, RequestIpam } from "../../features/feature.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import type { UnderlayDevice, UsableAddress } from "../../host/underlay/underlay-devices.ts";
 import { controlEndpoints } from "../core/core-overlay.ts";
 import type { RouterCore } from "../core.ts";
@@ -22,6 +24,7 @@ import type { PrivateAddresses } from "./private-addresses.ts";
 import { probeCeilingFor } from "./underlay.ts";
 
 interface PacketPathParts extends Surroundings {
+  readonly kernel: Kernel;
   readonly core: RouterCore;
   readonly driver: Drive<unknown>;
   readonly request: RequestIpam;
@@ -39,7 +42,7 @@ interface PacketPathParts extends Surroundings {
 /** Creates and connects the parts that move packets. It starts none of them: `launch.ts` does, in the right order. */
 export function packetPathOf(parts: PacketPathParts) {
   const { config, paths, log, core, driver, list, report, settings, network } = parts;
-  const floodFilter = new FloodFilter(config.floodFilter, settings, report);
+  const floodFilter = new FloodFilter(parts.kernel, config.floodFilter, settings, report);
   const process = superviseProcess(
     parts,
     probeCeilingFor(parts.devices, settings.mtu),
@@ -54,6 +57,7 @@ export function packetPathOf(parts: PacketPathParts) {
     },
   );
   const kernelPath = new KernelPath({
+    kernel: parts.kernel,
     settings,
     event: report,
     feed: (input) => driver.feed(input),
@@ -65,6 +69,7 @@ export function packetPathOf(parts: PacketPathParts) {
     ownership: () => core.machines.ipam.ownership(),
   });
   const ports = new NetworkPorts({
+    kernel: parts.kernel,
     bridge: network.bridge,
     endpoints: parts.endpoints,
     kernelPath,
@@ -73,6 +78,7 @@ export function packetPathOf(parts: PacketPathParts) {
     event: report,
   });
   const hostNetwork = new HostNetwork({
+    kernel: parts.kernel,
     settings,
     log,
     isNode: config.expectPolicy,

@@ -3,10 +3,11 @@
  * underlay's interfaces, so that every frame fits one datagram. The upper limit of path MTU discovery follows the
  * largest MTU of these interfaces while the router runs, because the MTU of each path is discovered separately.
  */
+
 import { defaultMtu, tunnelBytes } from "../../api/defaults.ts";
 import { areSameItems, maxOf, minOf } from "../../base/lists.ts";
 import type { Feature } from "../../features/feature.ts";
-import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { coalesced } from "../../host/serialize.ts";
 import {
   type UnderlayDevice,
@@ -39,6 +40,7 @@ export function probeCeilingFor(devices: readonly Pick<UnderlayDevice, "mtu">[],
 }
 
 interface UnderlayParts {
+  readonly kernel: Kernel;
   /** Hosts and addresses that the user named. */
   readonly targets: readonly string[];
   /** Underlay addresses of the peers. */
@@ -70,8 +72,8 @@ export function underlayOf(parts: UnderlayParts): Feature {
   return {
     name: "underlay",
     begin() {
-      kernelOf().watch(({ host }) => (host ? find() : undefined), everyMs);
-      kernelOf().watch(({ host }) => (host ? listAddresses() : undefined));
+      parts.kernel.watch(({ host }) => (host ? find() : undefined), everyMs);
+      parts.kernel.watch(({ host }) => (host ? listAddresses() : undefined));
       // List the addresses once now, because one may have changed since the launch first listed them.
       return listAddresses();
     },

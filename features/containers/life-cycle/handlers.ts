@@ -6,7 +6,6 @@ import { apiError } from "../../../api/error.ts";
 import { ignoring } from "../../../base/error.ts";
 import { sandboxOf } from "../../../host/containers/attachment.ts";
 import { carriesIpv6 } from "../../../host/devices/sysctl.ts";
-import { assertProtected, missingProtections } from "../../../host/filter/protections.ts";
 import { atMost } from "../../../host/serialize.ts";
 import type { FeatureContext } from "../../feature.ts";
 import type { Networks } from "../../networks/host-networks.ts";
@@ -103,8 +102,8 @@ function ruleHandlers({ stored, names, datapath, hooks, kernel, table }: Handler
     async enforce([row]) {
       await hooks.prepare(row);
       // Retry failed firewall rules now: the cause may be gone, and the reconciler's next attempt may be seconds away.
-      if (missingProtections().length > 0) await kernel.retry();
-      assertProtected();
+      if (kernel.protections.missing().length > 0) await kernel.retry();
+      kernel.protections.assertInForce();
     },
     updateClosedPorts: () => declareClosedPorts(kernel, table.all()),
   } satisfies Partial<EffectHandlers>;
@@ -121,16 +120,18 @@ function interfaceHandlers(deps: HandlerDeps) {
       const attached = table.all().flatMap((listed) => (listed.hostInterface === port ? (before ?? []) : listed));
       // A repeated attach deletes routes inside the container, so the declared state must be written again.
       if (before !== undefined) namespaces.doubt(port);
-      const made = await limited(() => kernel.attachContainer({ ...request, netns, mtu, gateway }, attached));
+      const made = await limited(() =>
+        kernel.attachContainer(deps.spoofing, { ...request, netns, mtu, gateway }, attached),
+      );
       const { hostMac, isUngated = row.isUngated, lacksChecksumGuard = row.lacksChecksumGuard } = made;
       return { hostMac, isUngated, lacksChecksumGuard };
     },
     async unplug([owners]) {
       for (const owner of owners) adoption.forget(owner);
       const gone = owners.map((owner) => ({ containerId: owner.container, interface: owner.interface }));
-      await limited(() => kernel.detachContainers(gone));
+      await limited(() => kernel.detachContainers(deps.spoofing, gone));
     },
-    changePortIdentity: ([before, after]) => kernel.changePortIdentity(before, after),
+    changePortIdentity: ([before, after]) => kernel.changePortIdentity(deps.spoofing, before, after),
     locatePort: ([port]) => kernel.locatePort(port),
     async findInside([netns, rows]) {
       // Prefer Docker's namespace file to the path of the container's first process, because that process can leave its

@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Ipv4, parseIpv4 } from "../../../base/address.ts";
-import { kernelOf } from "../../../host/kernel/reconciler.ts";
-import { allowPort, restorePorts } from "../../../host/spoofing/spoof.ts";
+import { Reconciler } from "../../../host/kernel/reconciler.ts";
+import { AntiSpoofing } from "../../../host/spoofing/spoof.ts";
 import { SocketIn } from "../support/datapath/datapath-raw-peer.ts";
 import {
   type Host,
@@ -67,15 +67,16 @@ describe("containers that disturb others", () => {
 
   test("a flood is held to its share, while others resolve addresses and talk", async () => {
     // As the router does, since whatever is flooded is work for every host.
-    const netns = `/run/netns/${h1.namespace}`;
-    await restorePorts(new Map(), netns);
+    const kernel = new Reconciler(`/run/netns/${h1.namespace}`);
+    const spoofing = new AntiSpoofing(kernel);
+    await spoofing.restorePorts(new Map());
     const identity = {
       mac: "02:00:00:00:00:01",
       addresses: [{ address: parseIpv4(h1.overlay) as Ipv4, prefixLength: 12 }],
       ipv6: ["fd00::1"],
       allowed: [],
     };
-    await allowPort("vethwepl1", identity, netns);
+    await spoofing.allowPort("vethwepl1", identity);
     // A flood costs as much as in a mesh of 33 hosts, so that a busy machine reaches the limit, too.
     setFlood(h1, 1, Array.from({ length: 16 }, () => [2, 3]).flat());
     const flood = `const s = require("dgram").createSocket("udp4"); s.bind(() => { s.setBroadcast(true);
@@ -99,7 +100,7 @@ describe("containers that disturb others", () => {
       expect(h1.messages.filter((one) => one.kind === "path" && !one.alive)).toEqual([]);
     } finally {
       for (const storm of storms) storm.kill("SIGKILL");
-      await kernelOf(netns).set("anti-spoofing", {});
+      await kernel.set("anti-spoofing", {});
       setFlood(h1, 1, [2, 3]);
     }
     await until("pings", () => h2.pings(h3.overlay));

@@ -53,11 +53,11 @@ export class Lan {
       ownAddresses: () => [],
       refusalOf: async () => undefined,
       takeInterface: ({ name }) => change(name, { isTaken: true }),
-      releaseInterface,
-      async releaseLanPorts(kept = []) {
+      releaseInterface: (_kernel, name) => releaseInterface(name),
+      async releaseLanPorts(_kernel, kept = []) {
         for (const { name } of machine.ports) if (!kept.includes(name)) await releaseInterface(name);
       },
-      joinBridge: (name, master) => change(name, { master }),
+      joinBridge: (_kernel, name, master) => change(name, { master }),
       leaveBridge: (name) => change(name, { master: undefined }),
       isOpen: (name) => inKernel(() => isIn(member, portOf(name), lanSets.open.name)),
       listLanMacs: async () => [],

@@ -2,6 +2,7 @@
  * The features of one launch of a simulated router: the real ones, with a context that leads to the router's core, virtual time and the
  * model of the kernel. It takes the place of `router/launch.ts` and `router/features.ts`.
  */
+
 import { formatIpv4, type Ipv4 } from "../../../base/address.ts";
 import { Barrier } from "../../../base/barrier.ts";
 import { Controllers } from "../../../base/controller.ts";
@@ -25,9 +26,10 @@ import { policyFeature } from "../../../features/policy/feature.ts";
 import { routesFeature } from "../../../features/subnet-routes/feature.ts";
 import type { RoutesPlatform } from "../../../features/subnet-routes/platform.ts";
 import { hostError } from "../../../host/error.ts";
+import { Protections } from "../../../host/filter/protections.ts";
 import type { Kernel } from "../../../host/kernel/state.ts";
 import type { KernelChanges } from "../../../host/kernel/watch.ts";
-import { egressInterfacesOf } from "../../../host/spoofing/spoof.ts";
+import { AntiSpoofing, egressInterfacesOf } from "../../../host/spoofing/spoof.ts";
 import type { Task } from "../../../host/system/periodic.ts";
 import type { RouterOutput } from "../../../router/core/core-types.ts";
 import type { RouterCore } from "../../../router/core.ts";
@@ -230,6 +232,7 @@ export class FeatureRouter {
   #context(): FeatureContext {
     const [world, host] = [this.#world, this.#host];
     const config = { range: host.launch.range, defaultSubnet: host.launch.range, mode: "bridged" } as const;
+    const kernel = this.#kernel();
     return {
       ...meshContextOf(
         this.#core,
@@ -243,7 +246,8 @@ export class FeatureRouter {
       mac: host.identity.id,
       mtu: 1_400,
       port: routerPort,
-      kernel: this.#kernel(),
+      kernel,
+      spoofing: this.#spoofing(kernel),
       endpoints: this.table,
       clock: this.#clock(),
       random: world.random(`features ${host.index} ${host.launches}`),
@@ -288,8 +292,19 @@ export class FeatureRouter {
     return { now: () => host.localNow, after, sleep: (ms) => new Promise((resolve) => after(ms, resolve)) };
   }
 
+  /** The model keeps the egress ports apart from the other rules. */
+  #spoofing(kernel: Kernel): AntiSpoofing {
+    const spoofing = new AntiSpoofing(kernel);
+    spoofing.guardEgressPorts = (egressRules) =>
+      this.inKernel(() => void Object.assign(this.#machine.veths, { egressRules }), { mayFail: true });
+    return spoofing;
+  }
+
   #kernel(): Kernel {
     return {
+      netns: undefined,
+      protections: new Protections(),
+      gate: { update: async () => {} },
       set: (owner, wanted) => this.inKernel(() => void this.#machine.declared.set(owner, wanted)),
       watch: (reconcile, everyMs = 500) =>
         void this.#repeat({

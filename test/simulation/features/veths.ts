@@ -122,7 +122,7 @@ export class Veths {
     const namespaceAt = (netns: string) =>
       inKernel(() => this.namespaceAt(netns) && { netns, identity: identityOf(existing(netns)) });
     return {
-      attachContainer: (request) =>
+      attachContainer: (_spoofing, request) =>
         inKernel(() => {
           const { network, mac = "", waitsAs, addresses } = request;
           const port = hostInterfaceName(request.containerId, request.interface);
@@ -134,7 +134,7 @@ export class Veths {
           this.allowed.add(port);
           return { ...request, routes: undefined, hostInterface: port, mac };
         }, mayFail),
-      detachContainers: (containers) =>
+      detachContainers: (_spoofing, containers) =>
         inKernel(() => {
           for (const port of containers.map((gone) => hostInterfaceName(gone.containerId, gone.interface))) {
             this.remove(port);
@@ -183,7 +183,6 @@ export class Veths {
         }),
       gateDevice: (name, role) =>
         inKernel(() => void Object.assign(this.pairs.get(name) ?? {}, { isGated: role === "container" }), mayFail),
-      guardEgressPorts: (ports) => inKernel(() => void Object.assign(this, { egressRules: ports }), mayFail),
       pinForwardingEntries: nothing,
       resolveNeighbours: nothing,
       forgetConnections: nothing,
