@@ -4,7 +4,7 @@
 
 import { apiError } from "../../api/error.ts";
 import type { LanPortView } from "../../api/lan.ts";
-import { event } from "../../base/platform.ts";
+import { event } from "../../base/machine.ts";
 import { bridgeOf } from "../../host/devices/network-devices.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { oneAtATime } from "../../host/serialize.ts";

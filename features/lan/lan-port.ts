@@ -6,7 +6,7 @@
 
 import type { LanPortView } from "../../api/lan.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { event } from "../../base/platform.ts";
+import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { bridgeOf, tapOf } from "../../host/devices/network-devices.ts";
 import type { Link } from "../../host/netlink/link.ts";

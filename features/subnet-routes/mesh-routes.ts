@@ -8,7 +8,7 @@ import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, parseIpv4 }
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { event } from "../../base/platform.ts";
+import { event } from "../../base/machine.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
