@@ -159,6 +159,8 @@ export interface MeshRevisions {
   readonly present: Input<number>;
   /** Addresses of the mesh have changed their owning host (`IpamStatus.addressOwners`). */
   readonly owners: Input<number>;
+  /** The addresses that the user told the router to dial, the hosts that answered there, or the hosts in `peers`. */
+  readonly contacts: Input<number>;
 }
 
 /** A feature's view of the mesh's protocols: addresses, topology and membership. */

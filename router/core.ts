@@ -38,6 +38,7 @@ import type { RouterStatus } from "./status/router-status.ts";
 const timedMachines = ["members", "mesh", "gossip", "ipam", "founding", "preparedWait", "survey", "datapath"] as const;
 
 const done = { ok: true, done: true } as const;
+const contactsChanged = { to: "shell-later", input: { kind: "contacts-changed" } } as const;
 
 /** The limit on inner messages in one step. Even thousands of peers that appear at once stay far below it. */
 const innerMessagesMax = 1_000_000;
@@ -64,6 +65,8 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   #overlayDue = false;
   readonly #overlayPacing = new Pacing(overlayPacing);
   #present: ReadonlySet<PeerKey> = new Set();
+  /** The hosts in the topology when `contacts-changed` last reported them. */
+  #known: ReadonlySet<PeerKey> = new Set();
   /** The address owners and rights last sent to the datapath. `#rights` is reset to undefined when it is outdated. */
   #users: AddressUsers | undefined;
   #rights: Rights | undefined;
@@ -165,7 +168,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     if (reply) this.#reply(request, reply);
     else if (body.kind === "connect" || body.kind === "forget" || body.kind === "stop" || body.kind === "found") {
       if (body.kind === "found") this.#inner.push({ to: "founding", input: body }, { to: "preparedWait", input: body });
-      else this.#inner.push({ to: "mesh", input: body });
+      else this.#inner.push({ to: "mesh", input: body }, contactsChanged);
       this.#reply(request, done);
     } else if (body.kind === "share") {
       if (needsAdmin(body.name)) this.#inner.push({ to: "members", input: { kind: "admin-needed" } });
@@ -209,6 +212,8 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
    * depend on the members, because a host may be confined to some networks.
    */
   #notice(output: OutputOf<MachineName>): void {
+    // A handshake may show which host answers at a target, even if the connection is then closed as a duplicate.
+    if (output.kind === "trust" && output.trust === "authenticated") this.#inner.push(contactsChanged);
     if (output.kind === "topology-changed") this.#view = output.view;
     if (output.kind === "topology-changed" || output.kind === "members-changed")
       this.#overlayDue = this.#view !== undefined;
@@ -242,6 +247,10 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       const input = { kind: "peers", present } as const;
       for (const to of ["members", "founding", "ipam", "survey"] as const) this.#inner.push({ to, input });
       this.#inner.push({ to: "shell-later", input: { kind: "present-changed" } });
+    }
+    if (view.peers.size !== this.#known.size || [...view.peers.keys()].some((peer) => !this.#known.has(peer))) {
+      this.#known = new Set(view.peers.keys());
+      this.#inner.push(contactsChanged);
     }
     const overlay = overlayOf(view, (host) => this.#machines.members.termsOf(host).networks);
     if (overlay) this.#inner.push({ to: "datapath", input: overlay });

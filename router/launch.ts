@@ -13,6 +13,7 @@ import { mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
 import { assertUnanswered } from "../api/server/http.ts";
 import { parseTarget } from "../base/dial-target.ts";
+import { Variable } from "../base/input.ts";
 import { pushAll } from "../base/lists.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { SqliteStore } from "../base/store.ts";
@@ -21,8 +22,9 @@ import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import { kernelSettingsOf } from "../datapath/kernel/settings.ts";
 import { EndpointTable, rowFilesIn } from "../features/containers/endpoint-table.ts";
 import { HostAddresses } from "../features/host-addresses/feature.ts";
-import { LanDiscovery } from "../features/host-addresses/lan-discovery.ts";
+import { LanDiscovery, realLanDiscoveryPlatform } from "../features/host-addresses/lan-discovery.ts";
 import { Uplinks } from "../features/uplinks/feature.ts";
+import { realUplinksPlatform } from "../features/uplinks/platform.ts";
 import { lackText } from "../host/kernel/options.ts";
 import { Reconciler } from "../host/kernel/reconciler.ts";
 import { announceUnknownChanges, watchKernel } from "../host/kernel/watch.ts";
@@ -48,7 +50,7 @@ import { Drive, transportKinds } from "./drive.ts";
 import { apiHandlers } from "./handlers.ts";
 import { membershipOf, storePreparedMesh } from "./joining/membership.ts";
 import { recoveryPhraseWarnings } from "./joining/recovery-phrase-file.ts";
-import { tokenFileFeature } from "./joining/token-file.ts";
+import { realTokenFilePlatform, tokenFileFeature } from "./joining/token-file.ts";
 import { scrapedHosts } from "./map/scraped-hosts.ts";
 import type { Surroundings } from "./network/datapath-process.ts";
 import { gateFeature } from "./network/gate.ts";
@@ -203,35 +205,42 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   });
   const features = composition.createFeatures(context);
   const mapper = config.mapsPort ? await import("../features/port-mapping/feature.ts") : undefined;
-  const portMapping = mapper && new mapper.PortMapping(context, () => driver.status().mesh.connections);
-  const discovery = new LanDiscovery(context, {
-    secrets: () => (config.discovery && members.isMember(key) && !mesh.isFenced ? members.secrets() : []),
-    members: () => members.members().map(({ peer }) => peer),
-    isEjected: (host) => members.formerMembers().includes(host),
-    addresses: path.usableAddresses,
-    changed: () => addresses.feed(),
-  });
-  const addresses: HostAddresses = new HostAddresses(context, {
-    heard: () => discovery.heard(),
+  const portMapping =
+    mapper && new mapper.PortMapping(context, () => driver.status().mesh.connections, mapper.realPortMappingPlatform);
+  const discovery = new LanDiscovery(
+    context,
+    {
+      secrets: () => (config.discovery && members.isMember(key) && !mesh.isFenced ? members.secrets() : []),
+      members: () => members.members().map(({ peer }) => peer),
+      isEjected: (host) => members.formerMembers().includes(host),
+      addresses: path.usableAddresses,
+    },
+    realLanDiscoveryPlatform,
+  );
+  const addresses = new HostAddresses(context, {
+    heard: discovery.heard,
     targets: () => mesh.targets(),
     ownAddresses: path.underlayAddresses,
-    mapped: () => portMapping?.external,
+    mapped: portMapping?.external ?? new Variable(undefined),
     isMember: (host) => members.isMember(host),
     feed: (input) => driver.feed(input),
   });
-  const uplinks = new Uplinks(context, {
-    transport,
-    proxyHost: config.proxy?.server.host,
-    discovery: config.discovery,
-    isMember: (host) => members.isMember(host),
-    neighbours: () => mesh.tcpNeighbours(),
-    targets: () => mesh.targets().keys(),
-    echoes: () => datapath.echoes(),
-    redial: () => driver.feed({ kind: "redial" }),
-    withhold: path.withhold,
-  });
-  driver.on("neighbour-up", () => uplinks.rememberWitnesses());
-  driver.on("neighbour-down", () => uplinks.suspect());
+  const uplinks = new Uplinks(
+    context,
+    {
+      transport,
+      proxyHost: config.proxy?.server.host,
+      discovery: config.discovery,
+      isMember: (host) => members.isMember(host),
+      neighbours: () => mesh.tcpNeighbours(),
+      watchNeighbours: (kind, listener) => driver.on(kind, listener),
+      targets: () => mesh.targets().keys(),
+      echoes: () => datapath.echoes(),
+      redial: () => driver.feed({ kind: "redial" }),
+      withhold: path.withhold,
+    },
+    realUplinksPlatform,
+  );
   const servers = new Servers({ ...parts, guard: new PortGuard(context, config) });
   const tellTime = () => driver.feed({ kind: "unix-time", unixMs: Date.now() });
 
@@ -294,7 +303,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     addresses,
     discovery,
     disk,
-    tokenFileFeature({ config, paths, isMember: () => members.isMember(key), request, report }),
+    tokenFileFeature({ config, paths, isMember: () => members.isMember(key), request, report }, realTokenFilePlatform),
     ...(kube ? [kube.kubernetesFeature(config, driver, servers, context)] : []),
     servers,
   ]);

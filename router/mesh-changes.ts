@@ -19,6 +19,7 @@ export const changeKinds = [
   "owners-changed",
   "present-changed",
   "members-changed",
+  "contacts-changed",
   ...surveyKinds,
 ] as const;
 
@@ -33,6 +34,7 @@ export class MeshChanges {
   readonly revisions: MeshRevisions;
   readonly #members = new Revision();
   readonly #present = new Revision();
+  readonly #contacts = new Revision();
   readonly #valueWatchers: ((names: ReadonlySet<string>) => void)[] = [];
   readonly #surveyWatchers: ((output: FlowOutput | SettingsOutput) => void)[] = [];
   readonly #ownerWatchers: (() => void)[] = [];
@@ -53,6 +55,7 @@ export class MeshChanges {
       members: this.#guarded(this.#members),
       present: this.#guarded(this.#present),
       owners: this.#guarded(owners),
+      contacts: this.#guarded(this.#contacts),
     };
   }
 
@@ -70,6 +73,7 @@ export class MeshChanges {
     }
     if (output.kind === "members-changed") this.#members.advance();
     if (output.kind === "present-changed") this.#present.advance();
+    if (output.kind === "contacts-changed") this.#contacts.advance();
     if (output.kind === "owners-changed") this.#ownersChanged();
   }
 

@@ -7,12 +7,14 @@ import * as v from "valibot";
 import type { SharedAddressView } from "../../api/status.ts";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
+import type { Controller } from "../../base/controller.ts";
 import { formatTarget, parseTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
+import { type Input, Revision } from "../../base/input.ts";
 import { isIp } from "../../base/ip.ts";
 import { jsonIn } from "../../base/json/values.ts";
 import { areSameItems } from "../../base/lists.ts";
+import type { Millis } from "../../base/time.ts";
 import type { MeshInput, SpareAddress } from "../../mesh/mesh-types.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { type Address, chosen, hostAddresses, isShareable, perAuthorMax, type Statement } from "./statements.ts";
@@ -20,14 +22,15 @@ import { type Address, chosen, hostAddresses, isShareable, perAuthorMax, type St
 export interface HostAddressesParts {
   /**
    * Returns the addresses that this router dials, each with the host that has answered there since the launch, if any.
+   * `MeshRevisions.contacts` advances when they change.
    */
   targets(): ReadonlyMap<string, PeerKey | undefined>;
   /** The addresses of the interfaces that lead to other hosts. */
-  ownAddresses(): readonly string[];
-  /** Returns this host's address and port on the outside of its home router, if a port mapping exists. */
-  mapped(): Endpoint | undefined;
-  /** Returns the addresses on this host's LANs from which members have sent beacons. */
-  heard(): readonly SpareAddress[];
+  readonly ownAddresses: Input<readonly string[]>;
+  /** This host's address and port on the outside of its home router, if a port mapping exists. */
+  readonly mapped: Input<Endpoint | undefined>;
+  /** The addresses on this host's LANs from which members have sent beacons. */
+  readonly heard: Input<readonly SpareAddress[]>;
   isMember(host: PeerKey): boolean;
   feed(input: Extract<MeshInput, { readonly kind: "spare-addresses" }>): void;
 }
@@ -39,54 +42,55 @@ export interface HostAddressesParts {
 const lengthsMax = { "addresses/invited": 4, "addresses/own": 8 };
 type ListKey = keyof typeof lengthsMax;
 
+/** A short pause, because UDP to a new peer needs the port of its mapping, and a host that has left must not be dialled. */
+const feedPauseMs: Millis = 100;
+/**
+ * A long pause, because each change is gossiped to all hosts. It also lets a new host receive the statements of others
+ * before it makes the same ones.
+ */
+const sharePauseMs: Millis = 5_000;
+
 export class HostAddresses implements Feature {
   readonly name = "hosts' addresses";
-  readonly tasks = [{ everyMs: 5_000, run: () => this.reconcile() }];
   readonly #context: FeatureContext;
   readonly #parts: HostAddressesParts;
   readonly #shared: ReturnType<typeof hostAddresses.on>;
+  readonly #invitedRevision = new Revision();
+  readonly #controllers: readonly Controller[];
   #lastFed = "";
-  #isFeedDue = false;
-  #isClosed = false;
 
   constructor(context: FeatureContext, parts: HostAddressesParts) {
     this.#context = context;
     this.#parts = parts;
     this.#shared = hostAddresses.on(context);
+    const { members, owners, contacts } = context.revisions;
+    const inputs = { statements: this.#shared.entries, members, owners, contacts, own: parts.ownAddresses };
+    this.#controllers = [
+      context.controllers.add({
+        name: "the fallback addresses of other hosts",
+        warningKind: "connections",
+        inputs: { ...inputs, heard: parts.heard },
+        pauseMs: feedPauseMs,
+        apply: ({ own, heard }) => this.#feed(own, heard),
+      }),
+      context.controllers.add({
+        name: "the addresses that this host shares",
+        warningKind: "connections",
+        inputs: { ...inputs, mapped: parts.mapped, invited: this.#invitedRevision },
+        pauseMs: sharePauseMs,
+        apply: ({ own, mapped }) => this.#share(own, mapped),
+      }),
+    ];
   }
 
-  begin(): void {
-    // Ignore an error here, because the periodic task tries again and reports it.
-    this.reconcile().catch(() => ignoreError("host-addresses-are-retried"));
-  }
-
-  update(names: ReadonlySet<string>): void {
-    // If a peer has a port mapping on its home router, pass it on at once, because UDP to a new peer needs that port.
-    // Other changes wait for the periodic task.
-    if (this.#shared.update(names).some((key) => this.#shared.get(key)?.mapped))
-      this.#context.clock.after(0, () => this.feed());
-  }
-
-  /**
-   * Updates the spare addresses soon after a host has left. A host that was reset must not be dialled, or it would join
-   * again at its next launch.
-   */
-  presentChanged(): void {
-    if (this.#isFeedDue) return;
-    this.#isFeedDue = true;
-    this.#context.clock.after(500, () => {
-      this.#isFeedDue = false;
-      if (!this.#isClosed) this.feed();
-    });
-  }
-
-  close(): void {
-    this.#isClosed = true;
+  async begin(): Promise<void> {
+    for (const controller of this.#controllers) await controller.start();
   }
 
   /** Records the addresses that the user gave with `weave invite --address`, so that they are shared. */
   invited(targets: readonly string[]): void {
     this.#prepend("addresses/invited", this.#withPorts(targets).filter(isShareable));
+    this.#invitedRevision.advance();
   }
 
   /** Removes addresses that `invited` has recorded. Returns false if none of them was recorded. */
@@ -95,13 +99,14 @@ export class HostAddresses implements Feature {
     const before = this.#list("addresses/invited");
     const kept = before.filter((target) => !gone.includes(target));
     this.#store("addresses/invited", kept);
+    this.#invitedRevision.advance();
     return kept.length < before.length;
   }
 
   view(): readonly SharedAddressView[] {
     const { self, host } = this.#context;
     const nameOf = (key: PeerKey) => host(key)?.name ?? key.slice(0, 12);
-    return [...this.#toShare(), ...this.#ofOthers()].map(({ target, peer, author }) => ({
+    return [...this.#toShare(this.#parts.mapped.get()), ...this.#ofOthers()].map(({ target, peer, author }) => ({
       target,
       host: nameOf(peer),
       sharedBy: author === self ? null : nameOf(author),
@@ -109,30 +114,28 @@ export class HostAddresses implements Feature {
   }
 
   /**
-   * Updates the addresses to dial as a fallback, and those that this host shares.
+   * Stores this host's own addresses, and shares the addresses that it knows.
    * @throws SHARED_VALUES_FULL, STORE_FULL
    */
-  async reconcile(): Promise<void> {
+  async #share(own: readonly string[], mapped: Endpoint | undefined): Promise<void> {
     const { self, confinement } = this.#context;
-    this.feed();
-    this.#prepend("addresses/own", this.#parts.ownAddresses());
+    this.#prepend("addresses/own", own);
     if (!this.#parts.isMember(self) || confinement() !== undefined) return;
-    const addresses = this.#toShare().map(({ target, peer }) => ({ target, peer }));
-    const value = { addresses, mapped: this.#parts.mapped() };
+    const addresses = this.#toShare(mapped).map(({ target, peer }) => ({ target, peer }));
+    const value = { addresses, mapped };
     if (!this.#shared.has({ host: self }, value)) await this.#shared.set({ host: self }, value);
   }
 
   /** Gives the mesh its spare addresses, which it dials as a fallback, and the port mappings, if either changed. */
-  feed(): void {
+  #feed(own: readonly string[], heard: readonly SpareAddress[]): void {
     const { self, port } = this.#context;
-    const own = this.#parts.ownAddresses();
     const targets = new Set(this.#withPorts([...this.#parts.targets().keys()]));
     const former = this.#list("addresses/own").filter((host) => !own.includes(host));
     const addresses = [
       ...former.map((host) => ({ target: formatEndpoint({ host, port }), peer: undefined })),
       ...this.#ofOthers().filter(({ peer, target }) => peer !== self && !targets.has(target)),
       // Beacons come last, so that they replace an older statement about the same address.
-      ...this.#parts.heard().filter(({ target }) => !targets.has(target)),
+      ...heard.filter(({ target }) => !targets.has(target)),
     ];
     const mapped = this.#shared
       .all()
@@ -146,6 +149,8 @@ export class HostAddresses implements Feature {
     const all = this.#shared
       .all()
       .flatMap(([{ host: author }, { addresses }]) => addresses.map((address) => ({ ...address, author })));
+    // Return early: most meshes have no statement, and the membership costs O(hosts).
+    if (all.length === 0) return [];
     const belongs = this.#membership();
     const counts = ({ author, peer }: Statement) => author !== this.#context.self && belongs(author) && belongs(peer);
     return chosen(all.filter(counts), this.#context.isAdmin);
@@ -162,9 +167,8 @@ export class HostAddresses implements Feature {
     return (host) => this.#parts.isMember(host) && (owners.has(host) || peers()?.has(host) === true);
   }
 
-  #toShare(): readonly Statement[] {
+  #toShare(mapped: Endpoint | undefined): readonly Statement[] {
     const { self, isAdmin } = this.#context;
-    const mapped = this.#parts.mapped();
     const own = new Set([...(mapped ? [formatEndpoint(mapped)] : []), ...this.#list("addresses/invited")]);
     const answered = this.#answered();
     // An address given for an invitation may be that of another member. If another member answered there, it is not

@@ -4,10 +4,12 @@
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
+import { isDeepStrictEqual } from "node:util";
 import { defaultPort } from "../../api/defaults.ts";
 import { fromHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { type Input, Variable } from "../../base/input.ts";
 import { familyOf, parseIp } from "../../base/ip.ts";
 import type { FromProcess } from "../../datapath/process-messages.ts";
 import { getLink } from "../../host/netlink/link.ts";
@@ -23,28 +25,34 @@ interface LanDiscoveryParts extends Pick<BeaconsDeps, "addresses" | "isEjected">
    */
   secrets(): readonly Uint8Array[];
   members(): readonly PeerKey[];
-  /** Called when a beacon has arrived, so that `heard` may have a new address. */
-  changed(): void;
 }
+
+export interface LanDiscoveryPlatform {
+  /** Sends the datagram to these UDP ports of all hosts on the LAN. @throws the socket's error */
+  broadcast(lan: Lan, ports: ReadonlySet<number>, datagram: Uint8Array): Promise<void>;
+}
+
+export const realLanDiscoveryPlatform: LanDiscoveryPlatform = { broadcast };
 
 export class LanDiscovery implements Feature {
   readonly name = "LAN discovery";
   readonly tasks = [{ everyMs: intervalMsMin, run: () => this.#sendDue() }];
   readonly #context: FeatureContext;
   readonly #parts: LanDiscoveryParts;
+  readonly #platform: LanDiscoveryPlatform;
   readonly #beacons: Beacons;
+  readonly #heard = new Variable<readonly SpareAddress[]>([], isDeepStrictEqual);
+  /** The addresses on this host's LANs from which members have recently sent beacons. */
+  readonly heard: Input<readonly SpareAddress[]> = this.#heard;
   /** The mesh's id. It is cached, because it never changes and reading it costs O(hosts). */
   #meshId: Uint8Array | undefined;
 
-  constructor(context: FeatureContext, parts: LanDiscoveryParts) {
+  constructor(context: FeatureContext, parts: LanDiscoveryParts, platform: LanDiscoveryPlatform) {
     this.#context = context;
     this.#parts = parts;
+    this.#platform = platform;
     const { crypto, random, self, port } = context;
     this.#beacons = new Beacons({ ...parts, crypto, random, self, port, keys: () => this.#keys() });
-  }
-
-  heard(): readonly SpareAddress[] {
-    return this.#beacons.heard(this.#context.clock.now());
   }
 
   processMessage(message: FromProcess): void {
@@ -52,7 +60,8 @@ export class LanDiscovery implements Feature {
     const datagram = fromHex(message.datagram);
     const source = parseIp(message.endpoint.host);
     if (!datagram || !source || message.local === undefined) return;
-    if (this.#beacons.received(this.#context.clock.now(), datagram, source, message.local)) this.#parts.changed();
+    const now = this.#context.clock.now();
+    if (this.#beacons.received(now, datagram, source, message.local)) this.#heard.set(this.#beacons.heard(now));
   }
 
   #keys(): readonly Uint8Array[] {
@@ -63,13 +72,17 @@ export class LanDiscovery implements Feature {
 
   async #sendDue(): Promise<void> {
     const { self, port, clock } = this.#context;
+    // Addresses expire unless beacons keep coming.
+    this.#heard.set(this.#beacons.heard(clock.now()));
     const peers = this.#context.peers();
     const others = this.#parts.members().filter((member) => member !== self);
     const missing = others.filter((member) => peers?.get(member)?.reachable !== true || peers.get(member)?.stale);
     // Ignore a failed send, so that the other LANs still get their beacons. A firewall may refuse the datagram, or the
     // address may be gone.
     for (const { datagram, ...lan } of this.#beacons.due(clock.now(), new Set(missing), others.length - missing.length))
-      await broadcast(lan, new Set([port, defaultPort]), datagram).catch(() => ignoreError("beacon-is-repeated"));
+      await this.#platform
+        .broadcast(lan, new Set([port, defaultPort]), datagram)
+        .catch(() => ignoreError("beacon-is-repeated"));
   }
 }
 

@@ -2,9 +2,11 @@
  * The feature behind `--port-mapping`. It keeps a mapping of weave's port on the home router, or reports why there is
  * none (decision 0093).
  */
+import { isDeepStrictEqual } from "node:util";
 import { portMappingTexts } from "../../api/port-mapping.ts";
 import { type Endpoint, formatEndpoint, parseHostPort } from "../../base/address.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
+import { type Input, Variable } from "../../base/input.ts";
 import { event } from "../../base/machine.ts";
 import { listRoutes, mainTable, routeTo } from "../../host/netlink/route.ts";
 import { coalesced } from "../../host/serialize.ts";
@@ -19,34 +21,46 @@ const portKey = "port-mapping/port";
 /** The longest time by which a slow gateway can delay a command or the router's shutdown. */
 const waitMsMax = 7_000;
 
+/** The conversations with the home router, and the way to it. */
+export interface PortMappingPlatform {
+  /** Finds the IPv4 default gateway. @throws an error whose message tells the user the cause */
+  defaultWay(port: number): Promise<Way>;
+  readonly createMapping: typeof createMapping;
+  readonly mapBoth: typeof mapBoth;
+  readonly removeMapping: typeof removeMapping;
+}
+
+export const realPortMappingPlatform: PortMappingPlatform = { defaultWay, createMapping, mapBoth, removeMapping };
+
+/**
+ * This is a periodic task and not a controller, because the barrier must not wait for the gateway, which may take many
+ * seconds or never answer.
+ */
 export class PortMapping implements Feature {
   readonly name: string = portMappingTexts.name;
   readonly warningKind = "connections";
   /** Renews the mapping far more often than its lease requires, to notice a reboot or a new address of the gateway. */
-  readonly tasks = [{ everyMs: 30_000, run: () => this.#reconcile() }];
+  readonly tasks = [{ everyMs: 30_000, startsAtOnce: true, run: () => this.#reconcile() }];
   readonly #context: FeatureContext;
   readonly #connections: () => readonly ConnectionStatus[];
+  readonly #platform: PortMappingPlatform;
+  readonly #external = new Variable<Endpoint | undefined>(undefined, isDeepStrictEqual);
+  /** This host's address and port on the outside of the gateway. Undefined while there is no mapping. */
+  readonly external: Input<Endpoint | undefined> = this.#external;
   #mapping: Mapping | undefined;
   #failure: string | undefined;
   #hasEnded = false;
 
-  constructor(context: FeatureContext, connections: () => readonly ConnectionStatus[]) {
+  constructor(context: FeatureContext, connections: () => readonly ConnectionStatus[], platform: PortMappingPlatform) {
     this.#context = context;
     this.#connections = connections;
-  }
-
-  get external(): Endpoint | undefined {
-    return this.#mapping?.external;
-  }
-
-  begin(): void {
-    void this.#reconcile();
+    this.#platform = platform;
   }
 
   /** Renews the mapping now, and returns its external address and port. Waits at most `waitMsMax` for the gateway. */
   async current(): Promise<Endpoint | undefined> {
     await Promise.race([this.#reconcile(), this.#context.clock.sleep(waitMsMax)]);
-    return this.external;
+    return this.external.get();
   }
 
   /** Removes the mapping from the gateway, and stops renewing it. */
@@ -97,7 +111,7 @@ export class PortMapping implements Feature {
     const before = { line: this.statusLine(), failure: this.#failure };
     try {
       if (this.#hasEnded) {
-        if (this.#mapping) await removeMapping(this.#mapping);
+        if (this.#mapping) await this.#platform.removeMapping(this.#mapping);
         this.#mapping = undefined;
         return;
       }
@@ -112,24 +126,26 @@ export class PortMapping implements Feature {
       this.#failure = (error as Error).message;
       if (this.#failure !== before.failure)
         this.#context.event(event("warn", "port-not-mapped", { reason: this.#failure }));
+    } finally {
+      this.#external.set(this.#mapping?.external);
     }
   });
 
   async #map(): Promise<Mapping> {
     const { store, random, port } = this.#context;
-    const way = await defaultWay(port);
+    const way = await this.#platform.defaultWay(port);
     const last = this.#mapping;
     if (last?.way.gateway === way.gateway && last.way.local === way.local) {
       // If the renewal fails, discovery starts again below: after a reboot the gateway may have another URL or
       // protocol.
-      const renewed = await mapBoth(way, last.gateway, last.external.port).catch(
-        fallBackTo(undefined, "port-mapping-is-requested-anew"),
-      );
+      const renewed = await this.#platform
+        .mapBoth(way, last.gateway, last.external.port)
+        .catch(fallBackTo(undefined, "port-mapping-is-requested-anew"));
       if (renewed) return renewed;
     }
     const nonce = store.get(nonceKey) ?? random.bytes(12);
     if (!store.get(nonceKey)) store.write([{ key: nonceKey, value: nonce, mayWait: true }]);
-    return createMapping(way, nonce, Number(Buffer.from(store.get(portKey) ?? []).toString()) || port);
+    return this.#platform.createMapping(way, nonce, Number(Buffer.from(store.get(portKey) ?? []).toString()) || port);
   }
 }
 

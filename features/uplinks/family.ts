@@ -20,7 +20,7 @@ import { noUplinks, type Uplink, type Uplinks } from "../../host/underlay/uplink
 import type { TcpTransport } from "../../mesh/tcp.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type ChoiceInput, type ChoiceOutput, UplinkChoice } from "./choice.ts";
-import { probeWitnesses } from "./probe.ts";
+import type { UplinksPlatform } from "./platform.ts";
 import type { Witness } from "./witnesses.ts";
 
 /**
@@ -38,12 +38,14 @@ export interface Answer {
   readonly isProxied?: boolean;
 }
 
-export interface FamilyParts extends Pick<FeatureContext, "clock" | "event" | "store"> {
+export interface FamilyParts
+  extends Pick<FeatureContext, "clock" | "event" | "store">,
+    Pick<UplinksPlatform, "probeWitnesses"> {
   readonly transport: Pick<TcpTransport, "probe">;
   /** `answers` and `witnesses` are not filtered: they cover both IP families, and addresses behind any route. */
   answers(): readonly Answer[];
   witnesses(): readonly Witness[];
-  /** Reads the kernel's routes again if needed, and resolves when `setUplinks` has been called with the result. */
+  /** Reads the kernel's routes again if needed, and resolves when `setUplinks` has the result. Never rejects. */
   refresh(): Promise<void>;
   /** Called whenever the result of `steering` or `retiredSources` may have changed. */
   changed(): void;
@@ -242,6 +244,7 @@ export class FamilyUplinks {
     }
   }
 
+  /** The barrier does not wait for a probe, which takes up to 10 seconds and depends on other hosts. */
   async #probe({ id, device, witnesses }: Extract<ChoiceOutput<Witness>, { kind: "probe" }>): Promise<void> {
     const { signal } = this.#probing;
     this.#probeCount++;
@@ -252,7 +255,8 @@ export class FamilyUplinks {
     const isOutside = (address: string) => this.#isOutside(exempt, address);
     const usable = witnesses.filter(({ address, target }) => isOutside(address) || (rank === 0 && target.proxied));
     const indexFor = (address: string) => (isOutside(address) ? uplinks[rank]?.index : undefined);
-    const result = await probeWitnesses(this.#parts.transport, rank < 0 ? [] : usable, indexFor, signal);
+    const { probeWitnesses, transport } = this.#parts;
+    const result = await probeWitnesses(transport, rank < 0 ? [] : usable, indexFor, signal);
     this.#probeCount--;
     this.#step({ kind: "probed", id, ...result });
   }

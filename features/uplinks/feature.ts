@@ -3,32 +3,33 @@
  * (features/uplinks/README.md#uplink-failover).
  */
 
-import { lookup } from "node:dns/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { UplinkView } from "../../api/status.ts";
 import { deadUplinkTexts } from "../../api/uplink-texts.ts";
+import type { Controller } from "../../base/controller.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { fallBackTo } from "../../base/ignored-errors.ts";
+import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
+import { Revision } from "../../base/input.ts";
 import { familyOf, ipFamilies, ipOf, isIp, isPrivate, lengthOf, prefixContains } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import { gauge, type Metric } from "../../base/metric.ts";
 import type { Millis } from "../../base/time.ts";
 import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
-import { watchKernel } from "../../host/kernel/watch.ts";
-import { coalesced } from "../../host/serialize.ts";
-import { noUplinks, readUplinks } from "../../host/underlay/uplinks.ts";
+import { noUplinks } from "../../host/underlay/uplinks.ts";
 import { dummyAddress } from "../../mesh/connections/connection.ts";
 import type { Egress } from "../../mesh/egress.ts";
 import type { TcpNeighbour } from "../../mesh/mesh-types.ts";
 import type { TcpTransport } from "../../mesh/tcp.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { type Answer, FamilyUplinks, type Steering } from "./family.ts";
-import { socketOn } from "./probe.ts";
+import type { UplinksPlatform } from "./platform.ts";
 import { distinct, StoredWitnesses, type Witness } from "./witnesses.ts";
 
 /** How often the router repeats its choice of uplinks to the datapath process, which forgets the choice after 60 s. */
 const repeatEveryMs: Millis = 5_000;
+/** The minimum time between two reads of the routes, while no socket is bound to an uplink. */
+const readPauseMs: Millis = 5_000;
 /** How long a dial waits for a name server that may be behind the dead uplink, if the name's last address is known. */
 const lookupMs: Millis = 500;
 /**
@@ -45,6 +46,8 @@ export interface UplinksParts {
   readonly discovery: boolean;
   isMember(host: PeerKey): boolean;
   neighbours(): readonly TcpNeighbour[];
+  /** Calls `listener` whenever a control connection has come up, or has gone down. */
+  watchNeighbours(kind: "neighbour-up" | "neighbour-down", listener: () => void): void;
   /** Returns the peer addresses that the user told the router to connect to. */
   targets(): Iterable<string>;
   /** The latest answer on each direct path of the datapath process. */
@@ -62,39 +65,53 @@ const noChoice: UplinksMessage = { kind: "uplinks", ipv4Backup: 0, ipv6Backup: 0
 export class Uplinks implements Feature, Egress {
   readonly name = "Uplinks";
   readonly warningKind = "connections";
-  readonly tasks = [{ everyMs: repeatEveryMs, run: () => this.#repeat() }];
+  readonly tasks = [{ everyMs: repeatEveryMs, run: async () => this.#repeat() }];
   readonly #context: FeatureContext;
   readonly #parts: UplinksParts;
   readonly #families: readonly FamilyUplinks[];
   readonly #stored: StoredWitnesses;
-  readonly #watch = watchKernel(() => {
-    if (this.#families.some(({ isActive }) => isActive)) void this.#refresh();
-  });
-  readonly #refresh = coalesced(() => this.#read());
-  #isStale = true;
-  #pausedUntil: Millis = 0;
+  readonly #platform: UplinksPlatform;
+  readonly #reader: Controller;
+  /** The families whose routes are not read for now, because they had too many. Each says whether a read is due. */
+  readonly #paused = new Map<FamilyUplinks, { isReadDue: boolean }>();
+  readonly #pauseEnded = new Revision();
   /** For each IP family, in the order of `ipFamilies`: the backup and exempt destinations as last applied. */
   #steerings: readonly Steering[] = ipFamilies.map(() => ({ backup: undefined, exempt: [] }));
   #message = noChoice;
   #withheld: readonly string[] = [];
 
-  constructor(context: FeatureContext, parts: UplinksParts) {
+  constructor(context: FeatureContext, parts: UplinksParts, platform: UplinksPlatform) {
     this.#context = context;
     this.#parts = parts;
+    this.#platform = platform;
     this.#stored = new StoredWitnesses(context.store);
     const familyParts = {
       ...context,
       transport: parts.transport,
       answers: () => this.#answers(),
       witnesses: () => this.#witnesses(),
-      refresh: this.#refresh,
+      probeWitnesses: platform.probeWitnesses,
+      refresh: () => this.#refresh(),
       changed: () => this.#apply(),
     };
     this.#families = ipFamilies.map((family) => new FamilyUplinks(family, familyParts));
+    const host = platform.hostChanges();
+    this.#reader = context.controllers.add({
+      name: "the list of this host's uplinks",
+      warningKind: "connections",
+      inputs: { host, pauseEnded: this.#pauseEnded },
+      pauseMs: readPauseMs,
+      apply: () => this.#read(),
+    });
+    host.watch(() => {
+      if (this.#families.some(({ isActive }) => isActive)) void this.#refresh();
+    });
+    parts.watchNeighbours("neighbour-up", () => this.#rememberWitnesses());
+    parts.watchNeighbours("neighbour-down", () => this.#suspect());
   }
 
   begin(): Promise<void> {
-    return this.#refresh();
+    return this.#reader.start();
   }
 
   close(): void {
@@ -103,18 +120,18 @@ export class Uplinks implements Feature, Egress {
 
   processMessage(message: FromProcess): void {
     if (message.kind === "state") this.#context.datapath.send(this.#message);
-    if (message.kind === "path" && !message.alive) this.suspect();
+    if (message.kind === "path" && !message.alive) this.#suspect();
   }
 
-  /** Call it when a path of the datapath process or a control connection has died. It may start an uplink test. */
-  suspect(): void {
+  /** Called when a path of the datapath process or a control connection has died. It may start an uplink test. */
+  #suspect(): void {
     for (const family of this.#families) family.suspect();
   }
 
   /**
    * Stores the addresses at which members are connected now, for later probes. Does nothing without a second uplink.
    */
-  rememberWitnesses(): void {
+  #rememberWitnesses(): void {
     try {
       if (this.#families.some(({ found }) => found.uplinks.length > 0)) this.#stored.remember(this.#connected());
     } catch (error) {
@@ -123,7 +140,7 @@ export class Uplinks implements Feature, Egress {
   }
 
   socketFor(address: string): ReturnType<Egress["socketFor"]> {
-    return socketOn(backupIndexFor(this.#steerings, address), address);
+    return this.#platform.socketOn(backupIndexFor(this.#steerings, address), address);
   }
 
   /**
@@ -133,10 +150,7 @@ export class Uplinks implements Feature, Egress {
   lookup(name: string): Promise<readonly string[]> | undefined {
     if (this.#steerings.every(({ backup }) => backup === undefined)) return undefined;
     const known = this.#stored.addressesOf(name);
-    const asked = lookup(name, { all: true }).then(
-      (found) => found.map(({ address }) => address),
-      fallBackTo([], "stored-addresses-are-dialled"),
-    );
+    const asked = this.#platform.lookup(name).catch(fallBackTo([], "stored-addresses-are-dialled"));
     if (known.length === 0) return asked;
     const late = this.#context.clock.sleep(lookupMs).then(() => []);
     return Promise.race([asked, late]).then((found) => [...new Set([...known, ...found])]);
@@ -171,36 +185,46 @@ export class Uplinks implements Feature, Egress {
     ];
   }
 
-  async #repeat(): Promise<void> {
-    await this.#refresh();
-    this.rememberWitnesses();
+  #repeat(): void {
+    this.#rememberWitnesses();
     this.#apply();
     if (!isDeepStrictEqual(this.#message, noChoice)) this.#context.datapath.send(this.#message);
   }
 
+  /** Reads the uplinks without the reader's pause, if the routes have changed. */
+  #refresh(): Promise<void> {
+    return this.#reader.applied().catch(() => ignoreError("uplinks-are-read-again"));
+  }
+
   /**
-   * Reads the uplinks from the kernel's routes if these have changed. If reading fails, failover is turned off and the
-   * kernel chooses the uplink. Without the routes the router could miss a VPN, and bypass it through a backup.
+   * Reads the uplinks from the kernel's routes. If reading fails, failover is turned off and the kernel chooses the
+   * uplink. Without the routes the router could miss a VPN, and bypass it through a backup.
    */
   async #read(): Promise<void> {
-    const { clock } = this.#context;
-    this.#isStale = this.#watch.take().host || this.#isStale;
-    const isPaused = clock.now() < this.#pausedUntil;
-    if (!this.#isStale) return;
-    this.#isStale = false;
+    let failure: Error | undefined;
     for (const family of this.#families) {
-      if (isPaused && family.found.obstacle?.code === "too-many-routes") {
-        this.#isStale = true;
+      const pause = this.#paused.get(family);
+      if (pause !== undefined) {
+        pause.isReadDue = true;
         continue;
       }
-      const found = await readUplinks(family.family).catch((error: Error) => {
-        this.#isStale = true;
-        this.#context.event(event("warn", "uplinks-not-read", { reason: error.message }));
+      const found = await this.#platform.readUplinks(family.family).catch((error: Error) => {
+        failure = error;
         return noUplinks;
       });
-      if (found.obstacle?.code === "too-many-routes") this.#pausedUntil = clock.now() + tooManyRoutesPauseMs;
+      if (found.obstacle?.code === "too-many-routes") this.#pause(family);
       family.setUplinks(found);
     }
+    if (failure !== undefined) throw failure;
+  }
+
+  #pause(family: FamilyUplinks): void {
+    const pause = { isReadDue: false };
+    this.#paused.set(family, pause);
+    this.#context.clock.after(tooManyRoutesPauseMs, () => {
+      this.#paused.delete(family);
+      if (pause.isReadDue) this.#pauseEnded.advance();
+    });
   }
 
   #answers(): readonly Answer[] {

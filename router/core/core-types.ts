@@ -90,6 +90,8 @@ export type RouterOutput =
   | { readonly kind: "ring-known" }
   /** Hosts became reachable or unreachable. */
   | { readonly kind: "present-changed" }
+  /** The targets, the hosts that have answered at them, or the set of hosts in the topology may have changed. */
+  | { readonly kind: "contacts-changed" }
   | { readonly kind: "reply"; readonly request: number; readonly reply: IpamReply }
   | Extract<SharedValuesOutput, { readonly kind: "values-changed" }>
   | Extract<IpamOutput, { readonly kind: "owners-changed" }>

@@ -20,7 +20,21 @@ interface TokenFileParts {
   readonly report: (event: EventOutput) => void;
 }
 
-export function tokenFileFeature({ config, paths, isMember, request, report }: TokenFileParts): Feature {
+export interface TokenFilePlatform {
+  exists(file: string): boolean;
+  /** Deletes the file, if it exists. */
+  remove(file: string): void;
+}
+
+export const realTokenFilePlatform: TokenFilePlatform = {
+  exists: existsSync,
+  remove: (file) => rmSync(file, { force: true }),
+};
+
+export function tokenFileFeature(
+  { config, paths, isMember, request, report }: TokenFileParts,
+  platform: TokenFilePlatform,
+): Feature {
   const name = "token file";
   // A token without a secret, as in Kubernetes, admits no host.
   const hasSecret = config.preparedAdmin !== undefined || (config.join?.secret.length ?? 0) > 0;
@@ -35,7 +49,7 @@ export function tokenFileFeature({ config, paths, isMember, request, report }: T
     await request({ kind: "connect", targets: isNew ? config.targets : [], replace: isNew, isOfLaunch: true });
     const file = normalize(value);
     if (![normalize(paths.token), installedTokenFile].includes(file)) return;
-    rmSync(file, { force: true });
+    platform.remove(file);
     report(event("info", "token-deleted", { file }));
   };
   return {
@@ -44,7 +58,7 @@ export function tokenFileFeature({ config, paths, isMember, request, report }: T
       storeAndDelete().catch(({ message: reason }: Error) => report(event("warn", "token-not-deleted", { reason }))),
     warningKind: "members",
     warnings() {
-      if (!isMember() || (isAbsolute(value) && !existsSync(value))) return [];
+      if (!isMember() || (isAbsolute(value) && !platform.exists(value))) return [];
       const place = isAbsolute(value) ? value : source;
       if (config.preparedAdmin)
         return [`this admin's key is still in ${place}. Remove it: each reader of it can act as this admin`];

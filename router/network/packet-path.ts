@@ -4,6 +4,8 @@
  */
 
 import type { Cidr } from "../../base/address.ts";
+import { type Input, Variable } from "../../base/input.ts";
+import { areSameItems } from "../../base/lists.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import { FloodFilter } from "../../datapath/flood-filter/flood-filter.ts";
 import { KernelPath } from "../../datapath/kernel/kernel-path.ts";
@@ -108,7 +110,10 @@ export function packetPathOf(parts: PacketPathParts) {
   driver.on("ring-known", () => kernelPath.ringKnown());
 
   let { devices, addresses } = parts;
-  const underlayAddresses = () => addresses.map(({ address }) => address);
+  const underlayAddresses = new Variable<readonly string[]>(
+    addresses.map(({ address }) => address),
+    areSameItems,
+  );
   let withheld: readonly string[] = [];
   const announced = () => addresses.filter(({ address }) => !withheld.includes(address));
   const tellProcess = () => process.setUnderlay(probeCeilingFor(devices, settings.mtu), announced());
@@ -119,6 +124,7 @@ export function packetPathOf(parts: PacketPathParts) {
   };
   const useAddresses = (found: readonly UsableAddress[]) => {
     addresses = found;
+    underlayAddresses.set(addresses.map(({ address }) => address));
     tellProcess();
     driver.feed({ kind: "interfaces", addresses });
     driver.feed({ kind: "own-addresses", addresses: announced().map(({ address }) => address) });
@@ -145,7 +151,7 @@ export function packetPathOf(parts: PacketPathParts) {
     useUnderlay,
     useAddresses,
     withhold,
-    underlayAddresses,
+    underlayAddresses: underlayAddresses as Input<readonly string[]>,
     /** `usableAddresses` without the public addresses of backup uplinks, which other hosts must not use. */
     announcedAddresses: announced,
     /** The addresses at which other hosts may reach this one now, best first. */

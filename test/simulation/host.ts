@@ -394,6 +394,7 @@ export class Host {
       case "values-changed":
       case "owners-changed":
       case "present-changed":
+      case "contacts-changed":
       case "members-changed":
         this.observer?.take(output);
         return;
