@@ -1,38 +1,51 @@
 /**
- * Decides to which addresses a permitted DNS name may give access. The owner of a name can point it at any address, so
- * a name must not give access to the LAN, the host, the mesh or a cloud's metadata service (DNS rebinding; Jackson et
- * al., "Protecting Browsers from DNS Rebinding Attacks", 2007).
+ * Which addresses are not on the public internet. This one list decides what a permitted DNS name may open, what the
+ * route `default` covers, and who can be a client of a published port.
  */
-import {
-  familyOf,
-  type Ip,
-  ipBytes,
-  ipFromBytes,
-  type Prefix,
-  prefixContains,
-  privatePrefixes,
-  publicIpv6,
-} from "./ip.ts";
+import { type Cidr, parseCidr } from "./address.ts";
+import { type Ip, ipBytes, ipFromBytes, type Prefix, prefixContains, privatePrefixes, publicIpv6 } from "./ip.ts";
+import { type Addresses, IpSet } from "./ip-set.ts";
 
-const special = [
-  // RFC 6890: this network, loopback, link-local, protocol assignments, and multicast with the reserved block after it.
-  "0.0.0.0/8",
-  "127.0.0.0/8",
-  "169.254.0.0/16",
-  "192.0.0.0/24",
-  "224.0.0.0/3",
-  // Azure's platform service answers at this public address.
-  "168.63.129.16/32",
-  // Teredo and 6to4 lead to the IPv4 address inside them.
-  "2001::/32",
-  "2002::/16",
-] as readonly string[] as readonly Prefix[];
+const ipv4Networks = (texts: readonly string[]): readonly Cidr[] => texts.flatMap((text) => parseCidr(text) ?? []);
+
+/**
+ * Blocks of RFC 6890 that lead to no other network: "this network", loopback, link-local (which includes the metadata
+ * service of clouds), and multicast with the reserved block after it.
+ */
+export const reservedIpv4 = ipv4Networks(["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"]);
+
+/** All IPv4 networks that are not public. */
+export const nonPublicIpv4: readonly Cidr[] = [
+  ...reservedIpv4,
+  ...ipv4Networks(privatePrefixes),
+  // The address of Azure's platform services, and the IETF's protocol assignments, where Oracle's cloud has had its
+  // metadata service.
+  ...ipv4Networks(["168.63.129.16/32", "192.0.0.0/24"]),
+];
+
+/** All other IPv4 addresses. */
+export const publicIpv4 = IpSet.parse(["0.0.0.0/0"]).without(IpSet.of(nonPublicIpv4));
+
+/** Teredo and 6to4 lead to the IPv4 address inside them, which may be any. */
+const ipv6Tunnels = IpSet.parse(["2001::/32", "2002::/16"]);
+const publicAddresses = IpSet.of([publicIpv4, publicIpv6]).without(ipv6Tunnels);
+const privateAddresses = IpSet.of(privatePrefixes);
 /** The NAT64 prefix (RFC 6052). On an IPv6-only network, all IPv4-only sites have their addresses in it. */
 const nat64 = "64:ff9b::/96" as Prefix;
 
-/** Whether the address is on the public internet. `local` lists the mesh's ranges, which are never public here. */
+/**
+ * Whether the address is on the public internet. `local` lists the mesh's ranges, which are never public here.
+ *
+ * The owner of a DNS name can point it at any address, so a permitted name must not give access to the LAN, the host,
+ * the mesh or a cloud's metadata service (DNS rebinding; Jackson et al., "Protecting Browsers from DNS Rebinding
+ * Attacks", 2007).
+ */
 export function isPublicAddress(address: Ip, local: readonly Prefix[]): boolean {
   if (prefixContains(nat64, address)) return isPublicAddress(ipFromBytes(ipBytes(address).subarray(12)), local);
-  if (familyOf(address) === "IPv6" && !prefixContains(publicIpv6, address)) return false;
-  return ![privatePrefixes, special, local].some((list) => list.some((prefix) => prefixContains(prefix, address)));
+  return publicAddresses.covers(address) && !local.some((prefix) => prefixContains(prefix, address));
+}
+
+/** Whether every site may use all addresses of the network for itself (`privatePrefixes`). */
+export function isPrivateNetwork(network: Addresses): boolean {
+  return privateAddresses.covers(network);
 }

@@ -1,7 +1,8 @@
 /**
  * Ranges of addresses, half open: [start, end), with end up to 2^32. Pure arithmetic; every function is O(ranges)
  * unless noted. A CIDR-aligned block is a range whose size is a power of two that divides its start. Donations consist
- * of such blocks, so that they can be written as routes and subnets.
+ * of such blocks, so that they can be written as routes and subnets. Plain numbers keep the ring fast; code
+ * outside it uses base/ip-set.ts for unions and differences.
  */
 
 import { type Cidr, cidrSize, formatCidr, type Ipv4, networkOf } from "../base/address.ts";

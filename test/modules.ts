@@ -178,10 +178,6 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "the label weave.egress: a container reaches only the names and networks that it lists",
     imports: ["features/containers", "features/dns", "features/policy"],
   },
-  "features/port-mapping": {
-    job: "asks the home router to forward the port",
-    imports: ["features/subnet-routes"],
-  },
   "features/multicast": {
     job: "which hosts listen to which multicast groups",
     imports: ["features/containers", "features/networks"],

@@ -5,12 +5,13 @@
  */
 import { type Cidr, formatCidr, subnetOf } from "../../base/address.ts";
 import type { Prefix } from "../../base/ip.ts";
+import { IpSet } from "../../base/ip-set.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { sandboxOf } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import { alignedBlocks, joined, rangeOf, without } from "../../ipam-crdt/range.ts";
+import { alignedBlocks } from "../../ipam-crdt/range.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Entered, NamespaceOwner } from "../containers/namespaces.ts";
 import type { Overlay } from "../containers/overlay.ts";
@@ -87,7 +88,7 @@ export class NetworkRoutes implements NamespaceOwner<Plan> {
 
   /** The subnet of `weave` without `others`, in each family that the interface has. */
   #routesAround(others: readonly Cidr[], { ipv6 }: EndpointRow): readonly Prefix[] {
-    const blocks = without(rangeOf(this.#overlay.subnet()), joined(others.map(rangeOf))).flatMap(alignedBlocks);
+    const blocks = IpSet.of([this.#overlay.subnet()]).without(IpSet.of(others)).ipv4Ranges().flatMap(alignedBlocks);
     const prefix = ipv6.length > 0 ? this.#overlay.ipv6Prefix() : undefined;
     return [...blocks.map(formatCidr), ...(prefix === undefined ? [] : blocks.map((block) => ipv6Of(prefix, block)))];
   }

@@ -22,7 +22,7 @@ import {
   subnetOf,
 } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
-import { isPrivateNetwork } from "../../base/private-networks.ts";
+import { isPrivateNetwork } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
 import { closeWithoutAddress } from "../../host/devices/bridge.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";

@@ -20,7 +20,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
-import { isPrivateNetwork } from "../../base/private-networks.ts";
+import { isPrivateNetwork } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";

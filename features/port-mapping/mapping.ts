@@ -1,10 +1,10 @@
 /** Maps the same external port for TCP and UDP, with the first of PCP, NAT-PMP and UPnP that succeeds. */
 
 import { randomInt } from "node:crypto";
-import { cidrContains, type Endpoint, parseAddressWithPrefix } from "../../base/address.ts";
+import { type Endpoint, parseIpv4 } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { printable } from "../../base/printable.ts";
-import { notPublic } from "../subnet-routes/destinations.ts";
+import { publicIpv4 } from "../../base/public-address.ts";
 import type { Gateway, Way } from "./gateway.ts";
 import { findNatPmp, findPcp } from "./pcp.ts";
 import { findUpnp } from "./upnp.ts";
@@ -18,8 +18,8 @@ export interface Mapping {
 const portsTriedMax = 4;
 
 export function isPublicIpv4(host: string): boolean {
-  const address = parseAddressWithPrefix(`${host}/32`)?.address;
-  return address !== undefined && !notPublic.some((network) => cidrContains(network, address));
+  const address = parseIpv4(host);
+  return address !== undefined && publicIpv4.covers(address);
 }
 
 /**

@@ -6,6 +6,7 @@ import { formatCidr, formatIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { isSameJson, jsonIn } from "../../base/json/values.ts";
+import { nonPublicIpv4 } from "../../base/public-address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { Destination } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
@@ -21,7 +22,7 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { validItems } from "../shared-value.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
-import { isDefault, notPublic } from "../subnet-routes/destinations.ts";
+import { isDefault } from "../subnet-routes/destinations.ts";
 import { hasName, hostNameOf } from "./binding.ts";
 import { type Clients, forwardingTable, publishedConnections } from "./forwarding-rules.ts";
 import { ipv6Beside, ipv6NextHops } from "./ipv6.ts";
@@ -77,7 +78,7 @@ const orderOf = ({ hostPorts }: Publication) => 2 * hostPorts.first + (hostPorts
  */
 export function notClients({ values, settings }: PublishDeps): readonly string[] {
   const routes = approvalsIn(values, routeApprovals).map(({ network }) => network);
-  return [...notPublic, settings().range, ...routes.filter((network) => !isDefault(network))].map(formatCidr);
+  return [...nonPublicIpv4, settings().range, ...routes.filter((network) => !isDefault(network))].map(formatCidr);
 }
 
 /**

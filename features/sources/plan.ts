@@ -2,28 +2,27 @@
  * Derives the address lists by which host/spoofing/source-rules.ts judges packets from the mesh
  * (features/sources/README.md#source-checks). Pure.
  */
-import { type Cidr, cidrSize, formatIpv4, networkOf } from "../../base/address.ts";
+import { type Cidr, cidrSize, networkOf } from "../../base/address.ts";
 import { derivedMac } from "../../base/derived-mac.ts";
 import {
   familyOf,
   type IpFamily,
-  type IpRange,
   ipFamilies,
-  ipFromValue,
   ipOf,
+  ipValue,
+  type Prefix,
   parseIpOrPrefix,
   publicIpv6,
-  rangeOf,
 } from "../../base/ip.ts";
-import { differenceOf, unionOf } from "../../base/ip-ranges.ts";
+import { IpSet } from "../../base/ip-set.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import type { Interval } from "../../host/nftables/rules.ts";
+import { publicIpv4 } from "../../base/public-address.ts";
 import type { PublishedPorts, Sources } from "../../host/spoofing/source-rules.ts";
 import type { OutsideAddresses } from "../../host/underlay/route.ts";
 import { joined, rangesOf } from "../../ipam-crdt/range.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { portsOfReturnRoute } from "../publish/ports.ts";
-import { addressesBehind, everywhere, isDefault, overlap } from "../subnet-routes/destinations.ts";
+import { addressesBehind, isDefault, overlap } from "../subnet-routes/destinations.ts";
 
 export type ContainerRow = Pick<EndpointRow, "addresses" | "ipv6" | "allowed" | "routes" | "podRoutes"> & {
   readonly returnRoutes?: readonly string[] | undefined;
@@ -43,24 +42,20 @@ export interface SourcesInput {
   readonly approved: readonly Cidr[];
 }
 
-const rangesIn = (texts: readonly string[]) => texts.flatMap((text) => parseIpOrPrefix(text) ?? []).map(rangeOf);
-const contains = (outer: IpRange, inner: IpRange) =>
-  outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last;
-
 /**
  * IPv4-mapped IPv6 addresses are refused as sources, because a program may take one for the IPv4 address in it
  * (RFC 4291, 2.5.5.2).
  */
-const mappedIpv4 = rangesIn(["::ffff:0:0/96"]);
+const mappedIpv4 = IpSet.parse(["::ffff:0:0/96"]);
 
 /** Computes the address lists. O(containers + the host's networks × (routes + addresses outside the range)). */
 export function planSources(input: SourcesInput): Sources {
   const { host, containers, routes, approved } = input;
-  const mesh = meshRanges(input);
-  const attached = differenceOf(containers.flatMap(usedBy), mesh);
-  const broadcasts = rangesIn(containers.flatMap(({ addresses }) => addresses.map(lastAddressOf).map(formatIpv4)));
-  const networks = rangesIn(host.networks);
-  const behindRoutes = behind(routes.map(({ network }) => network));
+  const mesh = meshAddresses(input);
+  const attached = IpSet.of(containers.map(usedBy)).without(mesh);
+  const broadcasts = IpSet.of(containers.flatMap(({ addresses }) => addresses.map(lastAddressOf)));
+  const networks = host.networks.flatMap((text) => parseIpOrPrefix(text) ?? []);
+  const hostAddresses = IpSet.parse(host.addresses);
 
   // The host ignores a route that overlaps one of its own networks, but containers that ask for the route use it.
   const hasRouteUsers = containers.some((row) => row.routes !== undefined || row.podRoutes !== undefined);
@@ -72,33 +67,34 @@ export function planSources(input: SourcesInput): Sources {
   const connecting = behind([...usedSites, ...ownSites].flatMap((site) => (site.twoWay ? site.network : [])));
   // A host network is shared with the mesh if a container has an address in it. That container reaches the network's
   // machines through a LAN port.
-  const isShared = (network: IpRange) => attached.some((used) => contains(network, used));
-  const unshared = networks.filter((network) => !isShared(network));
-  const addresses = differenceOf(rangesIn(host.addresses), networks.filter(isShared));
-  const own = [...differenceOf(unshared, connecting), ...addresses, ...mappedIpv4];
+  const isShared = (network: Prefix) => attached.ranges.some((used) => IpSet.of([network]).covers(used));
+  const unshared = IpSet.of(networks.filter((network) => !isShared(network)));
+  const addresses = hostAddresses.without(IpSet.of(networks.filter(isShared)));
+  const own = IpSet.of([unshared.without(connecting), addresses, mappedIpv4]);
 
   // An approved default route allows public sources in both families. Routes are only for IPv4, but a container that is
   // the exit gateway may forward IPv6 too.
-  const internet = approved.some(isDefault) ? [] : [...behind([everywhere]), ...rangesIn([publicIpv6])];
-  const unusedNetworks = differenceOf(networks, behind(usedSites.map(({ network }) => network)));
+  const internet = IpSet.of(approved.some(isDefault) ? [] : [publicIpv4, publicIpv6]);
+  const unusedNetworks = IpSet.of(networks).without(behind(usedSites.map(({ network }) => network)));
   return {
-    mesh: intervalsOf(mesh),
-    receivers: intervalsOf([...mesh, ...attached, ...broadcasts]),
-    elsewhere: intervalsOf(differenceOf(own, mesh)),
-    own: intervalsOf(rangesIn(host.addresses)),
-    internet: intervalsOf(differenceOf(internet, behind(approved))),
-    routed: intervalsOf(differenceOf(behindRoutes, unusedNetworks)),
+    mesh: mesh.intervals(),
+    receivers: IpSet.of([mesh, attached, broadcasts]).intervals(),
+    elsewhere: own.without(mesh).intervals(),
+    own: hostAddresses.intervals(),
+    internet: internet.without(behind(approved)).intervals(),
+    routed: behind(routes.map(({ network }) => network))
+      .without(unusedNetworks)
+      .intervals(),
     published: containers.flatMap((row) => ipFamilies.flatMap((family) => publishedBy(row, family))),
   };
 }
 
 /** Returns the mesh's range in both families, and the IPv6 link-local addresses that are derived from its addresses. */
-function meshRanges({ range, ipv6Prefix }: SourcesInput): readonly IpRange[] {
-  const ranges = rangesIn(rangesOf({ range, ipv6Prefix }));
+function meshAddresses({ range, ipv6Prefix }: SourcesInput): IpSet {
+  const ranges = IpSet.parse(rangesOf({ range, ipv6Prefix }));
   if (ipv6Prefix === undefined) return ranges;
-  const ends = [range.address, lastAddressOf(range)].map((address) => linkLocalOfMac(derivedMac(ipv6Prefix, address)));
-  const [first, last] = rangesIn(ends) as [IpRange, IpRange];
-  return [...ranges, { ...first, last: last.last }];
+  const linkLocal = (address: number) => ipValue(linkLocalOfMac(derivedMac(ipv6Prefix, address)));
+  return IpSet.of([ranges, { family: "IPv6", first: linkLocal(range.address), last: linkLocal(lastAddressOf(range)) }]);
 }
 
 function lastAddressOf(cidr: Cidr): number {
@@ -106,9 +102,11 @@ function lastAddressOf(cidr: Cidr): number {
 }
 
 /** Returns the container's addresses, and those that `--allow-address` adds. */
-function usedBy({ addresses, ipv6, allowed = [] }: ContainerRow): readonly IpRange[] {
-  const ipv4 = addresses.map(({ address }) => formatIpv4(address));
-  return rangesIn([...ipv4, ...ipv6.map((text) => ipOf(text)), ...allowed]);
+function usedBy({ addresses, ipv6, allowed = [] }: ContainerRow): IpSet {
+  return IpSet.of([
+    ...addresses.map(({ address }) => address),
+    IpSet.parse([...ipv6.map((text) => ipOf(text)), ...allowed]),
+  ]);
 }
 
 /**
@@ -129,17 +127,6 @@ function publishedBy(row: ContainerRow, family: IpFamily): readonly PublishedPor
   );
 }
 
-function behind(destinations: readonly Cidr[]): readonly IpRange[] {
-  return addressesBehind(destinations, []).map(({ start, end }) => ({
-    family: "IPv4",
-    first: BigInt(start),
-    last: BigInt(end - 1),
-  }));
-}
-
-function intervalsOf(ranges: readonly IpRange[]): readonly Interval[] {
-  return unionOf(ranges).map(({ family, first, last }) => ({
-    from: ipFromValue(family, first),
-    to: ipFromValue(family, last),
-  }));
+function behind(destinations: readonly Cidr[]): IpSet {
+  return addressesBehind(destinations, []);
 }

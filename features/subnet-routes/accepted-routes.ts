@@ -6,7 +6,7 @@
 import type { RouteView } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, type Ipv4, parseCidr } from "../../base/address.ts";
-import { isPrivateNetwork } from "../../base/private-networks.ts";
+import { isPrivateNetwork } from "../../base/public-address.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import { isDefault } from "./destinations.ts";

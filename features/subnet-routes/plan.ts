@@ -1,10 +1,11 @@
 /** Plans this host's kernel state for the routes of a bridged mesh (gateway-routes.ts). Pure. */
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { IpSet } from "../../base/ip-set.ts";
+import { nonPublicIpv4, publicIpv4 } from "../../base/public-address.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
-import { joined, type Range, rangeOf } from "../../ipam-crdt/range.ts";
 import type { AnnouncedRoute } from "./announcement.ts";
-import { addressesBehind, difference, everywhere, isDefault, notPublic, overlap } from "./destinations.ts";
+import { addressesBehind, everywhere, isDefault, overlap } from "./destinations.ts";
 import type { Election } from "./election.ts";
 import type { GatewayRoutes, NextHop } from "./gateway-routes.ts";
 
@@ -71,7 +72,7 @@ export function planOf(input: PlanInput): GatewayRoutes {
     // own routes, and leave with this host's address.
     containerRoutes: routesOf([
       [everywhere, "unreachable"],
-      ...[...notPublic, range].map((network) => [network, toPrivate] as const),
+      ...[...nonPublicIpv4, range].map((network) => [network, toPrivate] as const),
       // On a Kubernetes node, the mesh's range falls through to the host's own routes: kube-proxy translates a
       // container's connection to a Service into a pod's address, which this host must then be able to route.
       ...(input.hasNodeRole ? [[range, "throw"] as const] : []),
@@ -79,12 +80,14 @@ export function planOf(input: PlanInput): GatewayRoutes {
       ...remote.map(via),
     ]),
     guard: {
-      routed: intervalsOf(joined(input.containers.map((start) => ({ start, end: start + 1 })))),
+      routed: IpSet.of(input.containers).intervals(),
       forwarded: forwardedBy(own, input),
       twoWay: forwardedBy(twoWay(own), input),
       exitAddresses: exitAddresses.map((address) => ({ from: address, to: address })),
-      usedByHost: intervalsOf(behind(forHost)),
-      masqueraded: intervalsOf(difference(behind(remote), behind(twoWay(remote)))),
+      usedByHost: behind(forHost).intervals(),
+      masqueraded: behind(remote)
+        .without(behind(twoWay(remote)))
+        .intervals(),
     },
   };
 }
@@ -96,7 +99,7 @@ export function forwardedBy(
   routes: readonly AnnouncedRoute[],
   { range, networks }: Pick<PlanInput, "range" | "networks">,
 ): readonly Interval[] {
-  return intervalsOf(difference(addressesBehind(networksOf(routes), networks), [rangeOf(range)]));
+  return addressesBehind(networksOf(routes), networks).without(range).intervals();
 }
 
 /** Returns the host's own public addresses if it announces `default` among these routes, and otherwise none. */
@@ -105,7 +108,7 @@ export function exitAddressesOf(
   { range, addresses }: Pick<PlanInput, "range" | "addresses">,
 ): readonly string[] {
   if (!networksOf(routes).some(isDefault)) return [];
-  const isPublic = (address: Ipv4) => ![...notPublic, range].some((network) => cidrContains(network, address));
+  const isPublic = (address: Ipv4) => publicIpv4.covers(address) && !cidrContains(range, address);
   return [...new Set(addresses)]
     .filter(isPublic)
     .toSorted((a, b) => a - b)
@@ -137,8 +140,4 @@ function routesOf(entries: readonly (readonly [Cidr, NextHop])[]): Readonly<Reco
 
 function networksOf(routes: readonly AnnouncedRoute[]): readonly Cidr[] {
   return routes.map(({ network }) => network);
-}
-
-function intervalsOf(ranges: readonly Range[]): readonly Interval[] {
-  return ranges.map(({ start, end }) => ({ from: formatIpv4(start), to: formatIpv4(end - 1) }));
 }

@@ -9,7 +9,7 @@ import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
 import { announcements } from "./announcement.ts";
 import { type Approval, approvalsIn, routeApprovals, useApprovals } from "./approval.ts";
-import { addressesBehind, difference, everywhere, isDefault } from "./destinations.ts";
+import { addressesBehind, everywhere, isDefault } from "./destinations.ts";
 import { grants, isUsual } from "./offers.ts";
 
 export interface RouteAccess {
@@ -63,13 +63,14 @@ export function routeAccessOf(
     [range],
   );
   // An approval for `default` covers the public addresses, except those that belong to a more specific route (`sites`).
-  const addressesOf = ({ host, network }: Approval) =>
-    difference(addressesBehind([network], [range]), isDefault(network) ? sites : []).map((addresses) => ({
-      ...addresses,
-      host,
-    }));
+  const addressesOf = ({ host, network }: Approval) => {
+    const behind = addressesBehind([network], [range]);
+    return (isDefault(network) ? behind.without(sites) : behind)
+      .ipv4Ranges()
+      .map((addresses) => ({ ...addresses, host }));
+  };
   return {
-    behindRoutes: addressesBehind(networks, [range]),
+    behindRoutes: addressesBehind(networks, [range]).ipv4Ranges(),
     permitted: [...gateways, ...approvalsIn(values, useApprovals)].flatMap(addressesOf),
     clients: publishers.flatMap(({ host, network }) =>
       addressesOf({ host, network: everywhere }).map((addresses) => ({ ...addresses, network })),

@@ -2,10 +2,10 @@
  * Chooses the addresses that a token gets if the user names none (docs/design/paths.md#a-hosts-addresses). This file
  * does no I/O.
  */
-import { cidrContains, type Endpoint, formatEndpoint, parseIpv4 } from "../../base/address.ts";
+import { type Endpoint, formatEndpoint, parseIpv4 } from "../../base/address.ts";
 import { formatTarget, parseTarget } from "../../base/dial-target.ts";
 import { familyOf, masked, prefixOf } from "../../base/ip.ts";
-import { notPublic } from "../../features/subnet-routes/destinations.ts";
+import { publicIpv4 } from "../../base/public-address.ts";
 import type { UsableAddress } from "../../host/underlay/underlay-devices.ts";
 import type { TokenAddresses } from "../../mesh/members/handlers.ts";
 import { tokenAddressesMax } from "../../mesh/members/invitation.ts";
@@ -40,11 +40,10 @@ export function tokenAddressesOf(
   const addresses = all.slice(0, tokenAddressesMax);
   // Only IPv4 decides `privateOnly`. A global IPv6 address does not help: home routers drop inbound connections.
   const ipv4 = addresses.flatMap((text) => parseIpv4(parseTarget(text, port)?.host ?? "") ?? []);
-  const isNotPublic = (address: number) => notPublic.some((network) => cidrContains(network, address));
   return {
     addresses,
     omitted: all.slice(tokenAddressesMax),
-    privateOnly: outside.length === 0 && ipv4.length > 0 && ipv4.every(isNotPublic),
+    privateOnly: outside.length === 0 && ipv4.length > 0 && !ipv4.some((address) => publicIpv4.covers(address)),
   };
 }
 

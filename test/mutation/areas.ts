@@ -208,7 +208,7 @@ export const areas: Readonly<Record<string, Area>> = {
         "#isApproved",
       ],
       "features/subnet-routes/accepted-routes.ts": ["whyUnaccepted", "isCovered"],
-      "base/private-networks.ts": ["isPrivateNetwork"],
+      "base/public-address.ts": ["isPrivateNetwork"],
       "features/subnet-routes/offers.ts": ["judgeOffers", "isAccepted", "hasRange", "isUsual", "refusalOf"],
       "features/publish/ports.ts": ["portsText", "idOf", "covers", "approvalsAmong"],
       "features/publish/publisher.ts": ["granted", "approvalsOf", "#isApproved", "#mayGet"],

@@ -7,7 +7,7 @@ import { hostArgument } from "../../api/host-label.ts";
 import { findHost } from "../../api/host-lookup.ts";
 import { cidrContains, parseCidr } from "../../base/address.ts";
 import { isIp, parsePrefix, prefixContains } from "../../base/ip.ts";
-import { isPrivateNetwork } from "../../base/private-networks.ts";
+import { isPrivateNetwork } from "../../base/public-address.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import { explainingWait } from "../containers/address-wait.ts";
 import { note, type OutputOptions, print } from "../output.ts";

@@ -4,6 +4,7 @@
  */
 
 import type { IpFamily, IpRange } from "../../../base/ip.ts";
+import { IpSet } from "../../../base/ip-set.ts";
 import { compare } from "../../../base/lists.ts";
 import { contains, type NumberedIp } from "../objects/ip.ts";
 import type { BlockPeer, Rule } from "../objects/policy.ts";
@@ -60,19 +61,7 @@ function edgesOf({ first, last }: IpRange, rule: Rule): readonly Edge[] {
 
 /** Returns the address ranges that remain of an `ipBlock` after its `except` ranges are removed. */
 function partsOf({ block, except }: BlockPeer): readonly IpRange[] {
-  const parts: IpRange[] = [];
-  let { first } = block;
-  for (const left of except.filter(({ family }) => family === block.family).sort(byFirst)) {
-    if (left.first > block.last) break;
-    if (left.first > first) parts.push({ ...block, first, last: left.first - 1n });
-    if (left.last >= first) first = left.last + 1n;
-  }
-  if (first <= block.last) parts.push({ ...block, first });
-  return parts;
-}
-
-function byFirst(a: IpRange, b: IpRange): number {
-  return compare(a.first, b.first);
+  return except.length === 0 ? [block] : IpSet.of([block]).without(IpSet.of(except)).ranges;
 }
 
 export function intervalAt(intervals: readonly Interval[], ip: NumberedIp): Interval | undefined {

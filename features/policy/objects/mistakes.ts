@@ -5,7 +5,7 @@
  */
 import type { LabelSelector, PolicySpec } from "../../../api/policy-types.ts";
 import { type Prefix, rangeOf } from "../../../base/ip.ts";
-import { differenceOf } from "../../../base/ip-ranges.ts";
+import { IpSet } from "../../../base/ip-set.ts";
 import { fieldError } from "../../../base/json/read.ts";
 import { type Fields, isFields, shown } from "../../../base/json/values.ts";
 import { isWeaveLabel } from "../../../host/runtimes/container-labels.ts";
@@ -116,7 +116,7 @@ function covers(earlier: Rule, later: Rule): boolean {
     earlier.peers?.some((earlierPeer) => {
       if (peer.kind !== "block" || earlierPeer.kind !== "block")
         return [peer.text, deniedPeerOf(peer).text].includes(earlierPeer.text);
-      return differenceOf([peer.block], [earlierPeer.block]).length === 0;
+      return IpSet.of([earlierPeer.block]).covers(peer.block);
     }),
   );
   const hasPort = ({ protocol, port }: Port) =>
@@ -131,9 +131,7 @@ function covers(earlier: Rule, later: Rule): boolean {
 function refuseEmptyBlocks(policy: Policy): void {
   for (const direction of directions)
     for (const [at, { peers = [] }] of (policy[direction] ?? []).entries()) {
-      const empty = peers.findIndex(
-        (peer) => peer.kind === "block" && differenceOf([peer.block], peer.except).length === 0,
-      );
+      const empty = peers.findIndex((peer) => peer.kind === "block" && IpSet.of(peer.except).covers(peer.block));
       if (empty === -1) continue;
       const path = `spec.${direction}[${at}].${direction === "ingress" ? "from" : "to"}[${empty}].ipBlock`;
       throw fieldError(path, "matches no address, because except covers all of cidr. Remove a block from except");

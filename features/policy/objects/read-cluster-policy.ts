@@ -7,7 +7,7 @@ import * as v from "valibot";
 import type { ClusterPolicyObject, NodeObject, Protocol } from "../../../api/policy-types.ts";
 import { parseDomainPattern } from "../../../base/domain-pattern.ts";
 import type { IpRange } from "../../../base/ip.ts";
-import { unionOf } from "../../../base/ip-ranges.ts";
+import { IpSet } from "../../../base/ip-set.ts";
 import { fieldError, type Report, raise, read, readOr } from "../../../base/json/read.ts";
 import { fieldsOf, oneOf, onlyFieldsOf, optionalListOf, textThat, wholeNumber } from "../../../base/json/schema.ts";
 import { isFields } from "../../../base/json/values.ts";
@@ -217,7 +217,7 @@ function wholeHostsOf(peer: Peer, hosts: () => readonly HostAddresses[]): readon
   const selectors = [peer.namespaces as Selector, peer.pods];
   if (!namesOnlyHosts(selectors)) return [];
   const named = hosts().filter((host) => selectsHost(selectors, host));
-  return unionOf(named.flatMap(({ ranges }) => ranges)).map((range) => blockPeerOf(range));
+  return IpSet.of(named.flatMap(({ ranges }) => ranges)).ranges.map((range) => blockPeerOf(range));
 }
 
 /**
