@@ -2,7 +2,9 @@
  * The address ranges from which the outside clients (visitors) of a published port can come. The flow record does not
  * keep their individual addresses. The module is pure.
  */
-import { familyOf, type IpFamily, isPrivate, linkLocalIpv6, privatePrefixes, publicIpv6 } from "../../base/ip.ts";
+import { formatCidr } from "../../base/address.ts";
+import { familyOf, type IpFamily, isPrivate, linkLocalIpv6, publicIpv6 } from "../../base/ip.ts";
+import { nonPublicIpv4 } from "../../base/public-address.ts";
 import { contains, type NumberedIp, parseBlock } from "../policy/objects/ip.ts";
 import type { End } from "./connections.ts";
 
@@ -13,19 +15,13 @@ export interface Block {
 }
 
 /**
- * The loopback and link-local ranges (RFC 1122, RFC 3927). They belong to the host itself or to a cloud's metadata
- * service.
- */
-const localIpv4 = ["127.0.0.0/8", "169.254.0.0/16"];
-
-/**
  * Returns the block of all public addresses, except the mesh's own `ranges`, for which a user may have chosen public
  * IPv4 addresses.
  */
 function publicBlock(family: IpFamily, ranges: readonly string[]): Block {
   if (family === "IPv6") return { cidr: publicIpv6 };
   const ownRanges = ranges.filter((range) => !isPrivate(range.split("/")[0] as string));
-  const except = [...privatePrefixes, ...localIpv4, ...ownRanges].filter((text) => familyOf(text) === "IPv4");
+  const except = [...nonPublicIpv4.map(formatCidr), ...ownRanges].filter((text) => familyOf(text) === "IPv4");
   return { cidr: "0.0.0.0/0", except };
 }
 

@@ -1,7 +1,7 @@
 /** Probes weave's port in this host's firewall: TCP and UDP, from and to each other host. No probe leaves the host. */
 import type { ConnectionView, StatusView } from "../../api/status.ts";
 import { formatIpv4, parseHostPort, parseIpv4 } from "../../base/address.ts";
-import { isIp, type Prefix, prefixContains } from "../../base/ip.ts";
+import { isIp, isPrivate } from "../../base/ip.ts";
 import { isDatagramLink } from "../../base/link-address.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 import { type Probe, type ProbeResult, sendProbes } from "../../host/probe/probe.ts";
@@ -12,7 +12,6 @@ import type { Way } from "./probe-ways.ts";
 
 /** An address that stands for the internet. It is reserved for documentation (RFC 5737), so no site uses it. */
 export const outsideAddress = "192.0.2.67";
-const privateNetworks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"] as Prefix[];
 
 interface HostProbe extends Probe {
   readonly hook: "input" | "output";
@@ -64,10 +63,6 @@ function isNeeded({ isConnected, isCutOff, address }: Way, { peers }: StatusView
  */
 function wasAccepted({ outbound, remote }: Pick<ConnectionView, "outbound" | "remote">): boolean {
   return !outbound && !isDatagramLink(remote);
-}
-
-function isPrivate(address: string): boolean {
-  return privateNetworks.some((network) => prefixContains(network, address));
 }
 
 /**
