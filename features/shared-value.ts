@@ -142,6 +142,11 @@ export class SharedValueMap<Name extends string, Value> {
     return this.#kind.read(this.#deps.values.get(this.#kind.nameOf(key)));
   }
 
+  /** Returns the result of `get` for one key, as an input for a controller. */
+  at(key: KeyOf<Name>): Input<Value | undefined> {
+    return derived({ revision: this.#revision }, () => this.get(key));
+  }
+
   all(): readonly (readonly [KeyOf<Name>, Value])[] {
     return [...this.#keys.values()].flatMap((key) => {
       const value = this.get(key);

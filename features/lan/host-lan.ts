@@ -2,8 +2,11 @@
  * The LAN ports of this host: stores the settings of `weave lan add`, and runs each port while its interface is usable.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
 import type { LanPortView } from "../../api/lan.ts";
+import type { Controller } from "../../base/controller.ts";
+import { Revision } from "../../base/input.ts";
 import { event } from "../../base/machine.ts";
 import { bridgeOf } from "../../host/devices/network-devices.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
@@ -24,6 +27,7 @@ interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "kee
   readonly directory: Pick<DirectoryView, "all" | "watch">;
 }
 
+/** The minimum time between two checks of the interfaces, which any change in the kernel triggers. */
 const pauseMs = 2_000;
 const routedRefusal = "a routed mesh (--mode routed) has no shared Ethernet. Use weave route add";
 /** Matches VRRP's virtual MACs (RFC 9568, 7.3), which a router on the LAN may share with a container. */
@@ -43,9 +47,7 @@ export class HostLan {
   readonly #unusable = new Map<string, string>();
   /** For each port, the JSON text of the `LanFilter` from which its present nftables rules were built. */
   readonly #written = new Map<string, string>();
-  /** True while a reconciliation is queued. It will see all changes made until it runs, so no second one is needed. */
-  #isFilterDue = false;
-  #hasBegun = false;
+  readonly #controllers: Readonly<Record<"ports" | "filters" | "ends", Controller>>;
   #isClosed = false;
 
   constructor(parts: HostLanParts) {
@@ -53,6 +55,36 @@ export class HostLan {
     this.#shared = lanPorts.on(parts);
     this.#ends = tunnelEnds.on(parts);
     this.#settings = this.#shared.get({ host: parts.self })?.ports ?? [];
+    const { controllers, kernel, directory, self } = parts;
+    const { owners, members } = parts.revisions;
+    const { warningKind } = this;
+    const macs = new Revision();
+    directory.watch(({ added, removed }) => {
+      if ([...added, ...removed].some((entry) => entry.macs !== undefined)) macs.advance();
+    });
+    this.#controllers = {
+      ports: controllers.add({
+        name: "the LAN ports",
+        warningKind,
+        // If this host was restored from an older backup, the mesh sends it the settings that it stored after the backup.
+        inputs: { stored: this.#shared.at({ host: self }), kernel: kernel.changes(() => true) },
+        apply: () => this.#serialize(() => this.#readSettings()),
+        pauseMs,
+      }),
+      filters: controllers.add({
+        name: "the filters of the LAN ports",
+        warningKind,
+        // The ring defines the mesh's address range, and a member's id is also the MAC of its bridges.
+        inputs: { owners, members, macs, ends: this.#ends.entries },
+        apply: () => this.#serialize(() => this.#reconcile(false)),
+      }),
+      ends: controllers.add({
+        name: "this host's addresses for the filters of LAN ports",
+        warningKind,
+        inputs: { ports: this.#shared.entries, members, addresses: kernel.changes(({ host }) => host) },
+        apply: () => this.#shareEnds(),
+      }),
+    };
   }
 
   /**
@@ -71,14 +103,11 @@ export class HostLan {
       this.#parts.kernel,
       this.#settings.map(({ port }) => port),
     );
-    this.#hasBegun = true;
-    this.#parts.directory.watch(({ added, removed }) => {
-      if ([...added, ...removed].some(({ macs }) => macs !== undefined)) this.#filterChanged();
-    });
-    await this.#serialize(() => this.#readSettings());
-    this.#parts.kernel.watch(() => this.#serialize(() => this.#reconcile(true)), pauseMs);
-    this.#parts.kernel.watch(({ host }) => (host ? this.#serialize(() => this.#shareEnds()) : undefined), pauseMs);
-    this.#inBackground(() => this.#shareEnds());
+    const { ports, filters, ends } = this.#controllers;
+    await ports.start();
+    await ports.applied();
+    await filters.start();
+    await ends.start();
   }
 
   /**
@@ -86,40 +115,10 @@ export class HostLan {
    * @throws SHARED_VALUES_FULL
    */
   async #shareEnds(): Promise<void> {
-    if (this.#isClosed) return;
     const { self: host, platform, port } = this.#parts;
     const isNeeded = this.#shared.all().length > 0 && this.#parts.confinement() === undefined;
     const value = isNeeded ? hostEndsOf(platform.ownAddresses(), port) : undefined;
     if (!this.#ends.has({ host }, value)) await this.#ends.set({ host }, value);
-  }
-
-  /** Rebuilds the ports' filters, because they depend on the mesh's address range, which the ring defines. */
-  ownersChanged(): void {
-    this.#filterChanged();
-  }
-
-  /** Rebuilds the ports' filters, because they list each member's id, which is also the MAC of its bridges. */
-  membersChanged(): void {
-    this.#filterChanged();
-  }
-
-  #filterChanged(): void {
-    if (this.#isFilterDue) return;
-    this.#isFilterDue = true;
-    this.#inBackground(() => {
-      this.#isFilterDue = false;
-      return this.#reconcile(false);
-    });
-  }
-
-  update(names: ReadonlySet<string>): void {
-    const changedPorts = this.#shared.update(names);
-    const haveEndsChanged = this.#ends.update(names).length > 0;
-    if (!this.#hasBegun) return;
-    // If this host was restored from an older backup, the mesh sends it the settings that it stored after the backup.
-    if (changedPorts.some(({ host }) => host === this.#parts.self)) this.#inBackground(() => this.#readSettings());
-    if (changedPorts.length > 0) this.#inBackground(() => this.#shareEnds());
-    if (haveEndsChanged) this.#filterChanged();
   }
 
   async #readSettings(): Promise<void> {
@@ -127,15 +126,11 @@ export class HostLan {
     for (const { port, network } of this.#settings)
       if (!this.#isClosed && !stored.some((setting) => setting.port === port && setting.network === network))
         await this.#release(port);
-    this.#settings = stored;
-    this.beforeConnect();
+    if (!isDeepStrictEqual(stored, this.#settings)) {
+      this.#settings = stored;
+      this.beforeConnect();
+    }
     await this.#reconcile(true);
-  }
-
-  #inBackground(work: () => Promise<void>): void {
-    this.#serialize(work).catch(({ message }: Error) =>
-      this.#parts.event(event("warn", "kernel-not-restored", { reason: message })),
-    );
   }
 
   /** Stops the ports' loops. The kernel keeps forwarding, so that a restart of the router loses no frames. */

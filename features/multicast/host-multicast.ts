@@ -5,7 +5,9 @@
  */
 
 import type { MulticastView } from "../../api/multicast.ts";
-import { event } from "../../base/machine.ts";
+import type { Controller } from "../../base/controller.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { Variable } from "../../base/input.ts";
 import { Pacing } from "../../base/pacing.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
 import { networkOfBridge } from "../../host/devices/network-devices.ts";
@@ -43,9 +45,12 @@ export class HostMulticast implements Feature {
   readonly #shared: ReturnType<typeof memberships.on>;
   readonly #pacing = new Pacing(sharePacing);
   #isOn = false;
-  /** The groups that have listeners on this host. Undefined if they are unknown; this host then needs all groups. */
-  #own: readonly NetworkGroups[] | undefined;
-  #cancelShare: (() => void) | undefined;
+  /**
+   * The groups that have listeners on this host, or "all" if it needs every group. Until the datapath process has
+   * reported them, the previous router's list stays.
+   */
+  readonly #own = new Variable<readonly NetworkGroups[] | "all" | "unreported">("unreported");
+  readonly #sharing: Controller;
   /** The groups of each peer that were last sent to the datapath process, keyed by the peer's short id. */
   readonly #pushed = new Map<number, readonly NetworkGroups[] | undefined>();
   #rates: { readonly at: number; readonly rates: readonly GroupRate[] } | undefined;
@@ -53,32 +58,37 @@ export class HostMulticast implements Feature {
   constructor(deps: MulticastDeps) {
     this.#deps = deps;
     this.#shared = memberships.on(deps);
+    this.#shared.watch((keys) => this.#peersChanged(keys));
+    this.#sharing = deps.controllers.add({
+      name: "this host's list of multicast groups",
+      warningKind: "networks",
+      inputs: {
+        own: this.#own,
+        // An admin may change the networks that this host may use.
+        members: deps.revisions.members,
+        // Other hosts may gossip an older version of this host's list back.
+        shared: this.#shared.at({ host: deps.self }),
+      },
+      apply: () => this.#share(),
+    });
+  }
+
+  begin(): Promise<void> {
+    return this.#sharing.start();
   }
 
   processMessage(message: FromProcess): void {
     if (message.kind === "state") this.#connected();
-    else if (message.kind === "groups") this.#found(message.networks);
+    else if (message.kind === "groups") this.#own.set(message.networks);
     else if (message.kind === "counters") this.#reconcile(message.peers);
     else if (message.kind === "group-rates") this.#rates = { at: this.#deps.clock.now(), rates: message.rates };
   }
 
-  update(names: ReadonlySet<string>): void {
-    for (const { host } of this.#shared.update(names)) {
+  #peersChanged(keys: readonly { readonly host: PeerKey }[]): void {
+    for (const { host } of keys) {
       const peer = this.#deps.peers()?.get(host);
-      if (peer === undefined) continue;
-      // Share again if this host's own value has changed, because other hosts may gossip an older version back.
-      if (peer.key === this.#deps.self && this.#own !== undefined) this.#shareSoon();
-      else if (this.#pushed.has(peer.shortId)) this.#push(peer);
+      if (peer !== undefined && this.#pushed.has(peer.shortId)) this.#push(peer);
     }
-  }
-
-  /** Shares the groups again, because an admin may have changed the networks that this host may use. */
-  membersChanged(): void {
-    if (this.#own !== undefined) this.#shareSoon();
-  }
-
-  close(): void {
-    this.#cancelShare?.();
   }
 
   async #view(): Promise<MulticastView> {
@@ -103,17 +113,7 @@ export class HostMulticast implements Feature {
     this.#isOn = !this.#deps.datapath.isRouted();
     this.#pushed.clear();
     if (this.#isOn) this.#deps.datapath.send({ kind: "start-multicast" });
-    else this.#found(undefined);
-  }
-
-  #found(own: readonly NetworkGroups[] | undefined): void {
-    this.#own = own;
-    this.#shareSoon();
-  }
-
-  #shareSoon(): void {
-    const { clock } = this.#deps;
-    this.#cancelShare ??= clock.after(Math.max(0, this.#pacing.notBefore - clock.now()), () => this.#share());
+    else this.#own.set("all");
   }
 
   #granted(networks: readonly NetworkGroups[] | undefined): readonly NetworkGroups[] | undefined {
@@ -121,25 +121,36 @@ export class HostMulticast implements Feature {
     return networks?.filter(({ network }) => grantsNetwork(granted, network));
   }
 
-  #share(): void {
-    this.#cancelShare = undefined;
-    const key = { host: this.#deps.self };
-    const shared = this.#shared.get(key);
-    // Keep only the networks that this host may use. The datapath process also reports the default network, because a
-    // host has that bridge even if it is confined to other networks.
-    const own = this.#granted(this.#own);
-    // Share no first value until some groups are known, because a host without a value gets all groups anyway.
-    const isKnown = this.#own?.some(({ groups }) => groups !== undefined) === true;
-    if (shared === undefined ? !isKnown : own !== undefined && this.#shared.has(key, own)) return;
-    this.#pacing.took(this.#deps.clock.now(), this.#deps.peers()?.size);
-    const report = ({ message }: Error) =>
-      this.#deps.event(event("warn", "multicast-groups-not-shared", { reason: message }));
-    this.#shared.set(key, own).catch((error: Error) => {
-      report(error);
+  async #share(): Promise<void> {
+    const { self, clock, peers } = this.#deps;
+    if (this.#unshared() === undefined) return;
+    if (clock.now() < this.#pacing.notBefore) await clock.sleep(this.#pacing.notBefore - clock.now());
+    // Read the groups again, because they may have changed during the pause.
+    const change = this.#unshared();
+    if (change === undefined) return;
+    this.#pacing.took(clock.now(), peers()?.size);
+    try {
+      await this.#shared.set({ host: self }, change.groups);
+    } catch (error) {
       // Withdraw the old list, or new listeners would not receive the groups that it lacks. Without a list, this host
       // gets all groups.
-      if (shared !== undefined && own !== undefined) this.#shared.set(key, undefined).catch(report);
-    });
+      if (this.#shared.get({ host: self }) !== undefined) await this.#shared.set({ host: self }, undefined);
+      throw error;
+    }
+  }
+
+  /** Returns the value that this host must share, or undefined if the mesh has it already. */
+  #unshared(): { readonly groups: readonly NetworkGroups[] | undefined } | undefined {
+    const own = this.#own.get();
+    if (own === "unreported") return undefined;
+    const key = { host: this.#deps.self };
+    // Keep only the networks that this host may use. The datapath process also reports the default network, because a
+    // host has that bridge even if it is confined to other networks.
+    const groups = own === "all" ? undefined : this.#granted(own);
+    // Share no first value until some groups are known, because a host without a value gets all groups anyway.
+    const isKnown = own !== "all" && own.some((network) => network.groups !== undefined);
+    const isShared = this.#shared.get(key) === undefined ? !isKnown : this.#shared.has(key, groups);
+    return isShared ? undefined : { groups };
   }
 
   /**
