@@ -45,6 +45,7 @@ import { policyFeature } from "../features/policy/feature.ts";
 import { publishFeature } from "../features/publish/feature.ts";
 import { realPublishPlatform } from "../features/publish/platform.ts";
 import { realSourcesPlatform, sourcesFeature } from "../features/sources/feature.ts";
+import { AcceptedRoutes } from "../features/subnet-routes/accepted-routes.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { realRoutesPlatform } from "../features/subnet-routes/platform.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
@@ -108,7 +109,8 @@ export function featuresOf(
     config.exposeFrom,
     names.servedDomain() !== undefined,
   );
-  const isAccepted = (range: Cidr): boolean => routes.accepted.covers(range);
+  const accepted = new AcceptedRoutes(context.store);
+  const isAccepted = (range: Cidr) => accepted.covers(range);
   const hostAddress = new HostAddress(
     { ...context, networks, ingress, configuredRange: config.range, isAccepted },
     !config.isNode,
@@ -121,6 +123,11 @@ export function featuresOf(
       // A Kubernetes node takes no second address for routes. That address could become the source of the node's own
       // packets, and policies would not recognize it as the node's.
       hostAddress: isNode ? { take: () => exposure.nodeAddress(), isNeededByRoutes: false } : hostAddress,
+      accepted,
+      addresses: {
+        assertIndependentOf: (network) => exposure.assertIndependentOf(network),
+        acceptanceChanged: (network) => hostAddress.acceptanceChanged(network),
+      },
       containerRoutes: containers.hostRoutes,
       isNode,
       hasServices: config.isNode,
@@ -128,8 +135,6 @@ export function featuresOf(
     },
     realRoutesPlatform,
   );
-  routes.accepted.changed = (network) => hostAddress.acceptanceChanged(network);
-  routes.accepted.assertRemovable = (network) => exposure.assertIndependentOf(network);
   names.server.resolvers = () => routes.resolvers();
   policy.services = () => routes.services();
   const ready = async (): Promise<ReadyView> =>
@@ -194,7 +199,7 @@ export function featuresOf(
     async forgetCluster() {
       await policy.forgetCluster();
       await routes.announcements.offer([], undefined);
-      await routes.reconcile();
+      await routes.applied();
     },
   });
   policy.assertTakesPods = () => nodeRole.assertTakesPods();
@@ -235,6 +240,7 @@ export function featuresOf(
       return domain === undefined ? undefined : { domain, zones: [...routes.resolvers().keys()] };
     }),
     exposure,
+    networks.declaring,
     publish.returnRoutes,
     record,
     // Allowlists can name containers, so they begin after the directory is complete.

@@ -6,6 +6,7 @@
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
+import { Revision } from "../../base/input.ts";
 import { ipFamilies } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { jsonIn } from "../../base/json/values.ts";
@@ -73,8 +74,8 @@ export class Ingress {
     approved: [],
     exitAddresses: [],
   });
-  /** Called when the result of `originsOf` has changed. features/subnet-routes replaces this function. */
-  originsChanged = (): void => {};
+  /** Advances when the result of `originsOf` has changed. */
+  readonly originsRevision = new Revision();
   /** The bridges to which this host forwards the ports of `weave publish`. features/publish sets this field. */
   published: Interfaces = noInterfaces;
   /**
@@ -220,7 +221,7 @@ export class Ingress {
   setOrigins(bridge: string, origins: readonly string[]): void {
     const value = origins.length === 0 ? undefined : utf8Encode(JSON.stringify(origins));
     this.#deps.store.write([{ key: keyPrefix + bridge, value }]);
-    this.originsChanged();
+    this.originsRevision.advance();
   }
 
   /**

@@ -23,6 +23,8 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     values: { get: (name) => values.get(name), all: () => values.entries() },
     share: unexpected,
     watchValues: () => {},
+    revisions: { members: new Revision(), present: new Revision() } as never,
+    controllers: { add: () => undefined as never },
     present: () => new Set(),
     host: () => undefined,
     ipam: () => ({ range }) as IpamStatus,

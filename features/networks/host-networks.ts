@@ -11,7 +11,9 @@ import type { NetworkView } from "../../api/networks.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { type Cidr, formatCidr, isSameCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
+import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { derived, type Input, Revision } from "../../base/input.ts";
 import { isSameJson } from "../../base/json/values.ts";
 import { abridged, abridgedLines } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
@@ -56,6 +58,17 @@ export class Networks implements Feature {
     },
     "DELETE /v1/networks/{name}": ({ name }) => this.remove(name).then((changed) => ({ changed })),
   };
+  /** Changes whenever the result of `separate` may have. */
+  readonly revision: Input<unknown>;
+  readonly #bridges = new Revision();
+  /** Advances when the bridge of a separate network has been created or removed. */
+  readonly bridgesRevision: Input<number> = this.#bridges;
+  /**
+   * Keeps this host's declarations true. It must begin after the features that call `hold`, because until then the
+   * devices do not show which networks this host uses.
+   */
+  readonly declaring: Feature = { name: "networks' declarations", begin: () => this.#declarer.start() };
+  readonly #declarer: Controller;
   readonly #deps: FeatureContext;
   readonly #options: NetworksOptions;
   readonly #platform: Pick<NetworksPlatform, "isDockerRunning">;
@@ -68,14 +81,25 @@ export class Networks implements Feature {
   /** Serializes changes of devices and of this host's declarations. */
   readonly #serialize = oneAtATime();
   #view: { readonly mesh: MeshNetworks; readonly present: ReadonlySet<PeerKey> } | undefined;
-  /** Whether `begin` has finished. Before that, the devices do not show which networks this host uses. */
-  #hasBegun = false;
 
   constructor(deps: FeatureContext, options: NetworksOptions, platform: Pick<NetworksPlatform, "isDockerRunning">) {
     this.#platform = platform;
     this.#options = options;
     this.#deps = deps;
     this.#declarations = declarations.on(deps);
+    this.#declarations.watch(() => {
+      this.#view = undefined;
+    });
+    const { present, members } = deps.revisions;
+    this.revision = derived({ declared: this.#declarations.entries, present }, (values) => values);
+    this.#declarer = deps.controllers.add({
+      name: "the list of networks that this host declares",
+      warningKind: this.warningKind,
+      // An admin may withdraw this host's permission for a network. Other hosts ignore all of this host's declarations
+      // while one names a network that it may not use.
+      inputs: { mesh: this.revision, bridges: this.#bridges, members },
+      apply: () => this.#redeclare(),
+    });
     this.watch(deps.allowForwarding);
   }
 
@@ -88,25 +112,6 @@ export class Networks implements Feature {
     for (const number of [...used].filter((network) => !this.here().includes(network)))
       await this.#addDevices(number).catch((error: Error) => this.#report("network-not-restored", error));
     await this.#isolate();
-    this.#hasBegun = true;
-  }
-
-  close(): void {
-    this.#hasBegun = false;
-  }
-
-  update(names: ReadonlySet<string>): void {
-    if (this.#read(names) && this.#hasBegun && this.#declarations.get({ host: this.#deps.self }) !== undefined)
-      this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
-  }
-
-  /**
-   * Declares this host's networks again, because an admin may have withdrawn its permission for one of them. Other
-   * hosts ignore all of this host's declarations while one names a network that it may not use.
-   */
-  membersChanged(): void {
-    if (this.#hasBegun && this.here().length > 1)
-      this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
   }
 
   /** Warns of conflicts among the networks that this host uses, and of networks that an admin has taken from it. */
@@ -342,13 +347,6 @@ export class Networks implements Feature {
     this.#listeners.push(listener);
   }
 
-  /** Takes note of changed shared values. Returns false if none of them is about networks. */
-  #read(names: Iterable<string>): boolean {
-    const isChanged = this.#declarations.update(names).length > 0;
-    if (isChanged) this.#view = undefined;
-    return isChanged;
-  }
-
   #mesh(): MeshNetworks {
     const present = this.#deps.present();
     if (this.#view?.present === present) return this.#view.mesh;
@@ -369,14 +367,17 @@ export class Networks implements Feature {
     };
   }
 
-  readonly #redeclare = coalesced(() => this.#serialize(() => this.#share(this.#revised())));
+  async #redeclare(): Promise<void> {
+    // Most hosts have no separate network, and need not merge the other hosts' declarations.
+    if (this.here().length === 1 && this.#declarations.get({ host: this.#deps.self }) === undefined) return;
+    await this.#serialize(() => this.#share(this.#revised()));
+  }
 
   async #share({ networks, removed }: HostDeclarations): Promise<void> {
     const key = { host: this.#deps.self };
     const kept = networks.slice(0, declarationsMax).toSorted((a, b) => (a.name < b.name ? -1 : 1));
     if (this.#declarations.has(key, { networks: kept, removed })) return;
     await this.#declarations.set(key, { networks: kept, removed });
-    this.#read([declarations.nameOf(key)]);
   }
 
   #newId(): string {
@@ -422,6 +423,7 @@ export class Networks implements Feature {
     const isNew = !this.here().includes(number);
     await this.#deps.datapath.devices.ensure(number);
     if (!isNew) return;
+    this.#bridges.advance();
     // Write the isolation rules before the listeners of `watch` give the bridge an address. That is early enough,
     // because the host routes nothing from a bridge without an address.
     await this.#isolate();
@@ -433,18 +435,20 @@ export class Networks implements Feature {
     const used = new Set([...held, ...this.#deps.endpoints.all().map(({ network }) => network)]);
     const unused = this.#deps.datapath.devices.present().filter((number) => !used.has(number));
     if (unused.length === 0) return;
-    for (const number of unused) await this.#deps.datapath.devices.remove(number);
+    for (const number of unused) {
+      await this.#deps.datapath.devices.remove(number);
+      this.#bridges.advance();
+    }
     await this.#isolate();
     await this.#share(this.#revised());
     await this.#notify();
   }
 
   async #sweep({ interfaces }: KernelChanges): Promise<void> {
-    const hasBridges = this.here().length > 1;
-    if (hasBridges && interfaces) await this.#serialize(() => this.#removeUnused());
+    if (!interfaces || this.here().length === 1) return;
+    await this.#serialize(() => this.#removeUnused());
     // Rewrite the isolation rules, because they depend on whether Docker runs, and it may have started.
-    if (hasBridges && interfaces) await this.#serialize(() => this.#isolate());
-    await this.#redeclare();
+    await this.#serialize(() => this.#isolate());
   }
 
   /** Sets which connections the host may route between networks. @throws HOST_NFTABLES_REFUSED */

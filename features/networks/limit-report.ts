@@ -7,8 +7,6 @@ import * as v from "valibot";
 import type { NetworksView } from "../../api/members.ts";
 import { ownNetworksText } from "../../api/network-limit.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
-import { coalesced } from "../../host/serialize.ts";
 import { networksView } from "../../mesh/members/terms.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
@@ -16,7 +14,6 @@ import { isNetworkName } from "./network.ts";
 
 /** The most networks in a reported limit. A host's signed terms of membership cannot list as many. */
 const networksMax = 64;
-const retryEveryMs = 5_000;
 
 const Network = v.object({
   name: v.pipe(v.string(), v.check(isNetworkName)),
@@ -37,24 +34,18 @@ export function reportedLimit({ values }: Pick<FeatureContext, "values">, host: 
 export function limitReportFeature(context: FeatureContext): Feature {
   const shared = networkLimits.on(context);
   const key = { host: context.self };
-  let hasFailed = false;
-  const share = coalesced(async () => {
-    const limit = networksView(context.members().limit) ?? undefined;
-    hasFailed = false;
-    if (shared.has(key, limit)) return;
-    await shared.set(key, limit).catch(() => {
-      hasFailed = true;
-      ignoreError("network-limit-is-shared-again");
-    });
+  const controller = context.controllers.add({
+    name: "the report of this host's limit on networks",
+    warningKind: "networks",
+    inputs: { members: context.revisions.members },
+    async apply() {
+      const limit = networksView(context.members().limit) ?? undefined;
+      if (!shared.has(key, limit)) await shared.set(key, limit);
+    },
   });
   return {
     name: "Networks",
-    tasks: [{ everyMs: retryEveryMs, run: async () => (hasFailed ? share() : undefined) }],
-    begin: () => void share(),
-    membersChanged() {
-      // Skip `share` on a host without a limit, which is the usual case, because it reads the list of all members.
-      if (context.confinement() !== undefined || !shared.has(key, undefined)) void share();
-    },
+    begin: () => controller.start(),
     statusLine() {
       const { hosts, limit } = context.members();
       const own = hosts.find(({ peer, state }) => peer === context.self && state !== "ejected");

@@ -6,14 +6,14 @@
  * address, so that containers cannot reach the host (`closeWithoutAddress`). This module enables it, and blocks that
  * access with firewall rules instead.
  */
-import { ignoreError } from "../../base/ignored-errors.ts";
+import { isDeepStrictEqual } from "node:util";
+import { derived } from "../../base/input.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { ipv6GuardTable } from "../../host/devices/bridge.ts";
 import { anyBridge, bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
 import { type KernelState, stageChains } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { drop, match, resetTcp } from "../../host/nftables/rules.ts";
-import { coalesced } from "../../host/serialize.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "./host-networks.ts";
 import type { NetworksPlatform } from "./platform.ts";
@@ -34,26 +34,36 @@ export function reversePathFeature(context: FeatureContext, networks: Networks, 
    */
   let isNeeded = false;
 
-  const declare = coalesced(async () => {
-    isNeeded ||= await platform.hasSeenFirewalld();
-    if (!isNeeded || !(await platform.supportsIpv6())) return;
+  // A joining host learns the IPv6 prefix together with the address owners.
+  const readMesh = () => {
     const { mode, ipv6Prefix } = context.ipam();
-    if (mode !== "bridged" || ipv6Prefix === undefined) return;
-    const all = [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()];
-    const prefixes = new Map(all.map(({ number, subnet }) => [number, ipv6Of(ipv6Prefix, subnet)]));
-    await context.kernel.set(name, reversePathState(prefixes, await platform.bridgesWithIpv6()));
+    return { mode, ipv6Prefix, range: context.settings().range };
+  };
+  const controller = context.controllers.add({
+    name: "the routes for firewalld's reverse-path filter",
+    warningKind: "protection",
+    inputs: {
+      mesh: derived({ owners: context.revisions.owners }, readMesh, isDeepStrictEqual),
+      bridges: networks.bridgesRevision,
+      kernel: context.kernel.changes(({ rules, routes }) => (isNeeded ? routes : rules)),
+    },
+    async apply({ mesh: { mode, ipv6Prefix, range } }) {
+      isNeeded ||= await platform.hasSeenFirewalld();
+      if (!isNeeded || mode !== "bridged" || ipv6Prefix === undefined || !(await platform.supportsIpv6())) return;
+      const all = [{ number: defaultNetwork, subnet: range }, ...networks.usedHere()];
+      const prefixes = new Map(all.map(({ number, subnet }) => [number, ipv6Of(ipv6Prefix, subnet)]));
+      await context.kernel.set(name, reversePathState(prefixes, await platform.bridgesWithIpv6()));
+    },
   });
 
   return {
     name,
     async begin() {
-      networks.watch(declare);
-      context.kernel.watch(({ rules, routes }) => ((isNeeded ? routes : rules) ? declare() : undefined));
-      await declare();
+      // A new network's first container waits for its routes.
+      networks.watch(() => controller.applied());
+      await controller.start();
+      await controller.applied();
     },
-    // A joining host learns the IPv6 prefix together with the address owners. Errors are ignored here, because the
-    // reconciler reports them.
-    ownersChanged: () => void (isNeeded && declare().catch(() => ignoreError("reverse-path-is-retried"))),
   };
 }
 

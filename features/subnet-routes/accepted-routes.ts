@@ -6,6 +6,7 @@
 import type { RouteView } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, type Ipv4, parseCidr } from "../../base/address.ts";
+import { type Input, Revision } from "../../base/input.ts";
 import { isPrivateNetwork } from "../../base/public-address.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -46,12 +47,9 @@ function isCovered(route: Cidr, accepted: readonly Cidr[]): boolean {
 }
 
 export class AcceptedRoutes {
-  /** Called after a network was accepted, or its acceptance was withdrawn. */
-  changed = async (_network: Cidr): Promise<void> => {};
-  /**
-   * Called before an acceptance is withdrawn. It throws if the host would still send the network's traffic to the mesh.
-   */
-  assertRemovable = async (_network: Cidr): Promise<void> => {};
+  readonly #revision = new Revision();
+  /** Advances when a network was accepted, or its acceptance was withdrawn. */
+  readonly revision: Input<number> = this.#revision;
   readonly #store: FeatureContext["store"];
 
   constructor(store: FeatureContext["store"]) {
@@ -70,22 +68,23 @@ export class AcceptedRoutes {
    * Accepts all present and future routes within the network. Returns false if the network was accepted already.
    * @throws ROUTE_INVALID
    */
-  async add(network: Cidr): Promise<boolean> {
+  add(network: Cidr): boolean {
     if (isDefault(network)) {
       const text = "cannot accept default: only containers with the label weave.route=default use it. Name a network";
       throw apiError("ROUTE_INVALID", text, { network: "default" });
     }
     if (this.#store.get(keyOf(network)) !== undefined) return false;
     this.#store.write([{ key: keyOf(network), value: present }]);
-    await this.changed(network);
+    this.#revision.advance();
     return true;
   }
 
   /**
    * Withdraws every acceptance within the network. Returns false if there was none.
+   * @param assertRemovable must throw if the host would still send the traffic of that network to the mesh
    * @throws ROUTE_UNKNOWN if a wider network would stay accepted, and the errors of `assertRemovable`
    */
-  async remove(network: Cidr): Promise<boolean> {
+  async remove(network: Cidr, assertRemovable: (accepted: Cidr) => Promise<void>): Promise<boolean> {
     const [widest] = this.all()
       .filter((accepted) => accepted.prefixLength < network.prefixLength && cidrContains(accepted, network.address))
       .toSorted((a, b) => a.prefixLength - b.prefixLength);
@@ -95,9 +94,9 @@ export class AcceptedRoutes {
     }
     const within = this.all().filter((accepted) => isCovered(accepted, [network]));
     if (within.length === 0) return false;
-    for (const accepted of within) await this.assertRemovable(accepted);
+    for (const accepted of within) await assertRemovable(accepted);
     this.#store.write(within.map((accepted) => ({ key: keyOf(accepted), value: undefined })));
-    await this.changed(network);
+    this.#revision.advance();
     return true;
   }
 }

@@ -66,12 +66,6 @@ export class Announcements {
     this.revision = derived(inputs, (values) => values);
   }
 
-  /** Reloads the shared values with these names. Returns false if none of them concerns routes. */
-  update(names: ReadonlySet<string>): boolean {
-    const kinds = [this.#announced, this.#approvals, this.#uses, this.#grants];
-    return kinds.filter((kind) => kind.update(names).length > 0).length > 0;
-  }
-
   own(): Announcement {
     return this.#announced.get({ host: this.#deps.self }) ?? { address: undefined, routes: [] };
   }

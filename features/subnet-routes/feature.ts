@@ -2,21 +2,21 @@
 
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Ingress } from "../host-access/ingress.ts";
-import { type RoutesDns, routesHandlers, unacceptedRoutesLine } from "./handlers.ts";
+import { type AcceptanceUsers, type RoutesDns, routesHandlers, unacceptedRoutesLine } from "./handlers.ts";
 import { MeshRoutes, type MeshRoutesDeps } from "./mesh-routes.ts";
 import type { RoutesPlatform } from "./platform.ts";
 
 export function routesFeature(
   context: FeatureContext,
   others: {
-    readonly ingress: Pick<Ingress, "apply" | "routes" | "originsOf" | "originsChanged">;
+    readonly ingress: Pick<Ingress, "apply" | "routes" | "originsOf" | "originsRevision">;
     readonly dns: RoutesDns;
-  } & Pick<MeshRoutesDeps, "hostAddress" | "containerRoutes" | "isNode" | "hasServices">,
+    readonly addresses: AcceptanceUsers;
+  } & Pick<MeshRoutesDeps, "accepted" | "hostAddress" | "containerRoutes" | "isNode" | "hasServices">,
   platform: RoutesPlatform,
 ): MeshRoutes & Feature {
   const routes = new MeshRoutes({ ...context, ...others, platform });
   others.ingress.routes = () => routes.destinations();
-  others.ingress.originsChanged = () => void routes.reconcile();
-  const parts = { ...context, routes, dns: others.dns };
+  const parts = { ...context, routes, dns: others.dns, addresses: others.addresses };
   return Object.assign(routes, { handlers: routesHandlers(parts), statusLine: () => unacceptedRoutesLine(parts) });
 }

@@ -26,7 +26,7 @@ import type { HostRoute } from "./announcements.ts";
 import { clientAddress } from "./anonymous-client.ts";
 import { destinationText, everywhere, isDefault, overlap, whyNotRoutable } from "./destinations.ts";
 import { compareCandidates, type Election } from "./election.ts";
-import { isAddressRefused, type MeshRoutes } from "./mesh-routes.ts";
+import type { MeshRoutes } from "./mesh-routes.ts";
 import { problemOf } from "./offers.ts";
 
 type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
@@ -41,7 +41,19 @@ export interface RoutesDns {
   takeoversOf(gateway: PeerKey, name: string): readonly string[];
 }
 
-type RoutesParts = FeatureContext & { readonly routes: MeshRoutes; readonly dns: RoutesDns };
+/** The host's addresses on the mesh, which may depend on an accepted network. */
+export interface AcceptanceUsers {
+  /** Throws if the host would still send the network's traffic to the mesh without the acceptance. */
+  assertIndependentOf(network: Cidr): Promise<void>;
+  /** Resolves when the host has released the addresses that it may no longer have. */
+  acceptanceChanged(network: Cidr): Promise<void>;
+}
+
+type RoutesParts = FeatureContext & {
+  readonly routes: MeshRoutes;
+  readonly dns: RoutesDns;
+  readonly addresses: AcceptanceUsers;
+};
 
 interface ApprovalRequest {
   readonly network: string;
@@ -53,13 +65,9 @@ interface ApprovalRequest {
 const routesNamedMax = 3;
 
 export function routesHandlers(parts: RoutesParts): RoutesHandlers {
-  const { routes, dns } = parts;
+  const { routes, dns, addresses } = parts;
   const applied = async (changed: boolean) => {
-    // The command has succeeded even if root has not yet allowed the host an address on the mesh, which other routes
-    // need. `reconcile` turns that error into a warning.
-    await routes
-      .apply()
-      .catch((error: unknown) => (isAddressRefused(error) ? routes.reconcile() : Promise.reject(error)));
+    await routes.applied();
     return { changed };
   };
   return {
@@ -69,7 +77,7 @@ export function routesHandlers(parts: RoutesParts): RoutesHandlers {
       await parts.awaitRing(signal);
       assertPossible(parts, network, twoWay);
       const changed = await routes.announcements.add(network, twoWay);
-      await routes.apply();
+      await routes.inForce();
       const isMeant = (route: HostRoute) => route.host === parts.self && isSameCidr(route.network, network);
       const added = routes.announcements.all(parts.ipam().range).find(isMeant);
       if (added !== undefined) return { ...routeView(parts, added, routes.elections()), changed };
@@ -81,14 +89,22 @@ export function routesHandlers(parts: RoutesParts): RoutesHandlers {
       if (offer !== undefined) await parts.awaitRing(signal);
       for (const network of ranges) assertOffered(parts, network);
       await routes.announcements.offer(ranges, offer && { domain: offer.domain, resolver: offer.resolver });
-      await routes.apply();
+      await routes.inForce();
       const client = clientAddress(parts);
       return { client: client === undefined ? null : formatIpv4(client.address) };
     },
-    "PUT /v1/routes/accepted": async ({ network }) =>
-      routes.accepted.add(parseDestination(network, "accept")).then(applied),
-    "DELETE /v1/routes/accepted": async ({ network }) =>
-      routes.accepted.remove(parseDestination(network, "accept")).then(applied),
+    "PUT /v1/routes/accepted": async (request) => {
+      const network = parseDestination(request.network, "accept");
+      const changed = routes.accepted.add(network);
+      if (changed) await addresses.acceptanceChanged(network);
+      return applied(changed);
+    },
+    "DELETE /v1/routes/accepted": async (request) => {
+      const network = parseDestination(request.network, "accept");
+      const changed = await routes.accepted.remove(network, (accepted) => addresses.assertIndependentOf(accepted));
+      if (changed) await addresses.acceptanceChanged(network);
+      return applied(changed);
+    },
     "PUT /v1/routes/approvals": async (request) => {
       const approval = { host: parts.peerKeyOf(request.host), network: parseDestination(request.network) };
       const namesNow = () => (request.use ? [] : routes.announcements.namesOf(approval));

@@ -5,28 +5,28 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
+import type { Controller } from "../../base/controller.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
+import { derived, type Input, Variable } from "../../base/input.ts";
 import { event } from "../../base/machine.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
-import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
 import type { HostRoutes } from "../containers/host-routes.ts";
-import type { FeatureContext } from "../feature.ts";
+import { type FeatureContext, rowsOf } from "../feature.ts";
 import type { HostAddress } from "../host-access/host-address.ts";
 import type { Destinations, Ingress } from "../host-access/ingress.ts";
 import { isNetwork } from "../host-access/ingress-rules.ts";
-import { type AcceptanceReason, AcceptedRoutes, whyUnaccepted } from "./accepted-routes.ts";
-import { Announcements, type HostRoute } from "./announcements.ts";
+import { type AcceptanceReason, type AcceptedRoutes, whyUnaccepted } from "./accepted-routes.ts";
+import { Announcements } from "./announcements.ts";
 import { clientAddress } from "./anonymous-client.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import { type Candidate, type Election, elect, limitWarnings, probedMax, termToClaim } from "./election.ts";
-import { isAccepted, problemOf } from "./offers.ts";
+import { OfferReview } from "./offer-review.ts";
+import { isAccepted } from "./offers.ts";
 import { conflictOf, exitAddressesOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
 import type { RoutesPlatform } from "./platform.ts";
 import type { RoutedPod } from "./pod-routes.ts";
@@ -35,7 +35,8 @@ import { removeRouteGuard, routedGuard, setRouteGuard } from "./route-guard.ts";
 
 export interface MeshRoutesDeps extends FeatureContext {
   /** The host's ingress firewall, which reads `MeshRoutes.destinations` to decide what the host forwards. */
-  readonly ingress: Pick<Ingress, "apply" | "originsOf">;
+  readonly ingress: Pick<Ingress, "apply" | "originsOf" | "originsRevision">;
+  readonly accepted: AcceptedRoutes;
   readonly hostAddress: Pick<HostAddress, "take" | "isNeededByRoutes">;
   readonly containerRoutes: Pick<HostRoutes, "offer">;
   readonly platform: RoutesPlatform;
@@ -45,8 +46,10 @@ export interface MeshRoutesDeps extends FeatureContext {
   readonly hasServices: boolean;
 }
 
-/** How often the peers' underlay addresses are read again. The host's routes must not capture traffic to them. */
-const peersEveryMs = 5_000;
+/** How often the `Underlay` is read again while routes are in use. Nothing announces its changes. */
+const underlayEveryMs = 5_000;
+/** The minimum time between two updates. Each container that starts changes the kernel several times. */
+const pauseMs = 100;
 /**
  * A gateway claims a route only after this many rounds of probes. After being cut off it hears some hosts before
  * others, and could wrongly conclude that the present gateway has failed.
@@ -58,121 +61,113 @@ const claimAfterRounds = 6;
  */
 const heardWithinMs = 2_500;
 
-/** Whether the error says that the host's root user has not yet agreed to an address on the mesh (host-address.ts). */
-export const isAddressRefused = (error: unknown): boolean =>
-  error instanceof WeaveError && error.code === "EXPOSE_REFUSED";
+/** The addresses whose traffic the host's routes must not capture: those of other hosts, and of its name servers. */
+type Underlay = Readonly<Record<"peers" | "nameServers", readonly Ipv4[]>>;
+
+/** This host's containers that use routes. */
+interface Users {
+  readonly containers: readonly Ipv4[];
+  readonly pods: readonly RoutedPod[];
+}
 
 export class MeshRoutes {
   readonly name = "Routes";
   readonly warningKind = "networks";
   readonly tasks: readonly Task[] = [
-    {
-      everyMs: peersEveryMs,
-      run: async () => {
-        this.#peers = undefined;
-        if (this.#isUsed !== false) await this.reconcile();
-      },
-    },
+    { everyMs: underlayEveryMs, run: async () => void (this.#isUsed && this.#readUnderlay()) },
   ];
   readonly announcements: Announcements;
   readonly accepted: AcceptedRoutes;
   readonly #deps: MeshRoutesDeps;
   readonly #probes: Probes;
+  readonly #controller: Controller;
+  readonly #offers: OfferReview;
+  /** Advances when the host's own networks may have changed, or another program may have removed weave's rules. */
+  readonly #kernelChanges: Input<number>;
+  /** Undefined while no routes are in use. */
+  readonly #underlay = new Variable<Underlay | undefined>(undefined, isDeepStrictEqual);
   #cancelProbe: (() => void) | undefined;
-  #isRunning = false;
-  /** Whether the kernel may have state for routes. Undefined until the first `apply` has checked. */
+  #isClosed = false;
+  /** Whether the kernel may have state for routes. Undefined until the first run has checked. */
   #isUsed: boolean | undefined;
   /** The JSON text of the state that was last written to the kernel. Undefined if the kernel's state is unknown. */
   #applied: string | undefined;
   /** This host's address on the mesh at the time when other programs' firewalls were last opened for routes. */
   #address: Ipv4 | undefined;
-  /** The cached destinations of the host's own routes. Undefined if they must be read again. */
-  #networks: readonly Cidr[] | undefined;
-  /** The host's cached IPv4 addresses, which are read again together with `#networks`. */
-  #addresses: readonly Ipv4[] = [];
-  /** The cached underlay addresses of other hosts. Undefined if they must be read again. */
-  #peers: readonly Ipv4[] | undefined;
+  /** The destinations of the host's own routes and its IPv4 addresses, as of a value of `#kernelChanges`. */
+  #own: (Omit<Surroundings, "peers"> & { readonly asOf: number }) | undefined;
   /** The gateway of each network, as it was last written to the kernel. */
   #gateways: ReadonlyMap<string, PeerKey> = new Map();
   /** For each network, the number of consecutive probe rounds in which this host could have claimed the route. */
   #claimRounds: ReadonlyMap<string, number> = new Map();
-  #failure: string | undefined;
+  /**
+   * Why the host has no routes although it needs some: its root user has not agreed to an address on the mesh
+   * (host-address.ts). That is root's choice and not a failure, so the controller waits for its inputs to change.
+   */
+  #refusal: Error | undefined;
   /** The Service ranges of Kubernetes clusters to which this host and its containers have routes. */
   #offersUsed: readonly Candidate[] = [];
-  /** The present warnings about clusters' Service offers. They are kept so that each is logged only once. */
-  #offerWarnings: readonly string[] = [];
 
   constructor(deps: MeshRoutesDeps) {
     this.#deps = deps;
     this.#probes = new Probes(deps.platform.probe);
     this.announcements = new Announcements(deps);
-    this.accepted = new AcceptedRoutes(deps.store);
-  }
-
-  /** Brings the kernel up to date. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED, the errors of an allocation */
-  readonly apply = coalesced(async () => {
-    const { range, mode } = this.#deps.ipam();
-    if (!this.#isRunning || range === undefined) return;
-    this.#isUsed ??= await this.#deps.platform.hasRouteGuard();
-    await (mode === "routed" ? this.#applyRouted(range) : this.#applyBridged(range));
-    this.#failure = undefined;
-  });
-
-  /** Calls `apply`, and turns an error into a warning. The periodic task then tries again. */
-  reconcile(): Promise<void> {
-    return this.apply().catch(({ message }: Error) => {
-      if (message !== this.#failure) this.#deps.event(event("warn", "routes-not-applied", { reason: message }));
-      this.#failure = message;
-      this.#applied = undefined;
+    this.accepted = deps.accepted;
+    this.#offers = new OfferReview(deps, this.announcements);
+    this.#kernelChanges = deps.kernel.changes(({ host, rules }) => this.#isUsed !== false && (host || rules));
+    const readUsers = (): Users => ({ containers: this.#containers(), pods: this.#pods() });
+    this.#controller = deps.controllers.add({
+      name: "the routes of weave route",
+      warningKind: this.warningKind,
+      inputs: {
+        users: derived({ rows: rowsOf(deps.endpoints) }, readUsers, isDeepStrictEqual),
+        announcements: this.announcements.revision,
+        accepted: this.accepted.revision,
+        origins: deps.ingress.originsRevision,
+        owners: deps.revisions.owners,
+        // An admin may confine this host, or eject a Kubernetes node.
+        members: deps.revisions.members,
+        down: this.#probes.down,
+        underlay: this.#underlay,
+        kernel: this.#kernelChanges,
+      },
+      apply: ({ users }) => this.#apply(users),
+      pauseMs,
     });
   }
 
-  /** Starts to apply routes in the background, because the host's address may have to be allocated by another host. */
-  begin(): void {
-    const usersNow = () => ({ containers: this.#users(), pods: this.#pods() });
-    let users = usersNow();
-    this.#deps.endpoints.watch(() => {
-      const before = users;
-      users = usersNow();
-      if (!isDeepStrictEqual(users, before)) void this.reconcile();
-    });
-    this.#isRunning = true;
-    void this.reconcile();
-    this.#deps.kernel.watch((changed) => this.#hostChanged(changed));
+  async begin(): Promise<void> {
+    await this.#offers.controller.start();
+    // The launch does not wait for the routes, because the host's address may have to come from another host.
+    void this.#controller.start();
   }
 
-  /** Applies the routes again after a change in the kernel, because they depend on the host's own networks. */
-  async #hostChanged({ host, rules }: KernelChanges): Promise<void> {
-    if (this.#isUsed === false || !(host || rules)) return;
-    this.#applied = undefined;
-    this.#networks = undefined;
-    await this.reconcile();
+  /**
+   * Resolves when the kernel has the routes, or when they wait for root to agree to an address on the mesh.
+   * @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED, the errors of an allocation
+   */
+  applied(): Promise<void> {
+    return this.#controller.applied();
   }
 
-  update(names: ReadonlySet<string>): void {
-    if (this.announcements.update(names)) void this.reconcile();
-  }
-
-  ownersChanged(): void {
-    void this.reconcile();
-  }
-
-  /** Applies the routes again, because an admin may have confined this host, or ejected a Kubernetes node. */
-  membersChanged(): void {
-    if (this.#isUsed || this.announcements.all(this.#deps.ipam().range).length > 0) void this.reconcile();
+  /** Resolves when the kernel has the routes. @throws EXPOSE_REFUSED, the errors of `applied` */
+  async inForce(): Promise<void> {
+    await this.applied();
+    if (this.#refusal !== undefined) throw this.#refusal;
   }
 
   /**
    * Applies the routes before a container that uses them is connected, so that none of its packets takes another route.
-   * @throws the errors of `apply`
+   * @throws the errors of `inForce`
    */
   async prepare({ routes, podRoutes }: Attachment): Promise<void> {
-    if (routes || podRoutes) await this.apply();
+    // Containers that are adopted before this feature begins still have the previous router's routes.
+    if (this.#controller.isStarted && (routes || podRoutes)) await this.inForce();
   }
 
   warnings(): readonly string[] {
-    const failures = this.#failure === undefined ? [] : [`cannot apply the routes of weave route: ${this.#failure}`];
-    return [...failures, ...this.#offerWarnings, ...limitWarnings(this.#candidates(), this.#deps.self)];
+    const refusals = this.#refusal ? [`cannot apply the routes of weave route: ${this.#refusal.message}`] : [];
+    return [...refusals, ...this.#offers.warnings, ...limitWarnings(this.#candidates(), this.#deps.self)];
   }
 
   /**
@@ -196,7 +191,7 @@ export class MeshRoutes {
   }
 
   close(): void {
-    this.#isRunning = false;
+    this.#isClosed = true;
     this.#cancelProbe?.();
   }
 
@@ -255,7 +250,7 @@ export class MeshRoutes {
   conflictOf(network: Cidr, isOffer: boolean): Cidr | undefined {
     const servers = isOffer ? this.#deps.platform.nameServers() : [];
     const own = servers.map((address) => ({ address, prefixLength: 32 }));
-    return conflictOf(network, { networks: [...(this.#networks ?? []), ...own] });
+    return conflictOf(network, { networks: [...(this.#own?.networks ?? []), ...own] });
   }
 
   /**
@@ -271,7 +266,7 @@ export class MeshRoutes {
   }
 
   /** Returns the addresses of the containers that use routes, including their floating addresses. */
-  #users(): readonly Ipv4[] {
+  #containers(): readonly Ipv4[] {
     const rows = this.#deps.endpoints.all().filter(({ routes }) => routes);
     return rows.flatMap(({ addresses, allowed = [] }) => [
       ...addresses.map(({ address }) => address),
@@ -287,15 +282,28 @@ export class MeshRoutes {
       );
   }
 
-  async #applyBridged(range: Cidr): Promise<void> {
+  async #apply(users: Users): Promise<void> {
+    const { range, mode } = this.#deps.ipam();
+    if (range === undefined) return;
+    this.#isUsed ??= await this.#deps.platform.hasRouteGuard();
+    await (mode === "routed" ? this.#applyRouted(range) : this.#applyBridged(range, users));
+    if (this.#isUsed) return;
+    this.#own = undefined;
+    this.#underlay.set(undefined);
+  }
+
+  async #applyBridged(range: Cidr, { containers, pods }: Users): Promise<void> {
     const own = this.announcements.own();
-    const isNeeded = own.routes.length + this.#electionsHere().length + this.#users().length + this.#pods().length > 0;
+    const isNeeded = own.routes.length + this.#electionsHere().length + containers.length + pods.length > 0;
     const isAllowed = grantsDefaultNetwork(this.#deps.confinement());
     this.#deps.hostAddress.isNeededByRoutes = isNeeded;
-    await this.#reviewOffers(range);
-    if (!isNeeded || !isAllowed) return this.#removeBridged();
+    if (!isNeeded || !isAllowed) {
+      this.#refusal = undefined;
+      return this.#removeBridged();
+    }
     this.#isUsed = true;
-    const { address } = await this.#takeAddress();
+    const address = await this.#takeAddress();
+    if (address === undefined) return;
     const surroundings = await this.#surroundings();
     const whyWaiting = this.acceptanceCheck();
     // All containers get the route to an offered Service range without asking for it. So an offer that the host itself
@@ -304,7 +312,6 @@ export class MeshRoutes {
       ({ network, gateway }) => !(gateway.offer && (this.conflictOf(network, true) || whyWaiting(network))),
     );
     const hasNodeRole = this.#deps.hasNodeRole(this.#deps.self);
-    const pods = this.#pods();
     const plan = planOf({
       ...surroundings,
       self: this.#deps.self,
@@ -315,7 +322,7 @@ export class MeshRoutes {
       // the mesh, even those to an API server outside the mesh.
       elections: elections.filter(({ gateway }) => !gateway.offer || !this.#isOwnCluster(gateway.offer.cluster)),
       unaccepted: elections.flatMap(({ network }) => (whyWaiting(network) ? network : [])),
-      containers: this.#users(),
+      containers,
       pods: this.#deps.isNode || (hasNodeRole && pods.length > 0) ? pods : undefined,
       hasNodeRole,
       // Only the interfaces of `weave expose --from` get a routing rule. A rule for a source network would also capture
@@ -337,17 +344,21 @@ export class MeshRoutes {
   }
 
   /**
-   * Takes this host's address on the mesh. The routes need it as their source, so they are removed if the host's root
-   * user no longer accepts the mesh's range.
+   * Takes this host's address on the mesh, or returns undefined if the host's root user has not agreed to that. The
+   * routes need the address as their source, so they are removed if root no longer accepts the mesh's range.
    */
-  async #takeAddress(): Promise<Cidr> {
+  async #takeAddress(): Promise<Ipv4 | undefined> {
     try {
-      return await this.#deps.hostAddress.take();
+      const { address } = await this.#deps.hostAddress.take();
+      this.#refusal = undefined;
+      return address;
     } catch (error) {
-      if (isAddressRefused(error) && this.#address !== undefined) await this.#removeBridged();
-      // The periodic task retries only while this flag is set.
+      if (!(error instanceof WeaveError && error.code === "EXPOSE_REFUSED")) throw error;
+      this.#refusal = error;
+      if (this.#address !== undefined) await this.#removeBridged();
+      // The refusal depends on the kernel and on the underlay, which are followed only while this flag is set.
       this.#isUsed = true;
-      throw error;
+      return undefined;
     }
   }
 
@@ -374,26 +385,6 @@ export class MeshRoutes {
     this.#deps.containerRoutes.offer(this.#offersUsed.map(({ network }) => formatCidr(network)));
   }
 
-  /**
-   * Warns of Service ranges that clusters offer but hosts do not use. A node reports only its own cluster's offer. An
-   * admin reports those of all clusters, and also reserves the ranges in use for their clusters.
-   */
-  async #reviewOffers(range: Cidr): Promise<void> {
-    const { self, isAdmin, host } = this.#deps;
-    const routes = this.announcements.all(range).filter((route) => route.host === self || isAdmin(self));
-    const warnings = [...Map.groupBy(routes, ({ offer }) => offer)].flatMap(([offer, nodes]) => {
-      const node = (nodes[0] as HostRoute).host;
-      const problem = offer && problemOf(offer, host(node)?.id ?? node);
-      return offer && problem
-        ? `the cluster ${offer.cluster} offers Services at ${formatCidr(offer.network)}, but ${problem}`
-        : [];
-    });
-    for (const reason of warnings)
-      if (!this.#offerWarnings.includes(reason)) this.#deps.event(event("warn", "offer-refused", { reason }));
-    this.#offerWarnings = warnings;
-    if (isAdmin(self)) await this.announcements.grantOffersInUse(range).catch(() => ignoreError("grant-is-retried"));
-  }
-
   async #removeBridged(): Promise<void> {
     this.#useOffers([]);
     if (this.#isUsed !== true) return;
@@ -403,8 +394,6 @@ export class MeshRoutes {
     this.#address = undefined;
     await this.#deps.ingress.apply();
     this.#reportGateways([]);
-    this.#networks = undefined;
-    this.#peers = undefined;
     this.#isUsed = false;
   }
 
@@ -424,23 +413,34 @@ export class MeshRoutes {
       if (routes.length === 0) await removeRouteGuard(this.#deps.kernel);
     });
     this.#isUsed = routes.length > 0;
-    if (routes.length === 0) this.#networks = undefined;
   }
 
   async #change(wanted: unknown, change: () => Promise<void>): Promise<void> {
-    const text = JSON.stringify(wanted);
+    const text = JSON.stringify([wanted, this.#own?.asOf]);
     // Write nothing after `close`, because `weave reset` may be removing all of weave's state.
-    if (text === this.#applied || !this.#isRunning) return;
+    if (text === this.#applied || this.#isClosed) return;
     this.#applied = undefined;
     await change();
     this.#applied = text;
   }
 
   async #surroundings(): Promise<Surroundings> {
-    if (this.#networks === undefined) this.#addresses = await this.#deps.platform.ownIpv4Addresses();
-    this.#networks ??= await this.#deps.platform.ownNetworks();
-    this.#peers ??= [...new Set(this.#deps.underlayPeers())].toSorted().flatMap((text) => parseIpv4(text) ?? []);
-    return { networks: this.#networks, addresses: this.#addresses, peers: this.#peers };
+    const { platform } = this.#deps;
+    const asOf = this.#kernelChanges.get();
+    const own =
+      this.#own?.asOf === asOf
+        ? this.#own
+        : { asOf, addresses: await platform.ownIpv4Addresses(), networks: await platform.ownNetworks() };
+    this.#own = own;
+    const { peers } = this.#underlay.get() ?? this.#readUnderlay();
+    return { networks: own.networks, addresses: own.addresses, peers };
+  }
+
+  #readUnderlay(): Underlay {
+    const peers = [...new Set(this.#deps.underlayPeers())].toSorted().flatMap((text) => parseIpv4(text) ?? []);
+    const underlay = { peers, nameServers: this.#deps.platform.nameServers() };
+    this.#underlay.set(underlay);
+    return underlay;
   }
 
   #hearsPeers(): boolean {
@@ -457,7 +457,7 @@ export class MeshRoutes {
   }
 
   #probeLater(): void {
-    if (this.#isRunning) this.#cancelProbe ??= this.#deps.clock.after(probeEveryMs, () => this.#probe());
+    if (!this.#isClosed) this.#cancelProbe ??= this.#deps.clock.after(probeEveryMs, () => this.#probe());
   }
 
   /**
@@ -474,10 +474,7 @@ export class MeshRoutes {
     }
     this.#probes.send(gateways);
     if (gateways.size === 0) return;
-    const elections = contested();
-    if (elections.some(({ network, gateway }) => this.#gateways.get(destinationText(network)) !== gateway.host))
-      void this.reconcile();
-    this.#claim(elections);
+    this.#claim(contested());
     this.#probeLater();
   }
 

@@ -18,13 +18,20 @@ const clusters = [undefined, "c", "b", "a", "a"];
 /** The values of one mesh, and the admin's view of them. */
 function mesh() {
   const values = new Map<string, Uint8Array | undefined>();
+  const watchers: ((names: ReadonlySet<string>) => void)[] = [];
   const view = { get: (name: string) => values.get(name), all: () => values };
   const share = async (name: string, value: Uint8Array | undefined) => {
     values.set(name, value);
-    admin.update(new Set([name]));
+    for (const changed of watchers) changed(new Set([name]));
   };
   const clusterOf = (host: PeerKey) => clusters[Number(host[0])];
-  const admin = new Announcements({ watchValues: () => {}, self: keyOf(0), values: view, share, clusterOf });
+  const admin = new Announcements({
+    watchValues: (changed) => void watchers.push(changed),
+    self: keyOf(0),
+    values: view,
+    share,
+    clusterOf,
+  });
   const offer = (host: number, networks: readonly string[], domain = "cluster.local") => {
     const routes = networks.map((text) => ({
       network: cidr(text),

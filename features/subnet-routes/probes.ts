@@ -5,6 +5,8 @@
  */
 import { connect } from "node:net";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { type Input, Variable } from "../../base/input.ts";
+import { areSameItems } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import { probePort } from "./route-guard.ts";
 
@@ -30,6 +32,9 @@ export const probeByTcp: Probe = (address, answered) => {
 };
 
 export class Probes {
+  readonly #down = new Variable<readonly Ipv4[]>([], areSameItems);
+  /** The gateways that counted as down in the last round. */
+  readonly down: Input<readonly Ipv4[]> = this.#down;
   readonly #send: Probe;
   /** For each gateway's address, the number of probes since its last answer. */
   #unanswered = new Map<Ipv4, number>();
@@ -51,6 +56,7 @@ export class Probes {
     this.#unanswered = new Map(
       [...gateways.keys()].map((address) => [address, (this.#unanswered.get(address) ?? 0) + 1]),
     );
+    this.#down.set([...gateways.keys()].filter((address) => !this.answers(address)));
     for (const [address, { isPresent }] of gateways)
       if (isPresent || this.answers(address))
         this.#send(address, () => {

@@ -7,6 +7,7 @@ import { formatIpv4, type Ipv4 } from "../../../base/address.ts";
 import { Barrier } from "../../../base/barrier.ts";
 import { Controllers } from "../../../base/controller.ts";
 import { WeaveError } from "../../../base/error.ts";
+import { Revision } from "../../../base/input.ts";
 import type { EventOutput } from "../../../base/machine.ts";
 import type { Clock, Millis } from "../../../base/time.ts";
 import { Containers } from "../../../features/containers/containers.ts";
@@ -23,6 +24,7 @@ import { lanFeature } from "../../../features/lan/feature.ts";
 import { Networks } from "../../../features/networks/host-networks.ts";
 import type { PolicyKernel } from "../../../features/policy/deps.ts";
 import { policyFeature } from "../../../features/policy/feature.ts";
+import { AcceptedRoutes } from "../../../features/subnet-routes/accepted-routes.ts";
 import { routesFeature } from "../../../features/subnet-routes/feature.ts";
 import type { RoutesPlatform } from "../../../features/subnet-routes/platform.ts";
 import { hostError } from "../../../host/error.ts";
@@ -127,7 +129,12 @@ export class FeatureRouter {
       { networks, directory },
       lan.kernelOf(site, (call) => this.inKernel(call)),
     );
-    const ingress = { apply: async () => {}, routes: undefined as never, originsOf: () => [], originsChanged() {} };
+    const ingress = {
+      apply: async () => {},
+      routes: undefined as never,
+      originsOf: () => [],
+      originsRevision: new Revision(),
+    };
     const allocation = { kind: "allocate", owner: hostOwner, subnet: undefined } as const;
     const take = async () => hostAddressIn(context.ipam()) ?? (await context.request(allocation)).addresses[0]!;
     const routes = routesFeature(
@@ -135,6 +142,8 @@ export class FeatureRouter {
       {
         ingress,
         hostAddress: { take, isNeededByRoutes: false },
+        accepted: new AcceptedRoutes(context.store),
+        addresses: undefined as never,
         containerRoutes: this.containers.hostRoutes,
         isNode: false,
         hasServices: false,
@@ -144,7 +153,17 @@ export class FeatureRouter {
     );
     // Its sweep would release the addresses that `workload.ts` takes without an interface.
     const containers = site.runtimes ? this.containers : { name: "containers", begin: () => this.containers.begin() };
-    this.list.all.push(networks, directory, this.policy, this.lan, containers, this.names, record, routes);
+    this.list.all.push(
+      networks,
+      directory,
+      this.policy,
+      this.lan,
+      containers,
+      this.names,
+      record,
+      routes,
+      networks.declaring,
+    );
     this.list.all.push(...(site.runtimes?.featuresOf(this) ?? []), this.containers.namespaces);
   }
 
