@@ -74,8 +74,11 @@ export class Controllers {
   }
 
   warnings(): readonly Warning[] {
-    return this.#loops.flatMap(({ name, warningKind, problem }) =>
-      problem === undefined ? [] : { kind: warningKind, text: `cannot update ${name}: ${problem}` },
+    // A router whose identity another host uses has one warning for that, instead of one for each refused write.
+    return this.#loops.flatMap(({ name, warningKind, problem, problemCode }) =>
+      problem === undefined || problemCode === "ROUTER_FENCED"
+        ? []
+        : { kind: warningKind, text: `cannot update ${name}: ${problem}` },
     );
   }
 
@@ -89,6 +92,8 @@ class Loop<Values> implements Controller, Activity {
   readonly name: string;
   readonly warningKind: WarningKind;
   problem: string | undefined;
+  /** The code of the last error, or "none" if it had no code. */
+  problemCode = "none";
   isStarted = false;
   readonly #spec: ControllerSpec<Values>;
   readonly #deps: ControllerDeps;
@@ -204,10 +209,11 @@ class Loop<Values> implements Controller, Activity {
 
   #recordFailure(error: Error): void {
     const isRepeated = error.message === this.problem;
-    this.problem = error.message;
-    // A router refuses requests shortly before it closes its controllers.
-    if (this.#isClosed || (error instanceof WeaveError && error.code === "API_ROUTER_ENDING")) return;
     const code = error instanceof WeaveError ? error.code : "none";
+    this.problem = error.message;
+    this.problemCode = code;
+    // A router refuses requests shortly before it closes its controllers.
+    if (this.#isClosed || code === "API_ROUTER_ENDING") return;
     if (!isRepeated) this.#deps.event(event("warn", "not-applied", { what: this.name, reason: error.message, code }));
     this.#cancelRetry = this.#deps.clock.after(this.#retryMs, () => void this.#runInBackground());
     this.#retryMs = Math.min(2 * this.#retryMs, retryMs.max);
