@@ -1,5 +1,7 @@
 /** Inputs: values that change over time, and that controllers (controller.ts) follow. */
 
+import type { Clock, Millis } from "./time.ts";
+
 export interface Input<Value> {
   /** Returns the current value. It keeps its identity until it changes, so callers compare with `===`. */
   get(): Value;
@@ -45,6 +47,46 @@ export class Revision extends Variable<number> {
 
   advance(): void {
     this.set(this.get() + 1);
+  }
+}
+
+/**
+ * A revision whose watchers are notified at most once in `pauseMs`. Only the notice is delayed. The value is always
+ * current, so the barrier does not miss a change.
+ */
+export class PacedRevision implements Input<number> {
+  readonly #clock: Pick<Clock, "now" | "after">;
+  readonly #pauseMs: Millis;
+  readonly #notices = new Revision();
+  #value = 0;
+  #notBefore: Millis = Number.NEGATIVE_INFINITY;
+  #isNoticeDue = false;
+
+  constructor(clock: Pick<Clock, "now" | "after">, pauseMs: Millis) {
+    this.#clock = clock;
+    this.#pauseMs = pauseMs;
+  }
+
+  get(): number {
+    return this.#value;
+  }
+
+  watch(changed: () => void): void {
+    this.#notices.watch(changed);
+  }
+
+  advance(): void {
+    this.#value++;
+    if (this.#isNoticeDue) return;
+    const notify = () => {
+      this.#isNoticeDue = false;
+      this.#notBefore = this.#clock.now() + this.#pauseMs;
+      this.#notices.advance();
+    };
+    const waitMs = this.#notBefore - this.#clock.now();
+    this.#isNoticeDue = true;
+    if (waitMs > 0) this.#clock.after(waitMs, notify);
+    else notify();
   }
 }
 

@@ -161,6 +161,11 @@ export interface MeshRevisions {
   readonly owners: Input<number>;
   /** The addresses that the user told the router to dial, the hosts that answered there, or the hosts in `peers`. */
   readonly contacts: Input<number>;
+  /**
+   * This host's allocations or leases have changed, or any record of the ring. That happens whenever a container starts
+   * on any host, so follow it through `derived`.
+   */
+  readonly ipam: Input<number>;
 }
 
 /** A feature's view of the mesh's protocols: addresses, topology and membership. */

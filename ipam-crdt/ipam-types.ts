@@ -163,6 +163,8 @@ export type IpamOutput =
   | { readonly kind: "mesh"; readonly meshId: Uint8Array; readonly mode: MeshMode }
   /** `IpamStatus.addressOwners` has changed. */
   | { readonly kind: "owners-changed" }
+  /** The stored state has changed: this host's allocations or leases, or a record of the ring. */
+  | { readonly kind: "ipam-changed" }
   | PersistOutput
   | EventOutput;
 

@@ -65,6 +65,7 @@ export class Outbox {
     }
     if (ring?.addressOwners !== this.#addressOwners) outputs.push({ kind: "owners-changed" });
     this.#addressOwners = ring?.addressOwners;
+    if (writes.length > 0) outputs.push({ kind: "ipam-changed" });
     pushAll(outputs, this.#rest);
     this.#writes = new Map();
     this.#records = new Map();

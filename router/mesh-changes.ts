@@ -1,5 +1,5 @@
 /** Turns the outputs of the router's core into the inputs that features follow. */
-import { type Input, Revision } from "../base/input.ts";
+import { type Input, PacedRevision, Revision } from "../base/input.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Clock, Millis } from "../base/time.ts";
 import { isAboutNodeRoles } from "../features/cluster/node-roles.ts";
@@ -17,6 +17,7 @@ const surveyKinds = [
 export const changeKinds = [
   "values-changed",
   "owners-changed",
+  "ipam-changed",
   "present-changed",
   "members-changed",
   "contacts-changed",
@@ -27,35 +28,30 @@ function isOfSurvey(output: RouterOutput): output is FlowOutput | SettingsOutput
   return (surveyKinds as readonly string[]).includes(output.kind);
 }
 
-/** The minimum time between two notices of new address owners. A busy ring changes with every allocation. */
-const ownersPauseMs: Millis = 100;
+/** The minimum time between two notices of a change in IPAM. A busy ring changes with every allocation. */
+const ipamPauseMs: Millis = 100;
 
 export class MeshChanges {
   readonly revisions: MeshRevisions;
   readonly #members = new Revision();
   readonly #present = new Revision();
   readonly #contacts = new Revision();
+  readonly #owners: PacedRevision;
+  readonly #ipam: PacedRevision;
   readonly #valueWatchers: ((names: ReadonlySet<string>) => void)[] = [];
   readonly #surveyWatchers: ((output: FlowOutput | SettingsOutput) => void)[] = [];
-  readonly #ownerWatchers: (() => void)[] = [];
-  readonly #clock: Pick<Clock, "now" | "after">;
   readonly #report: (event: EventOutput) => void;
-  #ownersRevision = 0;
-  #ownersNotBefore: Millis = Number.NEGATIVE_INFINITY;
-  #isOwnersNoticeDue = false;
 
   constructor(clock: Pick<Clock, "now" | "after">, report: (event: EventOutput) => void) {
-    this.#clock = clock;
     this.#report = report;
-    const owners: Input<number> = {
-      get: () => this.#ownersRevision,
-      watch: (changed) => void this.#ownerWatchers.push(changed),
-    };
+    this.#owners = new PacedRevision(clock, ipamPauseMs);
+    this.#ipam = new PacedRevision(clock, ipamPauseMs);
     this.revisions = {
       members: this.#guarded(this.#members),
       present: this.#guarded(this.#present),
-      owners: this.#guarded(owners),
       contacts: this.#guarded(this.#contacts),
+      owners: this.#guarded(this.#owners),
+      ipam: this.#guarded(this.#ipam),
     };
   }
 
@@ -74,22 +70,8 @@ export class MeshChanges {
     if (output.kind === "members-changed") this.#members.advance();
     if (output.kind === "present-changed") this.#present.advance();
     if (output.kind === "contacts-changed") this.#contacts.advance();
-    if (output.kind === "owners-changed") this.#ownersChanged();
-  }
-
-  /** Only the notice is delayed. The revision is always current, so the barrier does not miss the change. */
-  #ownersChanged(): void {
-    this.#ownersRevision++;
-    if (this.#isOwnersNoticeDue) return;
-    const notify = () => {
-      this.#isOwnersNoticeDue = false;
-      this.#ownersNotBefore = this.#clock.now() + ownersPauseMs;
-      for (const changed of this.#ownerWatchers) changed();
-    };
-    const waitMs = this.#ownersNotBefore - this.#clock.now();
-    this.#isOwnersNoticeDue = true;
-    if (waitMs > 0) this.#clock.after(waitMs, notify);
-    else notify();
+    if (output.kind === "owners-changed") this.#owners.advance();
+    if (output.kind === "ipam-changed") this.#ipam.advance();
   }
 
   #guarded(input: Input<number>): Input<number> {

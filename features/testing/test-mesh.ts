@@ -22,6 +22,7 @@ export class TestMesh {
     members: new Revision(),
     present: new Revision(),
     owners: new Revision(),
+    ipam: new Revision(),
     contacts: new Revision(),
   };
   readonly #time = new EventQueue();

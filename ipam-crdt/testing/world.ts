@@ -228,6 +228,7 @@ export class World {
         node.meshOutputs++;
         return;
       case "owners-changed":
+      case "ipam-changed":
         return;
       case "event":
         this.events.push(`${Math.round(this.now)} ${node.name} ${output.name} ${JSON.stringify(output.facts)}`);

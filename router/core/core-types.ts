@@ -94,7 +94,7 @@ export type RouterOutput =
   | { readonly kind: "contacts-changed" }
   | { readonly kind: "reply"; readonly request: number; readonly reply: IpamReply }
   | Extract<SharedValuesOutput, { readonly kind: "values-changed" }>
-  | Extract<IpamOutput, { readonly kind: "owners-changed" }>
+  | Extract<IpamOutput, { readonly kind: "owners-changed" | "ipam-changed" }>
   | Extract<MembersOutput, { readonly kind: "members-changed" }>
   | Extract<SurveyOutput, { readonly kind: "describe" }>
   | FlowOutput

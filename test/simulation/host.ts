@@ -393,6 +393,7 @@ export class Host {
         return;
       case "values-changed":
       case "owners-changed":
+      case "ipam-changed":
       case "present-changed":
       case "contacts-changed":
       case "members-changed":
