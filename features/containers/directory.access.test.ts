@@ -1,5 +1,7 @@
 /** Tests the directory's checks of a host's container entries. Each entry is written into the record, as by a hostile host. */
+
 import { expect, test } from "vitest";
+import { Revision } from "../../base/input.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import type { GrantedNetwork } from "../../mesh/members/terms.ts";
 import { Directory, type DirectoryChange, type DirectoryDeps } from "./directory.ts";
@@ -38,7 +40,20 @@ function reader(first: Facts) {
   const values = new Map<string, Uint8Array | undefined>();
   const own: RecordEntry[] = [];
   let ownChanged = () => {};
+  let valuesChanged = (_names: ReadonlySet<string>) => {};
+  let ownersChanged = () => {};
+  const members = new Revision();
   const deps = {
+    watchValues(changed: typeof valuesChanged) {
+      valuesChanged = changed;
+    },
+    revisions: { members },
+    // These tables are synchronous, so they call the controller's function themselves. directory.test.ts runs its loop.
+    controllers: {
+      add({ apply }: { apply: () => void }) {
+        ownersChanged = apply;
+      },
+    },
     self: a,
     values: { get: (name: string) => values.get(name), all: () => values },
     members: () => ({ hosts: [{ peer: facts.author, id: "id", name: facts.hostName }] }),
@@ -73,7 +88,7 @@ function reader(first: Facts) {
     values.set(name, recordPages.write(entries));
     // A value of another kind is not a page, whatever it holds.
     values.set("policy/shop/web", recordPages.write([entryOf(facts, "forged")]));
-    directory.update(["policy/shop/web", name]);
+    valuesChanged(new Set(["policy/shop/web", name]));
   };
   /** Changes the facts, but does not tell the directory. */
   const set = (next: Facts) => {
@@ -81,7 +96,7 @@ function reader(first: Facts) {
     facts = next;
   };
   publish([entryOf(facts)]);
-  return { directory, changes, publish, entryOf, set };
+  return { directory, changes, publish, entryOf, set, members, ownersChanged };
 }
 
 /** The claims of the entry that count. */
@@ -138,8 +153,8 @@ testVariants(
   (facts: Facts) => {
     const host = reader(said);
     host.set(facts);
-    host.directory.ownersChanged();
-    host.directory.membersChanged();
+    host.ownersChanged();
+    host.members.advance();
     // Readers compile rules for each change, so an entry that is the same must cause none.
     expect(host.changes).toHaveLength(believed(host) === honest ? 1 : 2);
     return believed(host);
@@ -154,7 +169,7 @@ testVariants(
   (facts: Facts) => {
     const host = reader({ ...said, addresses: [owned, foreign, outside], owns: [owned, foreign] });
     host.set(facts);
-    host.directory.ownersChanged();
+    host.ownersChanged();
     return [owned, foreign, outside]
       .map((address) =>
         [host.directory.at(address) !== undefined, host.directory.all()[0]?.outside.includes(address)]
@@ -203,7 +218,7 @@ test("of two containers with one address, the other one keeps it when one leaves
 test("an address that joins the mesh's range becomes the container's", () => {
   const host = reader({ ...said, addresses: [owned, outside, "203.0.113.1"] });
   host.set({ ...said, range: "1", owns: [owned, outside] });
-  host.directory.ownersChanged();
+  host.ownersChanged();
   expect(host.directory.at(outside)?.id).toBe("db");
 });
 
@@ -213,7 +228,7 @@ testVariants(
     const host = reader({ ...facts, cluster: undefined });
     host.publish([{ ...host.entryOf(facts), isPod }]);
     host.set(facts);
-    host.directory.membersChanged();
+    host.members.advance();
     return believed(host).replace(/^\w*(\S*),.* /, "$1 ");
   },
   { ...said, author: a, cluster: "red", isPod: false },
@@ -246,6 +261,6 @@ test("a container without names loses its labels too when its host becomes a nod
   const host = reader(said);
   host.publish([{ ...host.entryOf(said), names: [] }]);
   host.set({ ...said, cluster: "red" });
-  host.directory.membersChanged();
+  host.members.advance();
   expect(believed(host)).toBe(`office/red, is ${owned}, pod`);
 });

@@ -11,6 +11,8 @@ const known = ({ directory }: MemoryHost) =>
     .map(({ id, addresses }) => `${id} ${addresses.join()}`)
     .toSorted();
 
+const warningsOf = ({ controllers }: MemoryHost) => controllers.warnings().map(({ text }) => text);
+
 function twoHosts() {
   const mesh = new MemoryMesh();
   return { mesh, home: mesh.launch(a), office: mesh.launch(b) };
@@ -21,11 +23,11 @@ test("an entry stays without its host, also over a restart of the reader, until 
   await home.put(rowOf("db", "10.32.0.1", { labelled }));
   const office = mesh.launch(b);
   expect(office.directory.at("10.32.0.1")).toMatchObject({ id: "db", host: a, hostName: "home", labelled });
-  mesh.move("10.32.0.1", b);
+  await mesh.move("10.32.0.1", b);
   expect([known(office), office.directory.at("10.32.0.1")]).toEqual([[], undefined]);
   // Its own policies must still protect it.
   expect(known(home)).toEqual(["db "]);
-  mesh.move("10.32.0.1", a);
+  await mesh.move("10.32.0.1", a);
   expect(known(office)).toEqual(["db 10.32.0.1"]);
 });
 
@@ -33,7 +35,7 @@ test("the entries of a host leave with the host", async () => {
   const { mesh, home, office } = twoHosts();
   await home.put(rowOf("db", "10.32.0.1"));
   mesh.members.delete(a);
-  mesh.notify((feature) => feature.membersChanged?.());
+  mesh.membersChanged();
   expect(known(office)).toEqual([]);
 });
 
@@ -57,6 +59,20 @@ test("pages from before a restore, or from a copy of the host, never enter its d
   expect(restored.directory.all()).toMatchObject([{ id: "db", labelled }]);
   await restored.record.begin();
   expect(known(office)).toEqual(["db 10.32.0.2"]);
+});
+
+test("a page that a copy of the host writes while the router runs is replaced, each time", async () => {
+  const { mesh, home, office } = twoHosts();
+  await home.put(rowOf("old", "10.32.0.1"));
+  const copy = new Map(mesh.values);
+  home.table.remove([rowOf("old", "10.32.0.1").hostInterface]);
+  await home.put(rowOf("db", "10.32.0.2"));
+  for (let round = 0; round < 2; round++) {
+    for (const [name, value] of copy) mesh.set(name, value);
+    expect(known(office)).toEqual(["old 10.32.0.1"]);
+    await mesh.settled();
+    expect(known(office)).toEqual(["db 10.32.0.2"]);
+  }
 });
 
 test("a restart sends nothing, one more container little, and no container is missing while pages split and join", async () => {
@@ -89,10 +105,10 @@ test("a page that the mesh refuses fails its caller, is a warning, and is sent l
   const { mesh, home, office } = twoHosts();
   mesh.refusal = apiError("SHARED_VALUES_FULL", "no room");
   await expect(home.put(rowOf("db", "10.32.0.1"))).rejects.toThrow("no room");
-  expect([home.record.warnings(), known(office)]).toEqual([[expect.stringContaining("no room")], []]);
+  expect([warningsOf(home), known(office)]).toEqual([[expect.stringContaining("no room")], []]);
   mesh.refusal = undefined;
   await home.record.publish("db");
-  expect([home.record.warnings(), known(office)]).toEqual([[], ["db 10.32.0.1"]]);
+  expect([warningsOf(home), known(office)]).toEqual([[], ["db 10.32.0.1"]]);
 });
 
 test("on a full disk, where pages cannot grow, no running container leaves the record when two pages join", async () => {

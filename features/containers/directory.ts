@@ -13,7 +13,9 @@
  * entries).
  */
 
+import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { type Input, Revision } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -51,16 +53,29 @@ export interface DirectoryChange {
 
 export type DirectoryDeps = Pick<
   FeatureContext,
-  "self" | "values" | "members" | "mayUseNetwork" | "clusterOf" | "hasNodeRole" | "confinement"
+  | "self"
+  | "values"
+  | "watchValues"
+  | "revisions"
+  | "controllers"
+  | "members"
+  | "mayUseNetwork"
+  | "clusterOf"
+  | "hasNodeRole"
+  | "confinement"
 > & {
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "addressOwners">;
 };
 
 /** The read-only interface of the directory. */
-export type DirectoryView = Pick<Directory, "all" | "of" | "at" | "watch">;
+export type DirectoryView = Pick<Directory, "all" | "of" | "at" | "watch" | "revision">;
 
 export class Directory {
   readonly name = "directory";
+  readonly #revision = new Revision();
+  /** Advances with each change of an entry, after the callbacks of `watch` have run. */
+  readonly revision: Input<number> = this.#revision;
+  readonly #ownersCheck: Controller;
   readonly #deps: DirectoryDeps;
   readonly #own: Pick<HostRecord, "entries">;
   /** For each other host, the names of the shared values that hold its record. A record is split into such *pages*. */
@@ -80,12 +95,24 @@ export class Directory {
     this.#deps = deps;
     this.#own = own;
     own.watch(() => {
-      this.ownersChanged();
+      this.#readOwners();
       this.#read(deps.self, false);
     });
     this.#owners = deps.ipam().addressOwners;
-    this.membersChanged();
-    this.update(Array.from(deps.values.all(), ([name]) => name));
+    this.#readMembers();
+    this.#readPages(Array.from(deps.values.all(), ([name]) => name));
+    deps.watchValues((names) => this.#readPages(names));
+    deps.revisions.members.watch(() => this.#readMembers());
+    this.#ownersCheck = deps.controllers.add({
+      name: "the directory of containers",
+      warningKind: "containers",
+      inputs: { owners: deps.revisions.owners },
+      apply: () => this.#readOwners(),
+    });
+  }
+
+  begin(): Promise<void> {
+    return this.#ownersCheck.start();
   }
 
   /** Returns the entries of all hosts. O(entries). */
@@ -118,7 +145,7 @@ export class Directory {
     this.#watchers.push(changed);
   }
 
-  update(names: Iterable<string>): void {
+  #readPages(names: Iterable<string>): void {
     const hosts = new Set<PeerKey>();
     for (const name of names) {
       const host = recordPages.keyOf(name)?.host;
@@ -131,18 +158,18 @@ export class Directory {
     }
     // Read the current address owners first. A container's record may arrive before the notice that its host now owns
     // the address.
-    if (hosts.size > 0) this.ownersChanged();
+    if (hosts.size > 0) this.#readOwners();
     for (const host of hosts) this.#read(host, false);
   }
 
-  ownersChanged(): void {
+  #readOwners(): void {
     const { addressOwners } = this.#deps.ipam();
     if (addressOwners === this.#owners) return;
     this.#owners = addressOwners;
     this.#checkAll();
   }
 
-  membersChanged(): void {
+  #readMembers(): void {
     this.#members = new Map(this.#deps.members().hosts.map(({ peer, id, name }) => [peer, { id, name }]));
     this.#checkAll();
   }
@@ -174,6 +201,7 @@ export class Directory {
     if (change.added.length + change.removed.length === 0) return;
     this.#index(change);
     for (const changed of this.#watchers) changed(change);
+    this.#revision.advance();
   }
 
   #signedBy(host: PeerKey): readonly RecordEntry[] {

@@ -4,17 +4,18 @@
  * the host's own addresses and the names in the store, and is never read back from the mesh. If the mesh has different
  * pages for this host, from before a restore or from a clone of the host, they are replaced.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { formatIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
+import type { Controller } from "../../base/controller.ts";
 import { addressOfMac } from "../../base/derived-mac.ts";
 import { WeaveError } from "../../base/error.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
+import { derived, PacedRevision, Revision } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
-import { event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { networkOfBridge } from "../../host/devices/network-devices.ts";
-import { oneAtATime } from "../../host/serialize.ts";
-import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import { exposedOwner, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
@@ -32,7 +33,10 @@ import {
 } from "./record-entry.ts";
 import type { StoredNames } from "./stored-names.ts";
 
-type Deps = Pick<FeatureContext, "self" | "values" | "share" | "ipam" | "store" | "confinement" | "event">;
+type Deps = Pick<
+  FeatureContext,
+  "self" | "values" | "share" | "ipam" | "store" | "confinement" | "watchValues" | "revisions" | "controllers" | "clock"
+>;
 
 /** The source of the record's entries for stopped containers, which keep their DNS names. */
 interface Stopped {
@@ -43,12 +47,15 @@ interface Stopped {
 /** A page of the record that could not be published, and the error. */
 type Failure = { readonly error: Error; readonly page: readonly RecordEntry[] };
 
-const reconcileEveryMs = 2_000;
+/**
+ * The minimum time between two replacements of pages that this router did not write, so that two clones of a host do
+ * not overwrite each other in a tight loop.
+ */
+const replacementPauseMs = 2_000;
 
 export class HostRecord {
   readonly name = "host's record";
   readonly warningKind = "containers";
-  readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
   readonly #deps: Deps;
   readonly #table: EndpointsView<EndpointRow>;
   readonly #storedNames: Pick<StoredNames, "entries">;
@@ -57,20 +64,15 @@ export class HostRecord {
   readonly #ofRow = new Map<string, readonly RecordEntry[]>();
   /** The fields that features have added with `annotate`, keyed by port. */
   readonly #annotations = new Map<string, Annotations>();
-  readonly #watchers: (() => void)[] = [];
-  readonly #serialize = oneAtATime();
+  /** Advances with each change of `entries`. */
+  readonly #revision = new Revision();
+  readonly #controller: Controller;
   #ofHost: readonly RecordEntry[] = [];
   /** The text of each page that the mesh currently has for this host, keyed by page number. */
   readonly #published = new Map<number, string>();
-  /** Whether the record or the mesh's copy of it has changed since the last publication began. */
-  #isDue = true;
+  /** The text that this router is writing to each page, until the mesh has it. */
+  readonly #sent = new Map<number, string>();
   #failures: readonly Failure[] = [];
-  #hasBegun = false;
-  /**
-   * The numbers of the networks to which this host was confined at the last check. Undefined if it may use all
-   * networks.
-   */
-  #granted: readonly number[] | undefined;
 
   constructor(
     deps: Deps,
@@ -82,13 +84,31 @@ export class HostRecord {
     this.#table = table;
     this.#storedNames = storedNames;
     this.#stopped = stopped;
-    this.membersChanged();
-    this.update(Array.from(deps.values.all(), ([name]) => name));
+    this.#notePages(Array.from(deps.values.all(), ([name]) => name));
     this.#takeRows({ put: table.all(), removed: [] });
     table.watch((change) => {
-      if (this.#takeRows(change)) this.#publishChange();
+      if (this.#takeRows(change)) this.#revision.advance();
     });
-    stopped.watch(() => this.#publishChange());
+    stopped.watch(() => this.#revision.advance());
+    const foreignPages = new PacedRevision(deps.clock, replacementPauseMs);
+    deps.watchValues((names) => {
+      if (this.#notePages(names)) foreignPages.advance();
+    });
+    const { ipam, members } = deps.revisions;
+    this.#controller = deps.controllers.add({
+      name: "the names and labels that this host shares with others",
+      warningKind: "containers",
+      inputs: {
+        entries: this.#revision,
+        ofHost: derived({ ipam }, () => entriesOfHost(deps), haveSameTexts),
+        networks: derived({ members }, () => deps.confinement()?.map(({ number }) => number), isDeepStrictEqual),
+        foreignPages,
+      },
+      apply: () => {
+        this.#readHost(false);
+        return this.#publishPages();
+      },
+    });
   }
 
   /**
@@ -102,13 +122,12 @@ export class HostRecord {
     const after = { ...before, ...annotations };
     if (row === undefined || isDeepStrictEqual(before, after)) return;
     this.#annotations.set(port, after);
-    if (this.#takeRows({ put: [row], removed: [] })) this.#publishChange();
+    if (this.#takeRows({ put: [row], removed: [] })) this.#revision.advance();
   }
 
   /** Publishes the record for the first time. A page that cannot be published does not stop the launch. */
   begin(): Promise<void> {
-    this.#hasBegun = true;
-    return this.#reconcile();
+    return this.#attempt();
   }
 
   /** Returns all entries of the record, in O(entries). An unchanged entry keeps its object identity. */
@@ -121,32 +140,23 @@ export class HostRecord {
     ];
   }
 
-  /** Publishes the record again if an admin has changed the networks to which this host is confined. */
-  membersChanged(): void {
-    const granted = this.#deps.confinement()?.map(({ number }) => number);
-    if (isDeepStrictEqual(granted, this.#granted)) return;
-    this.#granted = granted;
-    this.#isDue = true;
-    if (this.#hasBegun) void this.#publishPages();
-  }
-
   watch(changed: () => void): void {
-    this.#watchers.push(changed);
+    this.#revision.watch(changed);
   }
 
-  /**
-   * Notes which pages the mesh has for this host. A page that this router did not write is replaced only by the
-   * periodic task, so that two clones of a host do not overwrite each other in a tight loop.
-   */
-  update(names: Iterable<string>): void {
+  /** Notes which pages the mesh has for this host. Returns true if one of them is not what this router wrote. */
+  #notePages(names: Iterable<string>): boolean {
+    let isForeign = false;
     for (const name of names) {
       const key = name.startsWith(this.#deps.self) ? recordPages.keyOf(name) : undefined;
       if (key === undefined) continue;
       const number = Number(key.id);
       const text = new TextDecoder().decode(this.#deps.values.get(name));
-      this.#isDue ||= text !== (this.#published.get(number) ?? "");
+      isForeign ||= text !== (this.#published.get(number) ?? "") && text !== this.#sent.get(number);
       this.#published.set(number, text);
+      this.#sent.delete(number);
     }
+    return isForeign;
   }
 
   /**
@@ -156,27 +166,30 @@ export class HostRecord {
    */
   async publish(id: string): Promise<void> {
     if (id.startsWith(hostsPrefix)) this.#readHost(true);
-    await this.#publishPages();
+    await this.#attempt();
     const failure = this.#failures.find(({ page }) => page.some((entry) => entry.id === id));
     if (failure !== undefined) throw failure.error;
   }
 
-  /**
-   * Reports entries that could not be published. ROUTER_FENCED (another host has this host's identity) is left out,
-   * because the router reports that in a separate warning.
-   */
+  /** Reports the entries that exceed a limit. */
   warnings(): readonly string[] {
-    const errors = this.#failures.map(({ error }) => error);
-    const error = errors.find((cause) => !(cause instanceof WeaveError && cause.code === "ROUTER_FENCED"));
-    const reasons = [...(error ? [error.message] : []), ...exceededLimitsOf(this.#shared())];
-    return reasons.map(
+    return exceededLimitsOf(this.#shared()).map(
       (reason) => `other hosts do not learn all names and labels of this host's containers: ${reason}`,
     );
   }
 
-  #reconcile(): Promise<void> {
-    this.#readHost(false);
-    return this.#publishPages();
+  /**
+   * Publishes the current entries, and leaves the errors in `#failures`. The first call starts the controller. It comes
+   * before `begin` if a container ended while no router ran.
+   */
+  #attempt(): Promise<void> {
+    const controller = this.#controller;
+    if (!controller.isStarted) return controller.start();
+    return controller.applied().catch((error: unknown) => {
+      // A closed controller has made no attempt, so `#failures` does not have this error.
+      if (error instanceof WeaveError && error.code === "API_ROUTER_ENDING") throw error;
+      ignoreError("controller-is-retried");
+    });
   }
 
   /**
@@ -201,49 +214,32 @@ export class HostRecord {
     const entries = entriesOfHost(this.#deps);
     if (!haveNamesChanged && haveSameTexts(entries, this.#ofHost)) return;
     this.#ofHost = entries;
-    this.#changed();
+    this.#revision.advance();
   }
 
-  #publishChange(): void {
-    this.#changed();
-    // `warnings` reports a failure, and the task tries again.
-    if (this.#hasBegun) void this.#publishPages();
-  }
-
-  #changed(): void {
-    this.#isDue = true;
-    for (const changed of this.#watchers) changed();
-  }
-
-  #publishPages(): Promise<void> {
-    return this.#serialize(async () => {
-      if (!this.#isDue) return;
-      this.#isDue = false;
-      const pages = pagesOf(this.#shared().flatMap((entry) => fittingPartOf(entry) ?? []));
-      // Publish the highest page numbers first and withdrawn pages last, so that an entry that moves is in its new page
-      // before it leaves the old one. If the new page is refused, as on a full disk, the old page stays.
-      const numbers = new Set([...[...pages.keys()].sort((a, b) => b - a), ...this.#published.keys()]);
-      const failures: Failure[] = [];
-      for (const number of numbers) {
-        const page = pages.get(number) ?? [];
-        const isLastCopy = (entry: RecordEntry) => this.#published.get(number)?.includes(textOf(entry));
-        const moving = failures.find((failure) => failure.page.some(isLastCopy));
-        if (moving !== undefined) failures.push({ ...moving, page });
-        else await this.#publishPage(number, page).catch((error: Error) => failures.push({ error, page }));
-      }
-      const reason = failures[0]?.error.message;
-      const before = this.#failures[0]?.error.message;
-      if (reason !== undefined && reason !== before)
-        this.#deps.event(event("warn", "record-not-published", { reason }));
-      this.#failures = failures;
-      this.#isDue ||= failures.length > 0;
-    });
+  /** @throws the first error of `SharingDeps.share`, after it has tried all pages */
+  async #publishPages(): Promise<void> {
+    const pages = pagesOf(this.#shared().flatMap((entry) => fittingPartOf(entry) ?? []));
+    // Publish the highest page numbers first and withdrawn pages last, so that an entry that moves is in its new page
+    // before it leaves the old one. If the new page is refused, as on a full disk, the old page stays.
+    const numbers = new Set([...[...pages.keys()].sort((a, b) => b - a), ...this.#published.keys()]);
+    const failures: Failure[] = [];
+    for (const number of numbers) {
+      const page = pages.get(number) ?? [];
+      const isLastCopy = (entry: RecordEntry) => this.#published.get(number)?.includes(textOf(entry));
+      const moving = failures.find((failure) => failure.page.some(isLastCopy));
+      if (moving !== undefined) failures.push({ ...moving, page });
+      else await this.#publishPage(number, page).catch((error: Error) => failures.push({ error, page }));
+    }
+    this.#failures = failures;
+    if (failures[0] !== undefined) throw failures[0].error;
   }
 
   async #publishPage(number: number, page: readonly RecordEntry[]): Promise<void> {
     const text = page.length === 0 ? "" : `[${page.map(textOf).join()}]`;
     if (text === (this.#published.get(number) ?? "")) return;
     const name = recordPages.nameOf({ host: this.#deps.self, id: String(number) });
+    this.#sent.set(number, text);
     await this.#deps.share(name, text === "" ? undefined : utf8Encode(text));
   }
 

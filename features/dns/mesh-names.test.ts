@@ -25,7 +25,7 @@ function twoHosts() {
   };
   const setAdmin = (key: PeerKey, is: boolean) => {
     mesh.admins[is ? "add" : "delete"](key);
-    mesh.notify((feature) => feature.membersChanged?.());
+    mesh.membersChanged();
   };
   return { mesh, launch, setAdmin, home: launch(a), office: launch(b) };
 }
@@ -149,10 +149,10 @@ test("an exposed host has the name that an admin signed last", async () => {
   office.allocations.push({ owner, addresses: rowOf("", "10.40.0.2").addresses });
   await office.record.publish(exposedOwner);
   mesh.members.set(b, "db.two");
-  mesh.notify((feature) => feature.membersChanged?.());
+  mesh.membersChanged();
   expect(["office", "db", `db.two.${domain}`].map(home.find)).toEqual([[], [], ["10.40.0.2"]]);
   mesh.members.set(b, `home.${domain}`);
-  mesh.notify((feature) => feature.membersChanged?.());
+  mesh.membersChanged();
   expect(home.find("home")).toEqual([]);
 });
 

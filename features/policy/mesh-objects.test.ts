@@ -85,8 +85,8 @@ test("a pod has the addresses of its present interfaces, as long as its host own
   await first.start("c", "10.40.0.2", { interface: "foreign" });
   expect(known()).toEqual([["shop/web 10.32.0.1,10.32.0.2"], ["shop/web 10.32.0.1,10.32.0.2"]]);
   await first.stop("c", "second");
-  mesh.move("10.40.0.2", a);
-  mesh.move("10.32.0.1", b);
+  await mesh.move("10.40.0.2", a);
+  await mesh.move("10.32.0.1", b);
   expect(known()[1]).toEqual(["shop/web 10.40.0.2"]);
 });
 

@@ -42,7 +42,7 @@ test("each container has its health and traffic, also one whose address belongs 
   const [here, there] = [mesh.launch(a), mesh.launch(b)];
   for (const [at, id] of ["c1", "c2", "c3", "c4"].entries())
     await there.put(rowOf(id, `10.40.0.${at + 1}`, { isUnhealthy: id === "c2" }));
-  mesh.move("10.40.0.4", a);
+  await mesh.move("10.40.0.4", a);
   const report = { traffic: [{ id: "c1", bytesIn: 5, bytesOut: 7 }], cutOff: [{ address: "10.40.0.3", reason: "" }] };
   const rows = (viewer: MemoryHost, host: OverviewHost) =>
     overviewOf(viewer)

@@ -149,8 +149,8 @@ export const areas: Readonly<Record<string, Area>> = {
   directory: {
     code: {
       "features/containers/directory.ts": [
-        "update",
-        "ownersChanged",
+        "#readPages",
+        "#readOwners",
         "#read",
         "#counts",
         "#check",

@@ -148,7 +148,7 @@ async function mixedMesh() {
   const mesh = new MemoryMesh();
   mesh.members.set(c, "cloud");
   mesh.clusters.set(b, "red").set(c, "blue");
-  for (const address of ["10.44.0.1", "10.44.0.2"]) mesh.move(address, c);
+  for (const address of ["10.44.0.1", "10.44.0.2"]) await mesh.move(address, c);
   return { mesh, home: await hostOf(mesh, "home"), red: await hostOf(mesh, "red"), blue: await hostOf(mesh, "blue") };
 }
 
@@ -328,7 +328,7 @@ test("a node that cannot publish its pods' labels says so, and still enforces a 
   const removed = { namespaces: [], pods: [], policies: [] };
   await red.policy.change({ set, removed }, []);
   expect(await red.open(domains.home.web)).toBe("");
-  expect(red.record.warnings()).toEqual([expect.stringContaining("no space")]);
+  expect(red.controllers.warnings()).toMatchObject([{ text: expect.stringContaining("no space") }]);
 });
 
 test("a node's record has room for 250 pods with the most labels", async () => {
@@ -363,7 +363,7 @@ test("a container that got the address of a pod whose object lingers is not that
   const report = (pod: typeof stale) => red.policy.change({ set: { ...none, pods: [pod] }, removed: none }, []);
   await report(stale);
   expect(await red.open("10.40.0.9")).toBe("in,out");
-  mesh.move("10.40.0.9", a);
+  await mesh.move("10.40.0.9", a);
   await home.put(rowOf("new", "10.40.0.9"));
   await report({ ...stale, uid: "later" });
   expect(await red.open("10.40.0.9")).toBe("");
@@ -387,7 +387,7 @@ test("hosts of another policy domain are strangers to a Deny, and a host that be
   ]);
   expect(await home.open(domains.red.web)).toBe("in,out");
   mesh.clusters.set(b, "blue");
-  mesh.notify((feature) => feature.membersChanged?.());
+  mesh.membersChanged();
   expect([await home.open(domains.red.web), await red.open(domains.red.web)]).toEqual(["", ""]);
 });
 

@@ -213,7 +213,7 @@ export const mutants: readonly Mutant[] = [
     story: "features",
     violation: "does not resolve web",
     file: "features/containers/directory.ts",
-    find: "this.update(Array.from(deps.values.all(), ([name]) => name));",
+    find: "this.#readPages(Array.from(deps.values.all(), ([name]) => name));",
     replace: "",
   },
   {

@@ -1,6 +1,10 @@
 /** Two hosts with real tables, records and directories. They have each other's values at once. */
+
 import { type Cidr, parseAddressWithPrefix } from "../../../base/address.ts";
+import { Barrier } from "../../../base/barrier.ts";
+import { Controllers } from "../../../base/controller.ts";
 import type { PeerKey } from "../../../base/host-id.ts";
+import { Revision } from "../../../base/input.ts";
 import type { DurableWrite } from "../../../base/machine.ts";
 import { hostInterfaceName } from "../../../host/containers/attachment.ts";
 import { systemClock } from "../../../host/system/clock.ts";
@@ -85,6 +89,20 @@ export class MemoryMesh {
   refusal: Error | undefined;
   /** No value may grow. */
   isDiskFull = false;
+  readonly revisions = {
+    members: new Revision(),
+    present: new Revision(),
+    owners: new Revision(),
+    ipam: new Revision(),
+  };
+  readonly #routers = new Map<
+    PeerKey,
+    {
+      readonly controllers: Controllers;
+      readonly barrier: Barrier;
+      readonly watchers: ((names: ReadonlySet<string>) => void)[];
+    }
+  >();
   readonly #moved = new Map<string, PeerKey>();
   #owners = this.#newOwners();
   readonly #running = new Map<PeerKey, Omit<Feature, "name">[]>();
@@ -92,7 +110,14 @@ export class MemoryMesh {
   /** Replaces the host's router. With the same `files` it is a restart. */
   launch(self: PeerKey, files = rowFilesInMemory(), stored = new Map<string, Uint8Array>()) {
     const allocations: ReturnType<FeatureContext["ipam"]>["allocations"][number][] = [];
+    const barrier = new Barrier(systemClock);
+    const controllers = new Controllers({ clock: systemClock, event: () => {}, barrier });
+    const watchers: ((names: ReadonlySet<string>) => void)[] = [];
+    this.#routers.get(self)?.controllers.close();
+    this.#routers.set(self, { controllers, barrier, watchers });
     const context = {
+      ...{ controllers, barrier, clock: systemClock, revisions: this.revisions },
+      watchValues: (changed: (names: ReadonlySet<string>) => void) => void watchers.push(changed),
       ...this.#contextOf(self, stored),
       ipam: () => ({ addressOwners: this.#owners, allocations, ipv6Prefix }),
     } as unknown as FeatureContext;
@@ -100,7 +125,8 @@ export class MemoryMesh {
     const containers = new StoredContainers(context, table);
     const record = new HostRecord(context, table, storedNames, containers);
     const directory = new Directory(context, record);
-    const features: Omit<Feature, "name">[] = [directory, record];
+    const features: Omit<Feature, "name">[] = [];
+    void directory.begin();
     this.#running.set(self, features);
     const put = (row: EndpointRow) => {
       table.commit(row);
@@ -110,6 +136,7 @@ export class MemoryMesh {
     const names = new ContainerNames(domain, { table, record, run: (request) => lifeCycle.run(request) }, storedNames);
     return {
       context: { ...context, endpoints: table },
+      controllers,
       files,
       stored,
       containers,
@@ -125,13 +152,29 @@ export class MemoryMesh {
 
   set(name: string, value: Uint8Array | undefined): void {
     this.values.set(name, value);
+    for (const { watchers } of this.#routers.values()) for (const changed of watchers) changed(new Set([name]));
     this.notify((feature) => feature.update?.(new Set([name])));
   }
 
-  move(address: string, owner: PeerKey): void {
+  async move(address: string, owner: PeerKey): Promise<void> {
     this.#moved.set(address, owner);
     this.#owners = this.#newOwners();
     this.notify((feature) => feature.ownersChanged?.());
+    this.revisions.owners.advance();
+    await this.settled();
+  }
+
+  /** Tells the routers that `members`, `clusters` or `admins` have changed. */
+  membersChanged(): void {
+    this.revisions.members.advance();
+    this.notify((feature) => feature.membersChanged?.());
+  }
+
+  /** Waits until all routers have applied everything, or have failed to. */
+  async settled(): Promise<void> {
+    const barriers = Array.from(this.#routers.values(), ({ barrier }) => barrier);
+    while (!barriers.every((barrier) => barrier.isIdle()))
+      for (const barrier of barriers) await barrier.settled(10_000);
   }
 
   notify(call: (feature: Omit<Feature, "name">) => void): void {
@@ -149,7 +192,6 @@ export class MemoryMesh {
     return {
       self,
       values: { get: (name: string) => this.values.get(name), all: () => this.values.entries() },
-      watchValues: () => {},
       share: async (name: string, value: Uint8Array | undefined) => {
         if (this.refusal !== undefined) throw this.refusal;
         if (this.isDiskFull && (value?.length ?? 0) > (this.values.get(name)?.length ?? 0)) throw new Error("full");
