@@ -6,12 +6,10 @@
 import type { CniRequest } from "../api/containers.ts";
 import type { Overlay } from "../features/containers/overlay.ts";
 import { portOf } from "../features/containers/owners.ts";
-import { namespaceOf } from "../features/containers/plugin-namespace.ts";
 import { defaultNetworkName, numberOf } from "../features/networks/network.ts";
-import { routesThrough, sameAddress } from "../host/containers/inside.ts";
+import { sameAddress } from "../host/containers/inside.ts";
 import { bridgeOf } from "../host/devices/network-devices.ts";
-import { listAddresses } from "../host/netlink/address.ts";
-import { getLink } from "../host/netlink/link.ts";
+import type { CniOverlay } from "./delegate.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { meshNetworkOf, networkOf, previousResultOf } from "./network.ts";
@@ -21,24 +19,25 @@ import type { CniResult } from "./result.ts";
  * CHECK: compares the container's interface, addresses and routes with `prevResult`, the result of ADD.
  * @throws CNI_CHECK_FAILED, CNI_CONFIG_INVALID, HOST_NAMESPACE_INVALID
  */
-export async function checkInterface(invocation: Invocation, call: CniRequest, overlay: Overlay): Promise<void> {
+export async function checkInterface(invocation: Invocation, call: CniRequest, overlay: CniOverlay): Promise<void> {
+  const { platform } = overlay;
   const { containerId, interface: name } = invocation;
   const fail = (what: string) => cniError("CNI_CHECK_FAILED", `${containerId}: ${what}`);
   const previous = expected(invocation);
   const at = previous.interfaces.findIndex((entry) => entry.name === name && (entry.sandbox ?? "") !== "");
   if (at < 0) throw cniError("CNI_CONFIG_INVALID", `prevResult has no interface ${name} in the container`);
-  const netns = await namespaceOf(call);
-  const inside = await getLink(name, netns);
+  const netns = await platform.namespaceOf(call);
+  const inside = await platform.getLink(name, netns);
   if (inside === undefined) throw fail(`the interface ${name} is gone`);
   if (!inside.isUp) throw fail(`the interface ${name} is down`);
   const { mac } = previous.interfaces[at] ?? {};
   if (mac !== undefined && mac.toLowerCase() !== inside.mac)
     throw fail(`${name} has the MAC ${inside.mac}, not ${mac}`);
-  const addresses = await listAddresses(name, netns);
+  const addresses = await platform.listAddresses(name, netns);
   for (const { address } of previous.ips.filter((ip) => ip.interface === at))
     if (!addresses.some((assigned) => !assigned.isLocal && sameAddress(assigned.address, address)))
       throw fail(`${name} lacks the address ${address}`);
-  const present = (await routesThrough(name, netns)).map(({ destination }) => destination);
+  const present = (await platform.routesThrough(name, netns)).map(({ destination }) => destination);
   const { isDefaultGateway, routes } = networkOf(invocation);
   const ours = [...(isDefaultGateway ? ["0.0.0.0/0"] : []), ...routes.map(({ dst }) => dst)];
   const missing = previous.routes.find(
@@ -48,7 +47,7 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
   );
   if (missing !== undefined) throw fail(`the route to ${missing.dst} is gone`);
   const attachment = overlay.endpoints.get(portOf({ container: containerId, interface: name }));
-  const port = attachment && (await getLink(attachment.hostInterface));
+  const port = attachment && (await platform.getLink(attachment.hostInterface));
   if (attachment === undefined || port?.master !== bridgeOf(attachment.network))
     throw fail(`${name} is not on a bridge of this host`);
   const network = meshNetworkOf(invocation) ?? defaultNetworkName;

@@ -4,6 +4,7 @@
  * an IPAM plugin and to call again with its output. An error that must be reported only after these further calls is
  * handed to the executable, which returns it in the request's field `carried`.
  */
+
 import * as v from "valibot";
 import type { CniRequest } from "../api/containers.ts";
 import { done } from "../api/plugin-reply.ts";
@@ -16,10 +17,12 @@ import type { AddressOwner } from "../features/containers/owners.ts";
 import { cniError, failureOf } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { delegateOf } from "./network.ts";
+import type { CniPlatform } from "./platform.ts";
 import { CniResult } from "./result.ts";
 
 /** The router's functions that the CNI plugins use. */
 export interface CniOverlay extends Overlay {
+  readonly platform: CniPlatform;
   /**
    * Returns the containers of a network for which a delegated IPAM plugin was asked for addresses. The key is the name
    * of the container's bridge port, the host's end of its veth pair. The map is lost when the router exits.

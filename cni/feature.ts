@@ -12,10 +12,15 @@ import { type CniOverlay, toCarry } from "./delegate.ts";
 import { failureOf } from "./error.ts";
 import { answerInterface } from "./interface-plugin.ts";
 import { invocationOf, versionToAnswer } from "./invocation.ts";
+import type { CniPlatform } from "./platform.ts";
 
-export function cniFeature(overlay: Overlay): Feature {
+export function cniFeature(overlay: Overlay, platform: CniPlatform): Feature {
   const byNetwork = new Map<string, Map<string, AddressOwner>>();
-  const served = { ...overlay, delegations: (network: string) => getOrCreate(byNetwork, network, () => new Map()) };
+  const served = {
+    ...overlay,
+    platform,
+    delegations: (network: string) => getOrCreate(byNetwork, network, () => new Map()),
+  };
   return { name: "CNI", handlers: { "POST /v1/cni": (call, signal) => answerPlugin(served, call, signal) } };
 }
 

@@ -11,13 +11,10 @@ import { routesNeedDefaultNetwork } from "../features/containers/container-route
 import type { Gateways } from "../features/containers/dual-address.ts";
 import type { Joining } from "../features/containers/life-cycle/requests.ts";
 import { type AddressOwner, portOf } from "../features/containers/owners.ts";
-import { namespaceOf } from "../features/containers/plugin-namespace.ts";
 import { displayName } from "../features/containers/record-entry.ts";
 import { defaultNetworkName } from "../features/networks/network.ts";
 import { recordTag } from "../host/containers/attachment.ts";
-import { filterBridgedFrames } from "../host/devices/bridged-frames.ts";
 import { bridgeOf, defaultNetwork } from "../host/devices/network-devices.ts";
-import { macLeftByChain } from "./chain-result.ts";
 import { assertAvailable, checkInterface } from "./check.ts";
 import { collectInterfaces } from "./collect.ts";
 import { alsoDelegated, type CniOverlay, delegatedResult, runDelegate, throwCarried, toCarry } from "./delegate.ts";
@@ -90,7 +87,7 @@ async function add(
   throwCarried(call);
   const configured = networkOf(invocation);
   refuseUnsupported(invocation, configured);
-  const netns = await namespaceOf(call);
+  const netns = await overlay.platform.namespaceOf(call);
   // For a delegated IPAM plugin, `ipam.subnet` is only this host's share of the network, not the network's subnet.
   const wantedSubnet = program === undefined ? configured.subnet : undefined;
   const name = meshNetworkOf(invocation);
@@ -154,7 +151,7 @@ async function attach(
   const gateways = inFamily(await gatewaysFor(network, source, overlay), network);
   // The host, as the gateway, does NAT for Services and mapped ports. A reply from a container on the same bridge is
   // bridged and not routed, so netfilter must see bridged frames too in order to undo the NAT.
-  if (gateways.ipv4 !== undefined || gateways.ipv6 !== undefined) await filterBridgedFrames();
+  if (gateways.ipv4 !== undefined || gateways.ipv6 !== undefined) await overlay.platform.filterBridgedFrames();
   const routes = routesBy(gateways, network, source);
   const joining = joiningOf(invocation, network, netns, source, routes);
   const podRoutes = await podRoutesFor(joining, overlay, signal);
@@ -255,7 +252,7 @@ function podTag(uid = ""): string | undefined {
  * is later reported for sending from a MAC that it was not given.
  */
 async function takeMacOfChain(invocation: Invocation, overlay: CniOverlay): Promise<void> {
-  const mac = await macLeftByChain(invocation);
+  const mac = await overlay.platform.macLeftByChain(invocation);
   if (mac !== undefined) await overlay.containers.takeMac(ownerOf(invocation), mac);
 }
 

@@ -51,7 +51,7 @@ import { realRoutesPlatform } from "../features/subnet-routes/platform.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
 import { journalFilesIn } from "../host/files/journal-files.ts";
-import { readRefusedSenders } from "../host/spoofing/spoof.ts";
+import type { ImageLabels } from "../host/runtimes/container-labels.ts";
 import { wasReplaced } from "../mesh/members/member-records.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterDrive } from "./drive.ts";
@@ -73,7 +73,7 @@ const refusedFreshMs = 1_000;
 export function featuresOf(
   context: Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointTable },
   { config, paths, drive }: { readonly config: RouterConfig; readonly paths: RunPaths; readonly drive: RouterDrive },
-  _platform: Platform,
+  platform: Platform,
 ) {
   const status = () => drive.status();
   // For true cycles: `const hook = late.add<T>("the ...")`, then `hook.set(...)` when the value exists.
@@ -82,11 +82,24 @@ export function featuresOf(
   const networks = new Networks(context, config, realNetworksPlatform);
   const table = context.endpoints;
   const storedNames = new StoredNames(context.store);
-  const stored = new StoredContainers(context, table);
+  const imageLabels = late.add<ImageLabels>("the labels of images");
+  const stored = new StoredContainers(
+    {
+      ...context,
+      unixMs: platform.containers.unixMs,
+      imageLabels: (runtime, image) => imageLabels.get()(runtime, image),
+    },
+    table,
+  );
   const record = new HostRecord(context, table, storedNames, stored);
   const directory = new Directory(context, record);
   const policy = policyFeature({ ...context, directory, record }, config, restAfterWork);
-  const containers = new Containers({ ...context, networks, table, record, stored, storedNames }, config.dns.domain);
+  const containers = new Containers(
+    { ...context, networks, table, record, stored, storedNames },
+    config.dns.domain,
+    platform.containers,
+  );
+  imageLabels.set(containers.imageLabels);
   const names = namesFeature(context, config.dns, {
     networks,
     directory,
@@ -104,18 +117,19 @@ export function featuresOf(
   beforeResponse.push((row) => policy.enforceResponses(row));
   // A Kubernetes node on which weave is only the secondary pod network is treated like any other host here.
   const isNode = config.expectPolicy;
+  const access = { ...context, networks, platform: platform.hostAccess };
   const ingress = new Ingress(
-    { ...context, networks, isNode, forwardingFile: paths.forwarding },
+    { ...access, isNode, forwardingFile: paths.forwarding },
     config.exposeFrom,
     names.servedDomain() !== undefined,
   );
   const accepted = new AcceptedRoutes(context.store);
   const isAccepted = (range: Cidr) => accepted.covers(range);
   const hostAddress = new HostAddress(
-    { ...context, networks, ingress, configuredRange: config.range, isAccepted },
+    { ...access, ingress, configuredRange: config.range, isAccepted },
     !config.isNode,
   );
-  const exposure = new Exposure({ ...context, networks, ingress, hostAddress });
+  const exposure = new Exposure({ ...access, ingress, hostAddress });
   const routes = routesFeature(
     context,
     {
@@ -145,11 +159,16 @@ export function featuresOf(
       names: names.problem() ?? docker.namesProblem(),
     });
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, ingress, policy, ready });
-  const docker = new HostDocker(context, paths.socket, {
-    overlay,
-    names,
-    needsFirstQueries: () => policy.hasDomainNames,
-  });
+  const docker = new HostDocker(
+    context,
+    paths.socket,
+    {
+      overlay,
+      names,
+      needsFirstQueries: () => policy.hasDomainNames,
+    },
+    platform.docker,
+  );
   const overview = new Overview({ ...context, status, directory, networks }, realOverviewPlatform);
   const flows = new HostFlows(
     {
@@ -173,7 +192,7 @@ export function featuresOf(
     refusedName: (row, name) => flows.refusedName(row, name),
   });
   policy.enforced = (judge) => flows.enforced(allowlists.judging(judge));
-  const refusedSenders = new RefusedSenders({ ...context, table, networks });
+  const refusedSenders = new RefusedSenders({ ...context, table, networks, platform: platform.containers });
   const publishing = {
     names: names.server.index,
     domain: config.dns.domain,
@@ -203,7 +222,7 @@ export function featuresOf(
     },
   });
   policy.assertTakesPods = () => nodeRole.assertTakesPods();
-  const refused = cached(refusedFreshMs, () => context.clock.now(), readRefusedSenders);
+  const refused = cached(refusedFreshMs, () => context.clock.now(), platform.containers.readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());
 
@@ -268,8 +287,8 @@ export function featuresOf(
     meshFile,
     { name: "containers' API", handlers: containersHandlers({ ...context, containers, dns: names }) },
     { name: "host access API", handlers: hostAccessHandlers({ ...context, containers, exposure, record, dns: names }) },
-    cniFeature(overlay),
-    podmanFeature(overlay, names.servedDomain()),
+    cniFeature(overlay, platform.cni),
+    podmanFeature(overlay, names.servedDomain(), platform.podman),
     // This feature writes into containers' namespaces, so it follows all features that declare state there.
     containers.namespaces,
   ];

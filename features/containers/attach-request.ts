@@ -2,13 +2,13 @@
 
 import type { AttachRequest } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
-import { interfacesIn } from "../../host/containers/attached-interface.ts";
 import { type Attachment, identityOf, isClosed } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { hostError } from "../../host/error.ts";
 import type { Container } from "../../host/runtimes/container.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
+import type { ContainerKernel } from "./container-kernel.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
 import { interfaceFor } from "./placement.ts";
@@ -28,6 +28,7 @@ export function changesOf({ namespace, labels, names, routes, allowedAddresses }
  * @throws NETWORK_UNKNOWN, and as `changesOf`
  */
 export async function networkMeant(
+  kernel: ContainerKernel,
   networks: Networks,
   table: Rows,
   { netns }: Container,
@@ -36,7 +37,9 @@ export async function networkMeant(
   const isChange = Object.values(changesOf(request)).some((value) => value !== undefined);
   const isOpen =
     isChange && request.network === undefined && request.interface === undefined && !request.addresses?.length;
-  const numbers = (isOpen ? await interfacesIn(netns, table.all()) : []).map(({ attachment }) => attachment.network);
+  const numbers = (isOpen ? await kernel.interfacesIn(netns, table.all()) : []).map(
+    ({ attachment }) => attachment.network,
+  );
   const present = numbers.includes(defaultNetwork)
     ? undefined
     : numbers.flatMap((number) => networks.find(number) ?? [])[0];
@@ -49,12 +52,13 @@ export async function networkMeant(
  * @throws NETWORK_REFUSED, HOST_INTERFACE_TAKEN
  */
 export async function interfaceToChange(
+  kernel: ContainerKernel,
   table: Rows,
   container: Container,
   network: Network,
   request: AttachRequest,
 ): Promise<{ readonly row: EndpointRow; readonly container: Container } | undefined> {
-  const all = await interfacesIn(container.netns, table.all());
+  const all = await kernel.interfacesIn(container.netns, table.all());
   const present = all.filter(({ attachment }) => attachment.network === network.number);
   const isOfDocker = ({ runtime }: Attachment) => runtime?.kind === "docker";
   const refusal = (text: string) => apiError("NETWORK_REFUSED", text, { network: network.name });

@@ -6,18 +6,18 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { addressOfMac, derivedMac } from "../../base/derived-mac.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import { type AttachExtras, randomMac } from "../../host/containers/attach.ts";
+import type { AttachExtras } from "../../host/containers/attach.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 
 type Mesh = Pick<IpamStatus, "range" | "ipv6Prefix">;
 
 /**
- * Derives a MAC from the first address that lies in the mesh's range. Returns a random MAC if there is no such address.
+ * Derives a MAC from the first address that lies in the mesh's range. Undefined if there is no such address.
  */
-export function macFor({ range, ipv6Prefix }: Mesh, addresses: readonly Cidr[]): string {
+export function macFor({ range, ipv6Prefix }: Mesh, addresses: readonly Cidr[]): string | undefined {
   const first = addresses.find(({ address }) => range !== undefined && cidrContains(range, address));
-  return first && ipv6Prefix ? derivedMac(ipv6Prefix, first.address) : randomMac();
+  return first && ipv6Prefix ? derivedMac(ipv6Prefix, first.address) : undefined;
 }
 
 interface MacDeps {

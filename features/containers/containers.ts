@@ -13,7 +13,8 @@ import type { Millis } from "../../base/time.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { notANamespace } from "../../host/netns.ts";
-import { type Container, resolveContainer } from "../../host/runtimes/container.ts";
+import type { Container } from "../../host/runtimes/container.ts";
+import type { ImageLabels } from "../../host/runtimes/container-labels.ts";
 import { queuesByName } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -26,7 +27,7 @@ import { ArpRetries } from "./arp-retries.ts";
 import { changesOf, interfaceToChange, networkMeant } from "./attach-request.ts";
 import { declareClosedPorts } from "./closed-ports.ts";
 import { idMeant } from "./container-id.ts";
-import { type ContainerKernel, containerKernel as realKernel } from "./container-kernel.ts";
+import type { ContainerKernel } from "./container-kernel.ts";
 import { ContainerNames, withName } from "./container-names.ts";
 import { checkRoutes, destinationsOf, routesNeedDefaultNetwork } from "./container-routes.ts";
 import type { RuntimeAdapter } from "./container-spec.ts";
@@ -43,8 +44,9 @@ import { LifeCycle } from "./life-cycle/shell.ts";
 import { Namespaces } from "./namespaces.ts";
 import { type AddressOwner, hostOwner, hostsPrefix, isHostExposed, ownerBy, portOf } from "./owners.ts";
 import { interfaceFor } from "./placement.ts";
+import type { ContainersPlatform } from "./platform.ts";
 import { displayName } from "./record-entry.ts";
-import { RuntimeFollower } from "./runtime-follower.ts";
+import { type FollowerHooks, RuntimeFollower } from "./runtime-follower.ts";
 import type { Settings } from "./settings.ts";
 import { leaseKeyOn, type StoredContainers } from "./stored-containers.ts";
 import type { StoredNames } from "./stored-names.ts";
@@ -84,6 +86,7 @@ export class Containers implements Feature {
   readonly stored: StoredContainers;
   readonly kernel: ContainerKernel;
   readonly #deps: ContainersDeps;
+  readonly #platform: ContainersPlatform;
   readonly #table: Rows;
   readonly #adoption: Adoption;
   readonly #arpRetries: ArpRetries;
@@ -96,13 +99,14 @@ export class Containers implements Feature {
   readonly #commands = queuesByName();
 
   /** @param domain the DNS domain of the containers' names */
-  constructor(deps: ContainersDeps, domain: string, containerKernel = realKernel) {
+  constructor(deps: ContainersDeps, domain: string, platform: ContainersPlatform) {
+    const { kernel: containerKernel } = platform;
     const { table, record, stored } = deps;
     this.#deps = deps;
+    this.#platform = platform;
     this.#table = table;
     this.kernel = containerKernel;
     this.stored = stored;
-    stored.imageLabels = async (runtime, image) => this.#followers.get(runtime)?.adapter.imageLabels(image);
     const naming = { table, record, run: (request: ChangeNames) => this.lifeCycle.run(request) };
     this.names = new ContainerNames(domain, naming, deps.storedNames);
     this.#adoption = new Adoption(deps);
@@ -113,6 +117,7 @@ export class Containers implements Feature {
     const handlers = effectHandlers({
       ...deps,
       containerKernel,
+      randomMac: platform.randomMac,
       names: this.names,
       adoption: this.#adoption,
       namespaces: this.namespaces,
@@ -123,11 +128,19 @@ export class Containers implements Feature {
   }
 
   /** Starts to follow a container runtime. The caller must run the follower's tasks, and close it. */
-  follow(adapter: RuntimeAdapter): RuntimeFollower {
-    const follower = new RuntimeFollower({ ...this.#deps, lifeCycle: this.lifeCycle, names: this.names }, adapter);
+  follow(adapter: RuntimeAdapter, hooks: FollowerHooks): RuntimeFollower {
+    const follower = new RuntimeFollower(
+      { ...this.#deps, lifeCycle: this.lifeCycle, names: this.names },
+      adapter,
+      hooks,
+    );
     this.#followers.set(adapter.runtime, follower);
     return follower;
   }
+
+  /** Asks a runtime for the labels of an image. */
+  readonly imageLabels: ImageLabels = async (runtime, image) =>
+    this.#followers.get(runtime)?.adapter.imageLabels(image);
 
   async begin(): Promise<void> {
     this.#adoption.reconcile(this.#table.all());
@@ -154,10 +167,10 @@ export class Containers implements Feature {
   /** Implements `weave attach`: gives the container an interface, or changes the settings of an existing interface. */
   async attach(request: AttachRequest, signal?: AbortSignal): Promise<AttachedView & { readonly changed: boolean }> {
     const { networks, ipam } = this.#deps;
-    const container = await resolveContainer(request.container);
-    const network = await networkMeant(networks, this.#table, container, request);
+    const container = await this.#platform.resolveContainer(request.container);
+    const network = await networkMeant(this.kernel, networks, this.#table, container, request);
     checkRoutes(request.routes, network.name);
-    const existing = await interfaceToChange(this.#table, container, network, request);
+    const existing = await interfaceToChange(this.kernel, this.#table, container, network, request);
     const { row, warnings, changed } = await changing(
       () => this.#table.ofContainer(existing?.row ?? { containerId: container.id }),
       () =>
@@ -300,7 +313,7 @@ export class Containers implements Feature {
   ): Promise<DetachedView & { readonly changed: boolean }> {
     const { networks, ipam } = this.#deps;
     const network = networkName === undefined ? undefined : networks.get(networkName);
-    const id = text.startsWith(hostsPrefix) ? text : await idMeant(text, this.#table.all(), ipam());
+    const id = text.startsWith(hostsPrefix) ? text : await idMeant(this.#platform, text, this.#table.all(), ipam());
     if (id.startsWith(hostsPrefix)) {
       const reason = `${id} is this host, not a container; weave hide removes its addresses`;
       throw apiError("EXPOSE_REFUSED", reason, { container: id });

@@ -18,7 +18,10 @@ async function afterWeb(more: Partial<EndpointRow> = {}) {
   const { context, table } = new MemoryMesh().launch(a);
   const request = async (body: IpamRequest) => world.request(world.node(0), body);
   const deps = { store: context.store, ipam: () => world.node(0).ipam?.status(), request, clock: { now: () => 0 } };
-  const stored = new StoredContainers(deps as unknown as FeatureContext, table);
+  const stored = new StoredContainers(
+    { ...(deps as unknown as FeatureContext), imageLabels: async () => undefined, unixMs: () => Date.now() },
+    table,
+  );
   const allocate = (id: string) => addressIn(allocated(world, 0, id, undefined, 3_000)).replace(/\/.*/, "");
   const address = allocate("old");
   await stored.keep(rowOf("old", address, { ...factsOf(web), ...more }));

@@ -14,11 +14,12 @@ import { type Attachment, startsClosed } from "../../host/containers/attachment.
 import { sameAddress } from "../../host/containers/inside.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { isAllowed } from "../../host/spoofing/allowed-address.ts";
-import { type RefusedSender, readRefusedSenders } from "../../host/spoofing/spoof.ts";
+import type { RefusedSender } from "../../host/spoofing/spoof.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
+import type { ContainersPlatform } from "./platform.ts";
 
 /** How often refused senders are logged. This is shorter than the time for which the kernel remembers them. */
 const logEveryMs: Millis = 60_000;
@@ -96,6 +97,7 @@ function remedy(
 }
 
 type Deps = Pick<FeatureContext, "event"> & {
+  readonly platform: Pick<ContainersPlatform, "readRefusedSenders">;
   readonly table: { all(): readonly EndpointRow[] };
   readonly networks: Pick<Networks, "find">;
 };
@@ -113,7 +115,7 @@ export class RefusedSenders {
 
   /** Calls `refusals` only for its side effect, the logging. */
   async #logRefusals(): Promise<void> {
-    this.refusals(await readRefusedSenders());
+    this.refusals(await this.#deps.platform.readRefusedSenders());
   }
 
   refusals(refused: readonly RefusedSender[]): readonly Refusal[] {

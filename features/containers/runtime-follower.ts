@@ -29,6 +29,20 @@ export interface FollowerDeps extends Pick<FeatureContext, "clock" | "event"> {
   readonly names: ContainerNames;
 }
 
+/** What a runtime's feature does with the follower's results. */
+export interface FollowerHooks {
+  /**
+   * Called when a sweep has listed the containers. `done` resolves when each changed container has been inspected and
+   * reported once.
+   */
+  swept(done: Promise<unknown>): void;
+  /**
+   * Called after the runtime's description (spec) of a running container has been applied. If it fails, the container
+   * is inspected again.
+   */
+  running(spec: ContainerSpec): Promise<void>;
+}
+
 /**
  * How often the follower tries to subscribe to its runtime. This is short because `weave launch` waits for Docker's
  * network. Without a runtime, an attempt costs one system call.
@@ -44,16 +58,7 @@ export class RuntimeFollower {
     { everyMs: sweepEveryMs, startsAtOnce: true, run: () => this.#sweep() },
   ];
   readonly adapter: RuntimeAdapter;
-  /**
-   * Called when a sweep has listed the containers. `done` resolves when each changed container has been inspected and
-   * reported once.
-   */
-  onSweep = (_done: Promise<unknown>): void => {};
-  /**
-   * Called after the runtime's description (spec) of a running container has been applied. If the callback fails, the
-   * container is inspected again.
-   */
-  onRunning = async (_spec: ContainerSpec): Promise<void> => {};
+  readonly #hooks: FollowerHooks;
   readonly #deps: FollowerDeps;
   /** The `ContainerSummary.revision` of each container at the last sweep, keyed by id. */
   #revisions = new Map<string, unknown>();
@@ -68,7 +73,8 @@ export class RuntimeFollower {
   #problem: string | undefined;
   #hasEnded = false;
 
-  constructor(deps: FollowerDeps, adapter: RuntimeAdapter) {
+  constructor(deps: FollowerDeps, adapter: RuntimeAdapter, hooks: FollowerHooks) {
+    this.#hooks = hooks;
     this.#deps = deps;
     this.adapter = adapter;
   }
@@ -143,7 +149,7 @@ export class RuntimeFollower {
       // networks.
       if (attached.length > 0)
         await lifeCycle.run({ kind: "report", ports: byPort(attached, () => ({ ownNetworks })) });
-      await this.onRunning(spec);
+      await this.#hooks.running(spec);
     } finally {
       this.#keepNames(spec);
     }
@@ -230,7 +236,7 @@ export class RuntimeFollower {
     const hasMissedEvents = this.#hasMissedEvents;
     this.#hasMissedEvents = false;
     try {
-      this.onSweep(this.#refreshAll(await this.#changedIds(known, hasMissedEvents)));
+      this.#hooks.swept(this.#refreshAll(await this.#changedIds(known, hasMissedEvents)));
       this.#problem = undefined;
     } catch (error) {
       const reason = `cannot list the containers of ${runtime}, so their names may be outdated: ${(error as Error).message}`;

@@ -21,7 +21,8 @@ async function hostWithWeb() {
   } as unknown as FeatureContext;
   const address = addressIn(allocated(world, 0, "web")).replace(/\/.*/, "");
   const row = rowOf("web", address, { labelled: { namespace: "default", labels: { app: "web" } } });
-  const launch = () => new StoredContainers(deps, table);
+  const launch = () =>
+    new StoredContainers({ ...deps, imageLabels: async () => undefined, unixMs: () => Date.now() }, table);
   table.put(row);
   await launch().keep(row);
   return { world, table, row, address, launch, leased: () => [...deps.ipam().leases.keys()].map(formatIpv4) };

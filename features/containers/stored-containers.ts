@@ -43,7 +43,11 @@ export interface KeptNames extends Pick<Description, "id" | "runtime"> {
   readonly networks: readonly Pick<RecordEntry, "network" | "names">[];
 }
 
-type Deps = Pick<FeatureContext, "store" | "ipam" | "request" | "clock">;
+type Deps = Pick<FeatureContext, "store" | "ipam" | "request" | "clock"> & {
+  readonly imageLabels: ImageLabels;
+  /** The wall clock, in milliseconds since the Unix epoch. */
+  readonly unixMs: () => number;
+};
 
 const keyPrefix = "containers/";
 export const keptAfterRemovalMs: Millis = 3_600_000;
@@ -69,13 +73,8 @@ export const leaseKeyOn = (network: number, leaseKey: string): string => `${netw
 const withoutNetwork = (leaseKey: string) => leaseKey.slice(leaseKey.indexOf("/") + 1);
 
 export class StoredContainers {
-  /**
-   * Looks up an image's labels. `Containers` replaces this function, because the runtimes' adapters are created later.
-   */
-  imageLabels: ImageLabels = async () => undefined;
   readonly #deps: Deps;
   readonly #table: Rows;
-  readonly #unixMs: () => number;
   /** The stored containers, keyed by `identityOf`. */
   readonly #all = new Map<string, StoredContainer>();
   /** For each port that `assertMayUseAddresses` has refused, the time of the first refusal. */
@@ -85,8 +84,7 @@ export class StoredContainers {
   #running: ReadonlySet<string>;
   readonly #watchers: (() => void)[] = [];
 
-  constructor(deps: Deps, table: Rows, unixMs = () => Date.now()) {
-    this.#unixMs = unixMs;
+  constructor(deps: Deps, table: Rows) {
     this.#deps = deps;
     this.#table = table;
     this.#running = runningIn(table);
@@ -132,7 +130,12 @@ export class StoredContainers {
    */
   describe(container: Reported, changes?: Settings): Promise<Description> {
     const [running] = this.#table.ofContainer({ containerId: container.id });
-    return describe(running?.description ?? this.get(container.id)?.description, container, this.imageLabels, changes);
+    return describe(
+      running?.description ?? this.get(container.id)?.description,
+      container,
+      this.#deps.imageLabels,
+      changes,
+    );
   }
 
   /** Whether the network with this number has a leased address that no running container uses. */
@@ -286,7 +289,7 @@ export class StoredContainers {
   removed(id: string): void {
     const stored = this.get(id);
     if (stored === undefined || stored.removedAtMs !== undefined) return;
-    const removed = { ...stored, description: undefined, kept: undefined, removedAtMs: this.#unixMs() };
+    const removed = { ...stored, description: undefined, kept: undefined, removedAtMs: this.#deps.unixMs() };
     try {
       this.#write([[identityOf({ containerId: id }), removed]]);
     } catch {
@@ -311,7 +314,7 @@ export class StoredContainers {
         this.#refusedSince.delete(port);
     const running = new Set(this.#table.all().map(identityOf));
     const idle = [...this.#all].filter(([identity]) => !running.has(identity));
-    const now = this.#unixMs();
+    const now = this.#deps.unixMs();
     const removed = idle.filter(([, stored]) => stored.removedAtMs === undefined && !isFollowed(stored));
     const expired = idle.filter(([, { removedAtMs = now }]) => Math.abs(now - removedAtMs) >= keptAfterRemovalMs);
     this.#write([

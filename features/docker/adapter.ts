@@ -6,6 +6,7 @@
  * lists of endpoints and of containers do not block, however, so `containerOfEndpoint` has the labels before the first
  * packet (features/containers/README.md#closed-ports).
  */
+
 import type { ContainerInfo, DockerVersion, ImageInspectInfo, NetworkInspectInfo } from "dockerode";
 import * as v from "valibot";
 import { ipOf, parsePrefix } from "../../base/ip.ts";
@@ -35,6 +36,7 @@ import { numberOf } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 import { DaemonFiles } from "./daemon-files.ts";
 import { type DockerNetwork, findNetwork, isWeaves, KnownNetworks, parseNetwork } from "./known-networks.ts";
+import type { DockerPlatform } from "./platform.ts";
 import { serversAskedInside, withoutLoopback } from "./upstream-servers.ts";
 
 /** A container during Docker's call `Join`. Its aliases, its health and its ports are not known yet. */
@@ -106,13 +108,15 @@ export class DockerAdapter implements RuntimeAdapter {
    */
   readonly #imageLabels = new Map<string, Readonly<Record<string, string>>>();
   readonly #api: DockerApi;
+  readonly #hostNameServers: () => readonly string[];
   readonly #containers = new Map<string, KnownContainer>();
   /** Docker's major version. Undefined until the router has asked the current dockerd. */
   #release: number | undefined;
 
-  constructor(api: DockerApi, store: FeatureContext["store"]) {
+  constructor({ api, files, hostNameServers }: DockerPlatform, store: FeatureContext["store"]) {
     this.#api = api;
-    this.files = new DaemonFiles(() => api.find());
+    this.files = new DaemonFiles(() => api.find(), files);
+    this.#hostNameServers = hostNameServers;
     this.networks = new KnownNetworks(store, () => this.#read<NetworkInspectInfo[]>("/networks", this.#patienceMs));
   }
 
@@ -265,7 +269,7 @@ export class DockerAdapter implements RuntimeAdapter {
    * container's `--dns`.
    */
   resolversFor(given: readonly unknown[]): Promise<readonly string[]> {
-    return serversAskedInside(given.length > 0 ? given : this.files.option("dns"), async () => {
+    return serversAskedInside(given.length > 0 ? given : this.files.option("dns"), this.#hostNameServers, async () => {
       if (this.#release !== undefined) return this.#release;
       const version = await this.#read<DockerVersion>("/version", startingMs / 4);
       if (version !== undefined) this.#release = Number.parseInt(String(version.Version), 10);

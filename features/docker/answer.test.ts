@@ -26,7 +26,7 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
     subnet: () => range,
     mtu: 1_400,
     ipv6Prefix: () => Uint8Array.of(0xfd, ...new Uint8Array(11)),
-    pools: new PoolLock(),
+    pools: new PoolLock(clock),
     calls: new CallOrder(clock, () => {}),
     latestIpv6: new Map(),
     networks: { get: () => ({ number: 0 }), separate: () => [{ name: "db", subnet: parseCidr("10.46.16.0/20") }] },

@@ -1,14 +1,8 @@
-/**
- * Reads the options and files of a running dockerd that its API does not report. Their layout is private, so each use
- * has a fallback.
- */
-import { existsSync } from "node:fs";
 import * as v from "valibot";
 import { read } from "../../base/json/read.ts";
 import { fieldsOf, optionalListOf, optionalObject } from "../../base/json/schema.ts";
 import { type Fields, fieldsIn } from "../../base/json/values.ts";
-import { readText } from "../../host/files/text-file.ts";
-import { type DockerDaemon, openFilesOf } from "../../host/runtimes/docker-daemon.ts";
+import type { DockerDaemon } from "../../host/runtimes/docker-daemon.ts";
 
 /**
  * Docker 28 and later keeps this file in its data folder open, which shows where that folder is. The API names the
@@ -19,17 +13,27 @@ const networksFile = "/network/files/local-kv.db";
 const HostConfig = fieldsOf({ Dns: optionalListOf(v.unknown()) });
 const ContainerConfig = fieldsOf({ NetworkSettings: v.optional(fieldsOf({ Networks: optionalObject }), {}) });
 
+export interface FileReader {
+  /** Undefined if the file cannot be read. */
+  readText(path: string): string | undefined;
+  exists(path: string): boolean;
+  /** Returns the paths of the files that a process has open. */
+  openFilesOf(pid: number): readonly string[];
+}
+
 export class DaemonFiles {
   readonly #find: () => DockerDaemon | undefined;
+  readonly #reader: FileReader;
   #folder: { readonly pid: number; readonly path: string; readonly isRecent: boolean } | undefined;
 
-  constructor(find: () => DockerDaemon | undefined) {
+  constructor(find: () => DockerDaemon | undefined, reader: FileReader) {
+    this.#reader = reader;
     this.#find = find;
   }
 
   /** Returns the values of a dockerd option, from its command line and its configuration file. */
   option(name: string): readonly unknown[] {
-    return [this.#flag(name), jsonAt(this.#configFile())[name] ?? []].flat();
+    return [this.#flag(name), this.#jsonAt(this.#configFile())[name] ?? []].flat();
   }
 
   /** Whether dockerd writes firewall rules. False if its option `iptables` is switched off. */
@@ -43,13 +47,13 @@ export class DaemonFiles {
    */
   dnsServersOf(id: string): readonly unknown[] {
     const folder = this.containersFolder();
-    return read(HostConfig, jsonAt(folder && `${folder}/${id}/hostconfig.json`)).Dns;
+    return read(HostConfig, this.#jsonAt(folder && `${folder}/${id}/hostconfig.json`)).Dns;
   }
 
   /** The names of a container's networks, for the time in which Docker starts and its API does not answer. */
   networksOf(id: string): readonly string[] {
     const folder = this.containersFolder();
-    const config = read(ContainerConfig, jsonAt(folder && `${folder}/${id}/config.v2.json`));
+    const config = read(ContainerConfig, this.#jsonAt(folder && `${folder}/${id}/config.v2.json`));
     return Object.keys(config.NetworkSettings.Networks);
   }
 
@@ -70,11 +74,11 @@ export class DaemonFiles {
     if (this.#folder?.pid === pid) return this.#folder.path;
     // Prefer the path of the file that dockerd has open, because it has no symbolic links. The router would resolve a
     // link in its own file system, not in the daemon's.
-    const open = openFilesOf(pid).find((file) => file.endsWith(networksFile));
+    const open = this.#reader.openFilesOf(pid).find((file) => file.endsWith(networksFile));
     const configured = () => this.option("data-root").find((value) => typeof value === "string");
     const root = open?.replace(networksFile, "") ?? configured() ?? "/var/lib/docker";
     const path = `${this.#inDaemon(root)}/containers`;
-    this.#folder = existsSync(path) ? { pid, path, isRecent: open !== undefined } : undefined;
+    this.#folder = this.#reader.exists(path) ? { pid, path, isRecent: open !== undefined } : undefined;
     return this.#folder?.path;
   }
 
@@ -88,9 +92,9 @@ export class DaemonFiles {
       return [
         `the router cannot see the process dockerd. So ${withoutFolder}. Without the daemon's options, ${withoutOptions}. Run the router as root, in the host's PID namespace`,
       ];
-    const isExpected = this.#flag("config-file").length > 0 || existsSync(config);
+    const isExpected = this.#flag("config-file").length > 0 || this.#reader.exists(config);
     return [
-      ...(isExpected && readText(config) === undefined
+      ...(isExpected && this.#reader.readText(config) === undefined
         ? [`cannot read Docker's configuration file ${config}. So ${withoutOptions}. Make the file readable for root`]
         : []),
       ...(this.containersFolder() === undefined
@@ -103,7 +107,7 @@ export class DaemonFiles {
 
   #flag(name: string): readonly string[] {
     const pid = this.#find()?.pid;
-    const words = pid === undefined ? [] : (readText(`/proc/${pid}/cmdline`) ?? "").split(/[\0=]/);
+    const words = pid === undefined ? [] : (this.#reader.readText(`/proc/${pid}/cmdline`) ?? "").split(/[\0=]/);
     return words.filter((_, at) => words[at - 1] === `--${name}`).flatMap((list) => list.split(","));
   }
 
@@ -117,9 +121,9 @@ export class DaemonFiles {
     if (pid === undefined) return undefined;
     return path.startsWith("/") ? `/proc/${pid}/root${path}` : `/proc/${pid}/cwd/${path}`;
   }
-}
 
-/** Reads a JSON object from a file. Returns an empty object if the file cannot be read. */
-function jsonAt(path: string | undefined): Fields {
-  return fieldsIn((path && readText(path)) ?? "");
+  /** Reads a JSON object from a file. Returns an empty object if the file cannot be read. */
+  #jsonAt(path: string | undefined): Fields {
+    return fieldsIn((path && this.#reader.readText(path)) ?? "");
+  }
 }

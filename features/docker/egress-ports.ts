@@ -9,15 +9,15 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { abridged } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import { dockerPartOf, type EgressInterface, namePrefix, sandboxOf } from "../../host/containers/attachment.ts";
-import { pinForwardingEntries } from "../../host/devices/bridge.ts";
+import type { pinForwardingEntries } from "../../host/devices/bridge.ts";
 import { egressBridge } from "../../host/devices/network-devices.ts";
-import { gateDevice } from "../../host/filter/gate.ts";
-import { forgetConnections } from "../../host/filter/tracked-connections.ts";
-import type { Kernel, TableSpec } from "../../host/kernel/state.ts";
-import { linkSummaries } from "../../host/kernel/watch.ts";
-import { getLink, type Link } from "../../host/netlink/link.ts";
+import type { gateDevice } from "../../host/filter/gate.ts";
+import type { forgetConnections } from "../../host/filter/tracked-connections.ts";
+import type { TableSpec } from "../../host/kernel/state.ts";
+import type { linkSummaries } from "../../host/kernel/watch.ts";
+import type { Link } from "../../host/netlink/link.ts";
 import type { LinkSummary } from "../../host/netlink/link-message.ts";
-import { resolveNeighbours } from "../../host/netlink/neighbour.ts";
+import type { resolveNeighbours } from "../../host/netlink/neighbour.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { heldPortsTable } from "../../host/spoofing/egress-rules.ts";
 import { egressInterfacesOf } from "../../host/spoofing/spoof.ts";
@@ -25,25 +25,20 @@ import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { DockerAdapter } from "./adapter.ts";
-import { ensureEgressBridge } from "./egress-bridge.ts";
-import { SwarmIsolation } from "./swarm-isolation.ts";
+import { SwarmIsolation, type SwarmKernel } from "./swarm-isolation.ts";
 
 type Veth = Pick<Link, "name" | "mac" | "parent">;
 
-/**
- * The kernel operations on docker_gwbridge and its ports, beyond `FeatureContext.kernel`. The simulator replaces them.
- */
-export type EgressKernel = ReturnType<typeof egressKernel>;
-export const egressKernel = (kernel: Kernel) => ({
-  ensureEgressBridge,
-  linkSummaries,
-  getLink: getLink as (name: string) => Promise<Veth | undefined>,
-  gateDevice,
-  pinForwardingEntries,
-  resolveNeighbours,
-  forgetConnections,
-  swarm: new SwarmIsolation(kernel) as Pick<SwarmIsolation, "begin" | "update" | "isPending" | "problem">,
-});
+/** The operations on docker_gwbridge and its ports, beyond `FeatureContext.kernel`. */
+export interface EgressKernel extends SwarmKernel {
+  ensureEgressBridge(): Promise<void>;
+  readonly linkSummaries: typeof linkSummaries;
+  getLink(name: string): Promise<Veth | undefined>;
+  readonly gateDevice: typeof gateDevice;
+  readonly pinForwardingEntries: typeof pinForwardingEntries;
+  readonly resolveNeighbours: typeof resolveNeighbours;
+  readonly forgetConnections: typeof forgetConnections;
+}
 
 interface Deps extends Pick<FeatureContext, "kernel" | "spoofing" | "clock"> {
   readonly overlay: Pick<Overlay, "endpoints" | "containers">;
@@ -70,6 +65,7 @@ export class EgressPorts {
   readonly hold = coalesced(() => this.#hold());
   readonly #deps: Deps;
   readonly #kernel: EgressKernel;
+  readonly #swarm: SwarmIsolation;
   /**
    * The ports, on weave's bridge, of containers that are starting. Docker may still give each of these containers an
    * egress interface, so unknown ports on docker_gwbridge stay blocked while this set is not empty.
@@ -100,10 +96,11 @@ export class EgressPorts {
   constructor(deps: Deps, kernel: EgressKernel) {
     this.#deps = deps;
     this.#kernel = kernel;
+    this.#swarm = new SwarmIsolation(deps.kernel, kernel);
   }
 
   async begin(): Promise<void> {
-    await this.#kernel.swarm.begin();
+    await this.#swarm.begin();
     for (const { hostInterface } of this.#rows().filter(isStarting)) this.#awaited.add(hostInterface);
     this.#deps.kernel.watch(({ interfaces }) => void (interfaces && this.#poll()), pollMs);
     this.#deps.overlay.endpoints.watch(({ put, removed }) => {
@@ -123,7 +120,7 @@ export class EgressPorts {
   }
 
   warnings(): readonly string[] {
-    return [this.#problem ?? [], this.#kernel.swarm.problem ?? []].flat();
+    return [this.#problem ?? [], this.#swarm.problem ?? []].flat();
   }
 
   /** Creates docker_gwbridge if it is missing. @throws DOCKER_REFUSED */
@@ -137,7 +134,7 @@ export class EgressPorts {
    */
   readonly #poll = coalesced(async () => {
     const { clock } = this.#deps;
-    const { swarm } = this.#kernel;
+    const swarm = this.#swarm;
     this.#cancelPoll();
     if (this.#isClosed) return;
     // The rule that blocks unknown ports has a list of exempt ports. Keep that list current while `#reconcile` waits
@@ -194,7 +191,7 @@ export class EgressPorts {
     const moved = isAnyStarting() ? [] : unknown.filter((link) => netnsOf(link) !== undefined);
     const isForeign = (port: string) => this.#isForeign(port) || moved.some(({ name }) => name === port);
     const foreign = [...new Set(ports.filter(isForeign)).difference(this.#portsOfRows())];
-    this.#kernel.swarm.update(foreign.length > 0 ? bridge : undefined);
+    this.#swarm.update(foreign.length > 0 ? bridge : undefined);
     await this.#guard(egressInterfacesOf(this.#rows()), foreign);
     this.#hasUnknown = ports.some((port) => !this.#guarded.has(port));
     for (const port of started.filter(hasStarted)) this.#awaited.delete(port);

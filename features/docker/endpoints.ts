@@ -24,7 +24,6 @@ import { assertLabelsTakeEffect } from "../containers/weave-labels.ts";
 import type { StartingContainer } from "./adapter.ts";
 import { interfacePrefix, ipv6For, isDefault, ownerFor, ownerOf } from "./addresses.ts";
 import { refusal, unsupported } from "./error.ts";
-import { changeHostsFile } from "./hosts-file.ts";
 import { groupDestinations } from "./multicast-routes.ts";
 import type { DockerOverlay } from "./plugin.ts";
 import type { PluginRequest } from "./plugin-request.ts";
@@ -362,7 +361,7 @@ export async function deleteEndpoint(request: PluginRequest, overlay: Overlay): 
  */
 export async function leaveEndpoint(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
   const row = rowOf(request, overlay);
-  if (row !== undefined) await changeHostsFile(overlay.adapter.files, "restore", row);
+  if (row !== undefined) await overlay.platform.changeHostsFile(overlay.adapter.files, "restore", row);
   return {};
 }
 
@@ -372,7 +371,7 @@ export async function leaveEndpoint(request: PluginRequest, overlay: DockerOverl
  */
 export async function endpointInfo(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
   const row = rowOf(request, overlay);
-  if (row !== undefined) await changeHostsFile(overlay.adapter.files, "correct", row);
+  if (row !== undefined) await overlay.platform.changeHostsFile(overlay.adapter.files, "correct", row);
   const addresses = row?.addresses.map(formatCidr).join(" ");
   return { Value: row === undefined ? {} : { "works.weave.interface": row.hostInterface, addresses } };
 }

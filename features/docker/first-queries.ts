@@ -12,12 +12,11 @@
  * While dockerd starts, it restarts its containers before its API reports their labels. The router then finds the
  * container's id by itself, and takes the labels from its store.
  */
+
 import { formatIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import { type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
-import { readText } from "../../host/files/text-file.ts";
-import { pathInDocker } from "../../host/runtimes/docker-daemon.ts";
 import { allowlistOf, assertNoOtherNetworks, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
 import { shutResolver } from "../containers/allowlist-guards.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
@@ -27,9 +26,10 @@ import type { FeatureContext } from "../feature.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import type { DockerAdapter } from "./adapter.ts";
 import { refusal } from "./error.ts";
-import { type Paused, raiseBarrier } from "./start-barrier.ts";
+import type { DockerPlatform } from "./platform.ts";
+import type { Paused } from "./start-barrier.ts";
 
-interface Server {
+export interface FirstQueriesServer {
   isNeeded(): boolean;
   /**
    * Makes the DNS server listen inside the container's namespace. Never rejects. `key` is the container's
@@ -40,14 +40,23 @@ interface Server {
 
 export class FirstQueries {
   /** The host's DNS server, or undefined if the host has none. */
-  server: Server | undefined;
+  readonly #server: FirstQueriesServer | undefined;
+  readonly #platform: DockerPlatform;
   readonly #overlay: Pick<Overlay, "containers" | "endpoints">;
   readonly #adapter: DockerAdapter;
   readonly #event: FeatureContext["event"];
   /** The keys of the sandboxes whose start is paused by start-barrier.ts. */
   readonly #held = new Set<string>();
 
-  constructor(overlay: Overlay, adapter: DockerAdapter, report: FeatureContext["event"]) {
+  constructor(
+    overlay: Overlay,
+    adapter: DockerAdapter,
+    server: FirstQueriesServer | undefined,
+    platform: DockerPlatform,
+    report: FeatureContext["event"],
+  ) {
+    this.#server = server;
+    this.#platform = platform;
     this.#overlay = overlay;
     this.#adapter = adapter;
     this.#event = report;
@@ -62,7 +71,7 @@ export class FirstQueries {
     if (this.#held.has(sandbox.key)) return;
     try {
       if (sandbox.isDnsLate) {
-        const needsServer = this.server !== undefined && (row.isInternal || this.server.isNeeded());
+        const needsServer = this.#server !== undefined && (row.isInternal || this.#server.isNeeded());
         if (this.#overlay.containers.stored.mayHaveAllowlist(row) || needsServer)
           await this.#holdStart(row, sandbox.key, waitingName);
       } else if (this.#overlay.containers.stored.mayHaveAllowlist(row)) await this.#shutNow(row, sandbox.key);
@@ -88,12 +97,12 @@ export class FirstQueries {
   }
 
   async #holdStart(row: EndpointRow, key: string, interfaceName: string): Promise<void> {
-    const sandboxFile = pathInDocker(key);
+    const sandboxFile = this.#platform.pathInDocker(key);
     if (sandboxFile === undefined)
       throw new Error(
         "the router cannot see the process dockerd. Run the router in the host's PID namespace, or use Docker 28 or later",
       );
-    const { passed } = await raiseBarrier({
+    const { passed } = await this.#platform.raiseBarrier({
       sandboxFile,
       interfaceName,
       hiddenName: `wh${interfaceName.slice(2)}`,
@@ -131,7 +140,7 @@ export class FirstQueries {
   async #prepare(row: EndpointRow, key: string, paused: readonly Paused[]): Promise<void> {
     const container = this.#among(paused, row);
     if (container !== undefined && !(await this.#shutIfRestricted(row, container)))
-      await this.server?.enter(key, container);
+      await this.#server?.enter(key, container);
   }
 
   /** Blocks Docker's resolver if the container has an allowlist. Returns whether it has one. */
@@ -161,7 +170,8 @@ export class FirstQueries {
    */
   #among(paused: readonly Paused[], { description, addresses }: EndpointRow): Paused | undefined {
     const hasAddress = (id: string) => {
-      const lines = readText(`${this.#adapter.files.containersFolder()}/${id}/hosts`)?.split("\n") ?? [];
+      const lines =
+        this.#platform.files.readText(`${this.#adapter.files.containersFolder()}/${id}/hosts`)?.split("\n") ?? [];
       return addresses.some(({ address }) => lines.some((line) => line.startsWith(`${formatIpv4(address)}\t`)));
     };
     const found = paused.filter(({ id }) => (description ? id === description.id : hasAddress(id)));
@@ -189,7 +199,8 @@ export class FirstQueries {
    */
   async #containerIn({ identity }: Namespace): Promise<string> {
     const path = (await this.#overlay.containers.kernel.namespacesByIdentity()).get(identity) ?? "";
-    const id = readText(path.replace(/ns\/net$/, "cgroup"))
+    const id = this.#platform.files
+      .readText(path.replace(/ns\/net$/, "cgroup"))
       ?.match(/[0-9a-f]{64}/g)
       ?.at(-1);
     if (id !== undefined) return id;

@@ -2,6 +2,7 @@
  * The router's feature for this host's Docker. It is active whenever dockerd runs, and connects the plugin, the adapter
  * and the DNS server.
  */
+
 import { apiError } from "../../api/error.ts";
 import { formatCidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
@@ -9,21 +10,19 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { dockerApi } from "../../host/runtimes/docker.ts";
-import { isDockerRunning } from "../../host/runtimes/docker-daemon.ts";
-import { removeDockerNetworks } from "../../host/runtimes/docker-network.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
+import { DockerAdapter } from "./adapter.ts";
 import { answerDocker } from "./answer.ts";
 import { removeDockerDns } from "./docker-dns.ts";
-import { areDockersRulesGone, dockerRulesWarning } from "./docker-rules.ts";
-import { egressKernel } from "./egress-ports.ts";
+import { dockerRulesWarning } from "./docker-rules.ts";
 import { HostRedirection } from "./host-redirection.ts";
 import { isWeaves } from "./known-networks.ts";
 import { DockerNetworkKeeper } from "./network-keeper.ts";
+import type { DockerPlatform } from "./platform.ts";
 import { type DockerOverlay, dockerOverlay } from "./plugin.ts";
 import { DockerResolvers } from "./resolvers.ts";
 
@@ -68,23 +67,27 @@ export class HostDocker implements Feature {
     context: FeatureContext,
     socket: string,
     parts: { readonly overlay: Overlay; readonly names: MeshNames; readonly needsFirstQueries: () => boolean },
+    platform: DockerPlatform,
   ) {
     this.#context = context;
     this.#socket = socket;
-    this.#overlay = dockerOverlay(context, parts.overlay, dockerApi, egressKernel(context.kernel));
-    const { adapter, follower, containers, endpoints } = this.#overlay;
+    const { containers, endpoints } = parts.overlay;
+    const adapter = new DockerAdapter(platform, context.store);
     const domain = parts.names.servedDomain();
     if (domain !== undefined) {
-      const resolvers = new DockerResolvers(parts.names.server, this.#overlay);
-      const redirection = new HostRedirection({ ...context, endpoints, resolvers, domain });
+      const resolvers = new DockerResolvers(parts.names.server, { ...context, containers, endpoints, adapter });
+      const redirection = new HostRedirection({ ...context, endpoints, resolvers, domain, platform });
       resolvers.onFailure = () => void redirection.reconcile();
-      containers.namespaces.declare(resolvers);
-      this.#overlay.firstQueries.server = {
-        isNeeded: parts.needsFirstQueries,
-        enter: (key, namespace) => resolvers.enter(key, namespace),
-      };
       this.#dns = { resolvers, redirection };
     }
+    const { resolvers } = this.#dns ?? {};
+    this.#overlay = dockerOverlay(context, parts.overlay, {
+      platform,
+      adapter,
+      server: resolvers && { isNeeded: parts.needsFirstQueries, enter: (key, inside) => resolvers.enter(key, inside) },
+      swept: (done) => void this.#swept(done),
+    });
+    if (resolvers !== undefined) containers.namespaces.declare(resolvers);
     adapter.onUp = () => {
       this.#areRulesGone = undefined;
       this.#dns?.resolvers.setHasLocalNames(false);
@@ -94,9 +97,8 @@ export class HostDocker implements Feature {
       this.#keepNetwork().catch(() => ignoreError("docker-network-is-retried"));
     };
     adapter.onNetworks = (created) => this.#networksChanged(created);
-    follower.onSweep = (done) => void this.#swept(done);
     this.tasks = [
-      ...follower.tasks,
+      ...this.#overlay.follower.tasks,
       ...(this.#dns ? [this.#dns.redirection.task] : []),
       { everyMs: checkEveryMs, run: () => this.#keepNetwork() },
       { everyMs: checkEveryMs, run: (changed) => this.#checkRules(changed) },
@@ -144,7 +146,7 @@ export class HostDocker implements Feature {
   /** Removes weave's networks from Docker, for `weave reset`. Call it while the API still answers Docker's calls. */
   async leave(): Promise<void> {
     this.close();
-    await removeDockerNetworks();
+    await this.#overlay.platform.removeNetworks();
   }
 
   close(): void {
@@ -155,7 +157,7 @@ export class HostDocker implements Feature {
   }
 
   #hasContainers(): boolean {
-    return this.#overlay.endpoints.all().some(sandboxOf) && isDockerRunning();
+    return this.#overlay.endpoints.all().some(sandboxOf) && this.#overlay.platform.isRunning();
   }
 
   async #swept(done: Promise<unknown>): Promise<void> {
@@ -194,7 +196,7 @@ export class HostDocker implements Feature {
     const subnet = this.#subnet();
     if (this.#isClosed || !this.#overlay.adapter.isUp || subnet === undefined) return;
     const before = this.#network.problem;
-    if (await this.#network.keep(subnet, this.#socket))
+    if (await this.#network.keep(subnet, this.#socket, this.#overlay.platform, this.#context.clock.now()))
       this.#context.event(event("info", "docker-network-created", { subnet }));
     const reason = this.#network.problem;
     if (reason !== undefined && reason !== before)
@@ -204,7 +206,7 @@ export class HostDocker implements Feature {
   async #checkRules({ rules }: KernelChanges): Promise<void> {
     const { adapter } = this.#overlay;
     if (adapter.isUp && (rules || this.#areRulesGone === undefined))
-      this.#areRulesGone = await areDockersRulesGone(adapter.files);
+      this.#areRulesGone = (await this.#overlay.platform.areRulesMissing()) && adapter.files.writesRules();
   }
 
   /**

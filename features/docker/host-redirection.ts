@@ -1,21 +1,23 @@
 /** Keeps the redirection of Docker's DNS queries on the host (docker-dns.ts) for as long as a container needs it. */
+
 import { isDeepStrictEqual } from "node:util";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { dockerPartOf } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import { findDocker } from "../../host/runtimes/docker-daemon.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
-import { type DockerDns, readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
+import { type DockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
+import type { DockerPlatform } from "./platform.ts";
 import type { DockerResolvers } from "./resolvers.ts";
 
 interface Deps extends Pick<FeatureContext, "kernel" | "event" | "clock"> {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly resolvers: Pick<DockerResolvers, "needsRedirection">;
   readonly domain: string;
+  readonly platform: DockerPlatform;
 }
 
 /**
@@ -56,7 +58,7 @@ export class HostRedirection {
   readonly reconcile = coalesced(() => this.#write().catch((error: Error) => this.#report(error)));
 
   async #write(): Promise<void> {
-    const { kernel, clock, endpoints, domain } = this.#deps;
+    const { kernel, clock, endpoints, domain, platform } = this.#deps;
     if (this.#isClosed) return;
     if (endpoints.all().some((row) => this.isNeededBy(row))) this.#neededAt = clock.now();
     if (clock.now() - this.#neededAt > lingerMs) {
@@ -64,8 +66,8 @@ export class HostRedirection {
       this.#inForce = "none";
       return;
     }
-    const daemon = findDocker();
-    const wanted = daemon && (await readDockerDns(domain, daemon.pid, endpoints.all()));
+    const daemon = platform.api.find();
+    const wanted = daemon && (await platform.readDockerDns(domain, daemon.pid, endpoints.all()));
     if (wanted === undefined || isDeepStrictEqual(wanted, this.#inForce)) return;
     this.#inForce = undefined;
     await redirectDockerDns(kernel, wanted).catch((error: Error) => {

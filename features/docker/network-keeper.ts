@@ -1,6 +1,7 @@
 /** Keeps Docker's network `weave` in existence wherever Docker runs: `docker system prune` removes it, for example. */
+
 import type { Millis } from "../../base/time.ts";
-import { ensureDockerNetwork, installDockerPlugin } from "../../host/runtimes/docker-network.ts";
+import type { DockerPlatform } from "./platform.ts";
 
 const retryMs: Millis = 10_000;
 
@@ -19,12 +20,12 @@ export class DockerNetworkKeeper {
    * Creates the network `weave` if it is missing, and returns true if it did. It asks Docker only after `doubt`, a
    * change of the subnet or a failure.
    */
-  async keep(subnet: string, socket: string): Promise<boolean> {
-    if (this.#tried?.subnet === subnet && performance.now() < this.#tried.againAt) return false;
-    const tried = { subnet, againAt: performance.now() + retryMs };
+  async keep(subnet: string, socket: string, platform: DockerPlatform, now: Millis): Promise<boolean> {
+    if (this.#tried?.subnet === subnet && now < this.#tried.againAt) return false;
+    const tried = { subnet, againAt: now + retryMs };
     this.#tried = tried;
-    installDockerPlugin(socket);
-    const found = await ensureDockerNetwork(subnet);
+    platform.installPlugin(socket);
+    const found = await platform.ensureNetwork(subnet);
     this.problem = found.state === "refused" ? found.why : undefined;
     if (found.state === "there" || found.state === "made") tried.againAt = Number.POSITIVE_INFINITY;
     return found.state === "made";

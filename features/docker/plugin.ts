@@ -1,18 +1,21 @@
 /** The parts of the router that Docker's calls use. */
-import type { DockerApi } from "../../host/runtimes/docker.ts";
+
 import type { Overlay } from "../containers/overlay.ts";
-import type { RuntimeFollower } from "../containers/runtime-follower.ts";
+import type { FollowerHooks, RuntimeFollower } from "../containers/runtime-follower.ts";
 import type { FeatureContext } from "../feature.ts";
-import { DockerAdapter } from "./adapter.ts";
+import type { DockerAdapter } from "./adapter.ts";
 import { CallOrder } from "./call-order.ts";
-import { type EgressKernel, EgressPorts } from "./egress-ports.ts";
+import { EgressPorts } from "./egress-ports.ts";
+import type { FirstQueriesServer } from "./first-queries.ts";
 import { FirstQueries } from "./first-queries.ts";
 import { MulticastRoutes } from "./multicast-routes.ts";
 import { neighbourSettings } from "./neighbour-settings.ts";
 import { NetworkRoutes } from "./network-routes.ts";
+import type { DockerPlatform } from "./platform.ts";
 import { PoolLock } from "./pool-lock.ts";
 
 export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "random"> {
+  readonly platform: DockerPlatform;
   readonly adapter: DockerAdapter;
   readonly follower: RuntimeFollower;
   readonly egressPorts: EgressPorts;
@@ -27,6 +30,13 @@ export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "
   readonly latestIpv6: Map<string, string>;
 }
 
+interface DockerParts extends Pick<FollowerHooks, "swept"> {
+  readonly platform: DockerPlatform;
+  readonly adapter: DockerAdapter;
+  /** The host's DNS server, or undefined if the host has none. */
+  readonly server: FirstQueriesServer | undefined;
+}
+
 /**
  * Builds the parts of Docker's plugin. Nothing runs until the caller begins `egressPorts` and starts the tasks of
  * `follower`.
@@ -34,10 +44,8 @@ export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "
 export function dockerOverlay(
   context: FeatureContext,
   overlay: Overlay,
-  api: DockerApi,
-  kernel: EgressKernel,
+  { platform, adapter, server, swept }: DockerParts,
 ): DockerOverlay {
-  const adapter = new DockerAdapter(api, context.store);
   const routes = new NetworkRoutes(overlay, adapter.networks);
   overlay.containers.namespaces.declare(routes);
   overlay.containers.namespaces.declare(new MulticastRoutes(overlay.networks));
@@ -46,12 +54,13 @@ export function dockerOverlay(
     ...overlay,
     clock: context.clock,
     random: context.random,
+    platform,
     adapter,
-    follower: overlay.containers.follow(adapter),
-    egressPorts: new EgressPorts({ ...context, overlay, adapter }, kernel),
+    follower: overlay.containers.follow(adapter, { swept, running: async () => {} }),
+    egressPorts: new EgressPorts({ ...context, overlay, adapter }, platform.egress),
     routes,
-    firstQueries: new FirstQueries(overlay, adapter, context.event),
-    pools: new PoolLock(),
+    firstQueries: new FirstQueries(overlay, adapter, server, platform, context.event),
+    pools: new PoolLock(context.clock),
     calls: new CallOrder(context.clock, (owner) => overlay.containers.markAbandoned(owner)),
     latestIpv6: new Map(),
   };

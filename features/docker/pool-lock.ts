@@ -3,7 +3,7 @@
  * created one at a time: an IPv4 pool is given only when the network of the previous one is complete.
  */
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import type { Millis } from "../../base/time.ts";
+import type { Clock, Millis } from "../../base/time.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 
 /**
@@ -21,10 +21,15 @@ interface Pool {
 export class PoolLock {
   /** The IPv4 pool that was given last. */
   latest: Pool | undefined;
+  readonly #clock: Pick<Clock, "after">;
   readonly #serialize = oneAtATime();
   #end = () => {};
   /** The results of `begin` for the pools that hold the lock or wait for it, keyed by the pool's id. */
   readonly #begun = new Map<string, Promise<void>>();
+
+  constructor(clock: Pick<Clock, "after">) {
+    this.#clock = clock;
+  }
 
   /**
    * Resolves when this pool holds the lock. If `signal` has aborted by then, because Docker hung up, it resolves
@@ -42,12 +47,12 @@ export class PoolLock {
     void this.#serialize(async () => {
       if (!signal.aborted) {
         const { promise, resolve } = Promise.withResolvers<void>();
-        const timer = setTimeout(resolve, lockMsMax).unref();
+        const cancel = this.#clock.after(lockMsMax, resolve);
         this.latest = pool;
         this.#end = resolve;
         begun.resolve();
         await promise;
-        clearTimeout(timer);
+        cancel();
       }
       this.#begun.delete(pool.id);
       begun.resolve();

@@ -17,10 +17,16 @@ import type { Namespace } from "../containers/container-kernel.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import { isPinned } from "../containers/host-routes.ts";
 import type { NamespaceOwner, WriteResult } from "../containers/namespaces.ts";
+import type { Overlay } from "../containers/overlay.ts";
 import type { LocalLookUp } from "../dns/local-names.ts";
 import type { DnsServer } from "../dns/server.ts";
+import type { FeatureContext } from "../feature.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
-import type { DockerOverlay } from "./plugin.ts";
+import type { DockerAdapter } from "./adapter.ts";
+
+interface ResolversDeps extends Pick<Overlay, "containers" | "endpoints">, Pick<FeatureContext, "clock"> {
+  readonly adapter: DockerAdapter;
+}
 
 /** Docker's resolver resolves no container names on these built-in networks. */
 const withoutNames = ["bridge", "host", "none"];
@@ -39,26 +45,26 @@ export class DockerResolvers implements NamespaceOwner<string> {
   /** Called when the kernel refuses the redirection in a container for the first time. */
   onFailure = (): void => {};
   readonly #server: DnsServer;
-  readonly #overlay: DockerOverlay;
+  readonly #overlay: ResolversDeps;
   /** For each sandbox in which the DNS server could not be set up, the reason. */
   readonly #failures = new Map<string, string>();
-  /** For each sandbox, the time (`performance.now`) at which this router first saw it. */
+  /** For each sandbox, the time at which this router first saw it. */
   readonly #startedAt = new Map<string, number>();
   readonly #bySandbox = queuesByName();
   /** Whether Docker has reported the containers on its own networks, so that their names are known. */
   #hasLocalNames = false;
 
-  constructor(server: DnsServer, overlay: DockerOverlay) {
+  constructor(server: DnsServer, overlay: ResolversDeps) {
     this.#server = server;
     this.#overlay = overlay;
     let sandboxes = this.#sandboxes();
-    for (const key of sandboxes) this.#startedAt.set(key, performance.now());
+    for (const key of sandboxes) this.#startedAt.set(key, overlay.clock.now());
     overlay.endpoints.watch(({ put, removed }) => {
       if (![...put, ...removed].some(dockerPartOf)) return;
       const before = sandboxes;
       sandboxes = this.#sandboxes();
       for (const key of before.difference(sandboxes)) this.#leave(key);
-      for (const key of sandboxes.difference(before)) this.#startedAt.set(key, performance.now());
+      for (const key of sandboxes.difference(before)) this.#startedAt.set(key, overlay.clock.now());
       // Stop serving in containers that turn out to have an allowlist. A container that restarted with dockerd reveals
       // its labels only now.
       for (const key of put.filter(allowlistOf).flatMap((row) => sandboxOf(row) ?? []))
@@ -166,7 +172,9 @@ export class DockerResolvers implements NamespaceOwner<string> {
    */
   #hasStartedLate(key: string, rows: readonly EndpointRow[]): boolean {
     const isLate = rows.some((row) => row.network !== defaultNetwork && this.needsRedirection(row));
-    return isLate && performance.now() - (this.#startedAt.get(key) ?? Number.NEGATIVE_INFINITY) < lateStartShownMs;
+    return (
+      isLate && this.#overlay.clock.now() - (this.#startedAt.get(key) ?? Number.NEGATIVE_INFINITY) < lateStartShownMs
+    );
   }
 
   /**

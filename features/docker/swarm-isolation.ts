@@ -1,16 +1,7 @@
-/**
- * Keeps containers on docker_gwbridge that are not weave's, such as Swarm's, apart from each other, if the router has
- * created that bridge without Docker's own isolation (docs/design/kernel.md#br_netfilter). It does what Docker's option
- * `enable_icc=false` does, but switches br_netfilter on only for this bridge. The rule names no port, so it also holds
- * for containers that start while no router runs.
- */
-import { filterForeignBridge } from "../../host/devices/bridged-frames.ts";
 import { egressBridge } from "../../host/devices/network-devices.ts";
 import { type Kernel, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
-import { listChains } from "../../host/nftables/listing.ts";
 import { drop, match } from "../../host/nftables/rules.ts";
 import { splitFullName } from "../../host/nftables/transaction.ts";
-import { isEgressBridgeUnisolated } from "../../host/runtimes/docker-network.ts";
 import { coalesced } from "../../host/serialize.ts";
 
 const section = sectionOf("inet", "swarm");
@@ -26,10 +17,20 @@ export function swarmIsolationTable(isNeeded: boolean): TableSpec {
   return { ...section, chains: stageChains({ forward_isolation: isNeeded ? [betweenPorts] : [] }) };
 }
 
+export interface SwarmKernel {
+  /** Returns the names of all nftables chains. */
+  chainNames(): Promise<readonly string[]>;
+  /** Whether the router has created docker_gwbridge without Docker's isolation. Undefined if Docker does not answer. */
+  isEgressBridgeUnisolated(): Promise<boolean | undefined>;
+  /** Switches br_netfilter on for this bridge. */
+  filterForeignBridge(bridge: string): Promise<unknown>;
+}
+
 export class SwarmIsolation {
   /** Why the last attempt failed. */
   problem: string | undefined;
   readonly #kernel: Kernel;
+  readonly #platform: SwarmKernel;
   /**
    * The interface index of the last docker_gwbridge that had a foreign port. The index changes, because Docker
    * recreates the bridge at each boot.
@@ -37,7 +38,8 @@ export class SwarmIsolation {
   #wantedFor: number | undefined;
   #doneFor: number | undefined;
 
-  constructor(kernel: Kernel) {
+  constructor(kernel: Kernel, platform: SwarmKernel) {
+    this.#platform = platform;
     this.#kernel = kernel;
   }
 
@@ -46,7 +48,9 @@ export class SwarmIsolation {
    * base chain lacks its early exit, the first rule that lets unrelated packets skip the chain.
    */
   async begin(): Promise<void> {
-    const isInKernel = (await listChains()).some(({ name }) => splitFullName(name).section === section.section);
+    const isInKernel = (await this.#platform.chainNames()).some(
+      (name) => splitFullName(name).section === section.section,
+    );
     if (isInKernel) await this.#declare(true);
   }
 
@@ -76,11 +80,11 @@ export class SwarmIsolation {
     const bridge = this.#wantedFor;
     if (!this.isPending) return;
     try {
-      const isUnisolated = await isEgressBridgeUnisolated();
+      const isUnisolated = await this.#platform.isEgressBridgeUnisolated();
       // Docker does not answer while it starts its containers. Isolate them until it does, to be safe.
       const isNeeded = isUnisolated ?? true;
       await this.#declare(isNeeded);
-      if (isNeeded) await filterForeignBridge(egressBridge);
+      if (isNeeded) await this.#platform.filterForeignBridge(egressBridge);
       if (isUnisolated !== undefined) this.#doneFor = bridge;
       this.problem = undefined;
     } catch (error) {

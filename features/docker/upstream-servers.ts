@@ -14,19 +14,26 @@ const asksFromHostSince = 28;
 /**
  * Returns the DNS servers that Docker's resolver queries from the container's namespace.
  * @param chosen the container's `--dns`, or else the daemon's
+ * @param hostServers returns the result of `hostNameServers`
  * @param release returns Docker's major version, or 0 if that is unknown
  */
 export async function serversAskedInside(
   chosen: readonly unknown[],
+  hostServers: () => readonly string[],
   release: () => Promise<number>,
 ): Promise<readonly string[]> {
   if (chosen.length > 0) return withoutLoopback(chosen);
+  const ofHost = hostServers();
+  if (ofHost.length === 0) return fallback;
+  return (await release()) >= asksFromHostSince ? [] : withoutLoopback(ofHost);
+}
+
+/** Returns the DNS servers that Docker finds on the host. */
+export function hostNameServers(): readonly string[] {
   const listed = serversIn(resolvConf);
   // If the host lists only systemd-resolved's stub, Docker uses the upstream servers of systemd-resolved.
   const isStubOnly = listed.length === 1 && listed[0] === "127.0.0.53";
-  const ofHost = isStubOnly ? [...listed, ...serversIn(resolvedConf)] : listed;
-  if (ofHost.length === 0) return fallback;
-  return (await release()) >= asksFromHostSince ? [] : withoutLoopback(ofHost);
+  return isStubOnly ? [...listed, ...serversIn(resolvedConf)] : listed;
 }
 
 export function withoutLoopback(servers: readonly unknown[]): readonly string[] {

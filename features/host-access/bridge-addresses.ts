@@ -13,10 +13,12 @@ import type { DualAddress } from "../containers/dual-address.ts";
 import { exposedOwner, gatewayOwner, hostOwner, isHostExposed } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { announceAddresses, forwardsIpv6, gatewayState, translationTable } from "./gateway.ts";
+import { gatewayState, translationTable } from "./gateway.ts";
 import type { Ingress } from "./ingress.ts";
+import type { HostAccessPlatform } from "./platform.ts";
 
 export interface BridgeAddressesDeps extends FeatureContext {
+  readonly platform: HostAccessPlatform;
   readonly networks: Networks;
   readonly ingress: Pick<Ingress, "apply" | "isNode" | "originsOf" | "storedOriginsOf" | "setOrigins">;
 }
@@ -70,7 +72,7 @@ export class BridgeAddresses {
   /** Returns the IPv6 counterparts of these addresses, with prefix length. Empty if the host does not forward IPv6. */
   async ipv6For(addresses: readonly Cidr[]): Promise<readonly string[]> {
     const prefix = this.#deps.ipam().ipv6Prefix;
-    if (prefix === undefined || !(await forwardsIpv6(this.#deps.mtu))) return [];
+    if (prefix === undefined || !(await this.#deps.platform.forwardsIpv6(this.#deps.mtu))) return [];
     return addresses.map((cidr) => ipv6Of(prefix, cidr));
   }
 
@@ -83,7 +85,7 @@ export class BridgeAddresses {
    * Returns false if the last `reconcile` failed, or if the host's IPv6 forwarding has been switched on or off since.
    */
   async isCurrent(): Promise<boolean> {
-    return this.#isReconciled && this.#hasIpv6 === (await forwardsIpv6(this.#deps.mtu));
+    return this.#isReconciled && this.#hasIpv6 === (await this.#deps.platform.forwardsIpv6(this.#deps.mtu));
   }
 
   /** Whether a separate network has gained or lost IPv6 since the last `reconcile`. */
@@ -104,7 +106,7 @@ export class BridgeAddresses {
    */
   async declare(wanted: readonly HeldAddress[]): Promise<void> {
     const { networks, kernel, mtu } = this.#deps;
-    this.#hasIpv6 = await forwardsIpv6(mtu);
+    this.#hasIpv6 = await this.#deps.platform.forwardsIpv6(mtu);
     this.#dualStack = this.#dualStackNow();
     const next = new Map<string, readonly string[]>();
     const here = wanted.filter(({ network }) => networks.here().includes(network));
@@ -115,7 +117,7 @@ export class BridgeAddresses {
     await kernel.set("gateway", gatewayState(addresses, gateways, this.#deps.ingress.isNode));
     for (const [bridge, all] of next) {
       if (all.every((address) => this.#declared.get(bridge)?.includes(address))) continue;
-      await announceAddresses(bridge);
+      await this.#deps.platform.announceAddresses(bridge);
     }
     this.#declared = next;
   }

@@ -24,12 +24,8 @@ import {
 import { event } from "../../base/machine.ts";
 import { isPrivateNetwork } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
-import { closeWithoutAddress } from "../../host/devices/bridge.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
-import { listAddresses } from "../../host/netlink/address.ts";
 import { oneAtATime } from "../../host/serialize.ts";
-import { ipv4NameServers } from "../../host/system/resolved.ts";
-import { ownNetworks, routeCovering, routesOverlapping } from "../../host/underlay/route.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { addressRequestsOf, granted } from "../containers/address-requests.ts";
@@ -38,9 +34,9 @@ import { exposedKey, exposedOwner, gatewayOwner, hostAddressIn } from "../contai
 import { assertOutsideOthers, requestIn } from "../containers/placement.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { BridgeAddresses, type BridgeAddressesDeps, isGateway, isOwn } from "./bridge-addresses.ts";
-import { forwardsIpv6 } from "./gateway.ts";
 import { type HostAddress, hostLabel } from "./host-address.ts";
 import { assertOrigins } from "./ingress.ts";
+import type { HostAccessPlatform } from "./platform.ts";
 
 interface ExposureDeps extends BridgeAddressesDeps {
   readonly hostAddress: Pick<
@@ -146,7 +142,7 @@ export class Exposure {
       const addresses = new Set(hidden.map(({ cidr }) => cidr.address));
       await bridges.declare(bridges.held().filter(({ cidr }) => !addresses.has(cidr.address)));
       for (const { owner, network, cidr } of hidden) {
-        if (networks.here().includes(network)) await closeWithoutAddress(owner.interface);
+        if (networks.here().includes(network)) await this.#deps.platform.closeWithoutAddress(owner.interface);
         if (isOwn({ owner })) store.write([{ key: exposedKey, value: undefined }]);
         else await request({ kind: "release", owner, address: cidr.address });
         if (!this.#isExposedIn(network)) ingress.setOrigins(owner.interface, []);
@@ -206,7 +202,7 @@ export class Exposure {
   async gateway(requested: AddressRequest, masquerade: boolean, name?: string): Promise<Gateways> {
     const network = this.#deps.networks.get(name ?? defaultNetworkName);
     // Read the sysctl now, because the kernel's notification of a change may arrive a moment late.
-    const withIpv6 = await forwardsIpv6(this.#deps.mtu);
+    const withIpv6 = await this.#deps.platform.forwardsIpv6(this.#deps.mtu);
     const key = JSON.stringify([requested, masquerade, withIpv6, network.number, network.subnet]);
     const known = this.#gateways.get(key) ?? this.#addGateway(requested, masquerade, network);
     this.#gateways.set(key, known);
@@ -295,19 +291,20 @@ export class Exposure {
         "EXPOSE_REFUSED",
         `this host cannot be the gateway of ${formatCidr(subnet)}: ${traffic} would go to the mesh. ${command} takes an address anyway`,
       );
-    const route = await routeCovering(subnet);
+    const route = await this.#deps.platform.routeCovering(subnet);
     if (route !== undefined && route.to.prefixLength > this.#deps.settings().range.prefixLength)
       throw refusal(`a part of its traffic to ${formatCidr(route.to)} on ${route.device}`);
     // If the host has its own address on the mesh, it routes the whole range to the mesh already.
     if (hostAddressIn(this.#deps.ipam()) !== undefined) return;
     await this.#deps.hostAddress.assertRangeOutsideOwnRoutes();
-    const server = await nameServerDrawnBy(subnet);
+    const server = await nameServerDrawnBy(this.#deps.platform, subnet);
     if (server !== undefined) throw refusal(`the queries for its name server ${formatIpv4(server)}`);
   }
 
   async #take(owner: AddressOwner, requested: AddressRequest, signal?: AbortSignal): Promise<Cidr> {
     this.#assertBridged();
-    if (requested.kind === "exact") await assertUnusedElsewhere(requested.address, this.#deps.settings().range);
+    if (requested.kind === "exact")
+      await assertUnusedElsewhere(this.#deps.platform, requested.address, this.#deps.settings().range);
     else this.#deps.hostAddress.assertRangeAccepted();
     const [address] = await granted(this.#deps.request, owner, requested, signal);
     // Put the host's own address on the bridge first, because Linux sends from the first address that the bridge got in
@@ -345,7 +342,7 @@ export class Exposure {
    */
   async #claimGateways(network: number): Promise<void> {
     const known = new Set(this.#heldIn(network).map(formatCidr));
-    for (const found of await listAddresses(bridgeOf(network))) {
+    for (const found of await this.#deps.platform.listAddresses(bridgeOf(network))) {
       const address = parseAddressWithPrefix(found.address);
       if (address === undefined || found.label === hostLabel) continue;
       if (known.has(formatCidr(address)) || !cidrContains(this.#deps.settings().range, address.address)) continue;
@@ -387,9 +384,9 @@ export class Exposure {
  * from that network, and would do so again after each launch. Routes that are wider than the mesh's range are ignored,
  * because the range was chosen in spite of them (router/config/first-boot-options.ts).
  */
-async function assertUnusedElsewhere(wanted: Cidr, range: Cidr): Promise<void> {
+async function assertUnusedElsewhere(platform: HostAccessPlatform, wanted: Cidr, range: Cidr): Promise<void> {
   const longerThan = cidrContains(range, wanted.address) ? range.prefixLength - 1 : 0;
-  const routes = await routesOverlapping({ address: wanted.address, prefixLength: 32 });
+  const routes = await platform.routesOverlapping({ address: wanted.address, prefixLength: 32 });
   const taken = routes.find(({ destination }) => Number(destination.split("/")[1]) > longerThan);
   if (taken === undefined) return;
   const { destination, device } = taken;
@@ -401,10 +398,10 @@ async function assertUnusedElsewhere(wanted: Cidr, range: Cidr): Promise<void> {
  * Returns a DNS server of the host whose traffic a route to the subnet would capture, because no route with a longer
  * prefix covers it.
  */
-async function nameServerDrawnBy(subnet: Cidr): Promise<Ipv4 | undefined> {
-  const servers = ipv4NameServers().filter((server) => cidrContains(subnet, server));
+async function nameServerDrawnBy(platform: HostAccessPlatform, subnet: Cidr): Promise<Ipv4 | undefined> {
+  const servers = platform.nameServers().filter((server) => cidrContains(subnet, server));
   if (servers.length === 0) return undefined;
-  const longer = (await ownNetworks()).filter(({ prefixLength }) => prefixLength > subnet.prefixLength);
+  const longer = (await platform.ownNetworks()).filter(({ prefixLength }) => prefixLength > subnet.prefixLength);
   return servers.find((server) => !longer.some((own) => cidrContains(own, server)));
 }
 

@@ -24,21 +24,19 @@ import { isPrivateNetwork } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
-import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
-import { ipv4NameServers } from "../../host/system/resolved.ts";
-import { routeCovering } from "../../host/underlay/route.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { hostAddressIn, hostOwner, isHostExposed } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { announceAddresses } from "./gateway.ts";
 import type { Ingress } from "./ingress.ts";
+import type { HostAccessPlatform } from "./platform.ts";
 
 type HostAddressDeps = FeatureContext & {
+  readonly platform: HostAccessPlatform;
   readonly ingress: Pick<Ingress, "apply">;
   readonly networks: Pick<Networks, "separate">;
   /**
@@ -241,9 +239,9 @@ export class HostAddress {
    * Returns a route of the host that covers the mesh's range, such as a cloud's route to 10.0.0.0/8. Returns undefined
    * if there is none, or if this host was launched with that range.
    */
-  async routeAroundRange(): ReturnType<typeof routeCovering> {
+  async routeAroundRange(): ReturnType<HostAccessPlatform["routeCovering"]> {
     const { range } = this.#deps.settings();
-    return isSameCidr(range, this.#deps.configuredRange) ? undefined : routeCovering(range);
+    return isSameCidr(range, this.#deps.configuredRange) ? undefined : this.#deps.platform.routeCovering(range);
   }
 
   /**
@@ -267,11 +265,13 @@ export class HostAddress {
    */
   async #assertOutsideUnderlay(): Promise<void> {
     const { range } = this.#deps.settings();
-    const outside = (await listAddresses()).filter(({ device }) => !device.startsWith(overlayBridge));
+    const outside = (await this.#deps.platform.listAddresses()).filter(
+      ({ device }) => !device.startsWith(overlayBridge),
+    );
     const used = [...outside.map(({ address }) => ipOf(address)), ...this.#deps.underlayPeers()].flatMap(
       (text) => parseIpv4(text) ?? [],
     );
-    const inside = [...used, ...ipv4NameServers()].find((address) => cidrContains(range, address));
+    const inside = [...used, ...this.#deps.platform.nameServers()].find((address) => cidrContains(range, address));
     if (inside === undefined) return this.assertRangeOutsideOwnRoutes();
     throw apiError(
       "EXPOSE_REFUSED",
@@ -286,7 +286,7 @@ export class HostAddress {
   readonly #allocate = coalesced(async () => {
     const { request, self, networks } = this.#deps;
     const subnet = this.#deps.settings().defaultSubnet;
-    const former = (await listAddresses(overlayBridge))
+    const former = (await this.#deps.platform.listAddresses(overlayBridge))
       .flatMap(({ label, address }) => (label === hostLabel && parseAddressWithPrefix(address)) || [])
       .filter(({ address }) => cidrContains(subnet, address));
     const used = new Set(this.#deps.ipam().usedAddresses());
@@ -314,7 +314,7 @@ export class HostAddress {
     if (text === this.#declared || !this.#isRunning) return;
     if (address !== undefined) await ingress.apply();
     await kernel.set(this.name, stateOf(address, this.#deps.settings().range));
-    await (address === undefined ? ingress.apply() : announceAddresses(overlayBridge));
+    await (address === undefined ? ingress.apply() : this.#deps.platform.announceAddresses(overlayBridge));
     this.#declared = text;
   });
 }

@@ -13,22 +13,13 @@ import { jsonIn } from "../../base/json/values.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import { bridgeOf, networkOfBridge } from "../../host/devices/network-devices.ts";
 import { mainTableRule } from "../../host/kernel/routing-rules.ts";
-import { listAddresses } from "../../host/netlink/address.ts";
-import { listLinks } from "../../host/netlink/link.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import { hasChain } from "../../host/nftables/listing.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import {
-  forwardFrom,
-  forwardingOf,
-  type Interfaces,
-  noInterfaces,
-  outsideInterfaces,
-} from "./forwarding-interfaces.ts";
+import { forwardingOf, type Interfaces, noInterfaces } from "./forwarding-interfaces.ts";
 import {
   hasPrivateGateway,
   type IngressGuard,
@@ -39,9 +30,10 @@ import {
   markingTable,
   originsMax,
 } from "./ingress-rules.ts";
-import { allowUTurns } from "./u-turn-port.ts";
+import type { HostAccessPlatform } from "./platform.ts";
 
 type IngressDeps = FeatureContext & {
+  readonly platform: HostAccessPlatform;
   readonly networks: Pick<Networks, "here">;
   /** Whether the host is a dedicated Kubernetes node, with weave as its pod network. */
   readonly isNode: boolean;
@@ -172,21 +164,21 @@ export class Ingress {
       hasPrivateGateway(guard) || guard.announced.length + guard.published.IPv4.length > 0 || origins.some(isNetwork);
     this.#isForwarding = needsAll || origins.length > 0;
     const wanted = {
-      IPv4: needsAll ? [...origins, ...(await outsideInterfaces("IPv4"))] : origins,
-      IPv6: guard.published.IPv6.length > 0 ? await outsideInterfaces("IPv6") : [],
+      IPv4: needsAll ? [...origins, ...(await this.#deps.platform.outsideInterfaces("IPv4"))] : origins,
+      IPv6: guard.published.IPv6.length > 0 ? await this.#deps.platform.outsideInterfaces("IPv6") : [],
     };
     const entered = Object.keys(guard.origins).filter((bridge) => this.originsOf(bridge).length > 0);
     const forwarding = { ...guard.published, IPv4: [...entered, ...guard.published.IPv4] };
     const sysctls = Object.fromEntries(
       ipFamilies.flatMap((family) => forwarding[family].map((bridge) => [forwardingOf(bridge, family), "1"])),
     );
-    await forwardFrom(
+    await this.#deps.platform.forwardFrom(
       { ...wanted, IPv4: wanted.IPv4.filter((origin) => !isNetwork(origin)) },
       this.#deps.forwardingFile,
       async (opened) => {
         const names = [...opened.IPv4, ...opened.IPv6];
-        const bridges = names.length === 0 ? [] : await listLinks("bridge");
-        const openedBridges = bridges.map(({ name }) => name).filter((name) => names.includes(name));
+        const bridges = names.length === 0 ? [] : await this.#deps.platform.listBridges();
+        const openedBridges = bridges.filter((name) => names.includes(name));
         const tables = ingressRules({ ...guard, opened, openedBridges });
         await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
       },
@@ -195,7 +187,9 @@ export class Ingress {
     // Switch hairpin mode on the TAP device, except on a dedicated Kubernetes node, where it is always on
     // (router/network/network.ts).
     if (!this.isNode)
-      await allowUTurns(guard.hasNodeRole || (this.gatewayFor.isExit && guard.published.IPv4.length > 0));
+      await this.#deps.platform.allowUTurns(
+        guard.hasNodeRole || (this.gatewayFor.isExit && guard.published.IPv4.length > 0),
+      );
   }
 
   warnings(): readonly string[] {
@@ -229,10 +223,12 @@ export class Ingress {
    * know the bridges' addresses after the router has lost its state.
    */
   async #removeUnlessAddressed(): Promise<void> {
-    const networks = (await hasChain(ingressTable, "input_access")) ? this.#deps.networks.here() : [];
-    for (const network of networks) if ((await listAddresses(bridgeOf(network))).length > 0) return;
+    const networks = (await this.#deps.platform.hasIngressGuard()) ? this.#deps.networks.here() : [];
+    for (const network of networks) if ((await this.#deps.platform.listAddresses(bridgeOf(network))).length > 0) return;
     const tables = [ingressTable, markingTable].map((table) => ({ ...table, chains: [] }));
-    await forwardFrom(noInterfaces, this.#deps.forwardingFile, () => this.#deps.kernel.set(this.name, { tables }));
+    await this.#deps.platform.forwardFrom(noInterfaces, this.#deps.forwardingFile, () =>
+      this.#deps.kernel.set(this.name, { tables }),
+    );
   }
 }
 

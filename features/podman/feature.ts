@@ -13,7 +13,6 @@ import type { Fields } from "../../base/json/values.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { isWeaveLabel } from "../../host/runtimes/container-labels.ts";
-import { podmanProgram } from "../../host/runtimes/podman.ts";
 import { allowlistOf, assertEnforceable, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { interfaceTable } from "../containers/allowlist-guards.ts";
 import { type Reported, settingsIn } from "../containers/descriptions.ts";
@@ -21,7 +20,6 @@ import { checkedAddress } from "../containers/dns-name.ts";
 import type { Gateways } from "../containers/dual-address.ts";
 import type { Joining } from "../containers/life-cycle/requests.ts";
 import type { Overlay } from "../containers/overlay.ts";
-import { namespaceOf } from "../containers/plugin-namespace.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import { settingsOf } from "../containers/settings.ts";
 import { leaseKeyOn } from "../containers/stored-containers.ts";
@@ -39,7 +37,7 @@ import {
   storedNetwork,
   unsupported,
 } from "./call.ts";
-import { restoreNameServer } from "./name-server.ts";
+import type { PodmanPlatform } from "./platform.ts";
 import { StrayLabels } from "./stray-labels.ts";
 
 interface Parts {
@@ -48,25 +46,21 @@ interface Parts {
   readonly domain: string | undefined;
   readonly adapter: PodmanAdapter;
   readonly follower: RuntimeFollower;
-  readonly namespaceOf: typeof namespaceOf;
+  readonly platform: PodmanPlatform;
 }
 
-/**
- * Creates the feature. `machine` gives access to podman and to its containers' namespaces; the simulator replaces it.
- */
-export function podmanFeature(
-  overlay: Overlay,
-  domain: string | undefined,
-  machine = { podmanProgram, namespaceOf },
-): Feature {
-  const adapter = new PodmanAdapter(machine.podmanProgram);
-  const follower = overlay.containers.follow(adapter);
-  follower.onRunning = async ({ resolvConf, networks }) => {
-    const hasDns = domain !== undefined && networks.some(({ names }) => names.length > 0);
-    if (hasDns && resolvConf !== undefined) await restoreNameServer(resolvConf);
-  };
-  const parts = { overlay, domain, adapter, follower, namespaceOf: machine.namespaceOf };
-  const strayLabels = new StrayLabels(machine.podmanProgram, overlay.endpoints);
+/** @param domain the mesh's DNS domain, or undefined if this host has no DNS server */
+export function podmanFeature(overlay: Overlay, domain: string | undefined, platform: PodmanPlatform): Feature {
+  const adapter = new PodmanAdapter(platform.program);
+  const follower = overlay.containers.follow(adapter, {
+    swept: () => {},
+    async running({ resolvConf, networks }) {
+      const hasDns = domain !== undefined && networks.some(({ names }) => names.length > 0);
+      if (hasDns && resolvConf !== undefined) await platform.restoreNameServer(resolvConf);
+    },
+  });
+  const parts = { overlay, domain, adapter, follower, platform };
+  const strayLabels = new StrayLabels(platform.program, overlay.endpoints);
   return {
     name: "podman",
     tasks: [...follower.tasks, strayLabels.task],
@@ -128,7 +122,7 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
       const input = inputOf(call.input);
       const setup = setupOf(input);
       parts.adapter.noteNetwork(read(optionalObject, input["network"]));
-      return setUp(parts, setup, await parts.namespaceOf(call), signal);
+      return setUp(parts, setup, await parts.platform.namespaceOf(call), signal);
     }
     case "teardown":
       await parts.overlay.containers.leave(ownerOf(inputOf(call.input)));

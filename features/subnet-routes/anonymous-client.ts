@@ -5,7 +5,9 @@
  * sees the same source address, the *anonymous client*. That address is not the node's own, and network policies are
  * applied to it.
  */
+
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
+import { randomMac } from "../../host/containers/attach.ts";
 import { addBridgePort, overlayBridge, priorityFor } from "../../host/devices/bridge.ts";
 import { clientDevice } from "../../host/devices/network-devices.ts";
 import { switchOffIpv6 } from "../../host/devices/sysctl.ts";
@@ -50,7 +52,7 @@ export async function setAnonymousClient(deps: ClientDeps, services: readonly Ci
   if (services.length === 0) return removeClient(deps);
   const { range, defaultSubnet: subnet } = deps.settings();
   const client = clientAddress(deps) ?? (await deps.request({ kind: "allocate", owner, subnet })).addresses[0];
-  await ensurePair(macFor(deps.ipam(), [client as Cidr]), deps.mtu);
+  await ensurePair(macFor(deps.ipam(), [client as Cidr]) ?? randomMac(), deps.mtu);
   await deps.kernel.set(name, stateOf(formatIpv4((client as Cidr).address), formatCidr(range), services));
 }
 

@@ -33,6 +33,7 @@ interface HandlerDeps extends FeatureContext {
   readonly adoption: Pick<Adoption, "forget">;
   readonly namespaces: Pick<Namespaces, "reconcile" | "doubt">;
   readonly containerKernel: ContainerKernel;
+  readonly randomMac: () => string;
   readonly refresh: EffectHandlers["refresh"];
 }
 
@@ -80,7 +81,7 @@ function addressHandlers(deps: HandlerDeps) {
     },
     place([joining, held, presentMac]) {
       const { addresses, ipv6 } = placeOf(ipam(), held, joining.ipv6);
-      const mac = chosenMac(deps, joining, held) ?? presentMac ?? macFor(ipam(), held);
+      const mac = chosenMac(deps, joining, held) ?? presentMac ?? macFor(ipam(), held) ?? deps.randomMac();
       return { addresses, ipv6: carriesIpv6(joining.mtu ?? deps.mtu) ? ipv6 : [], mac };
     },
     checkMacs: ([row]) => assertOwnMacs(ipam(), row),

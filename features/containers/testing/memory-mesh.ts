@@ -122,7 +122,10 @@ export class MemoryMesh {
       ipam: () => ({ addressOwners: this.#owners, allocations, ipv6Prefix }),
     } as unknown as FeatureContext;
     const [table, storedNames] = [new EndpointTable(files), new StoredNames(context.store)];
-    const containers = new StoredContainers(context, table);
+    const containers = new StoredContainers(
+      { ...context, imageLabels: async () => undefined, unixMs: () => Date.now() },
+      table,
+    );
     const record = new HostRecord(context, table, storedNames, containers);
     const directory = new Directory(context, record);
     const features: Omit<Feature, "name">[] = [];

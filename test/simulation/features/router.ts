@@ -16,6 +16,7 @@ import type { EndpointRow } from "../../../features/containers/endpoint-row.ts";
 import { EndpointTable } from "../../../features/containers/endpoint-table.ts";
 import { HostRecord } from "../../../features/containers/host-record.ts";
 import { hostAddressIn, hostOwner } from "../../../features/containers/owners.ts";
+import { realContainersPlatform } from "../../../features/containers/platform.ts";
 import { StoredContainers } from "../../../features/containers/stored-containers.ts";
 import { StoredNames } from "../../../features/containers/stored-names.ts";
 import { namesFeature } from "../../../features/dns/feature.ts";
@@ -107,14 +108,24 @@ export class FeatureRouter {
     const networks = new Networks(context, {}, { isDockerRunning: () => false });
     this.networks = networks;
     const [stored, storedNames] = [
-      new StoredContainers(context, table, () => world.time.now),
+      new StoredContainers(
+        {
+          ...context,
+          unixMs: () => world.time.now,
+          imageLabels: (runtime, image) => this.containers.imageLabels(runtime, image),
+        },
+        table,
+      ),
       new StoredNames(context.store),
     ];
     const record = new HostRecord(context, table, storedNames, stored);
     const directory = new Directory(context, record);
     this.directory = directory;
     const kernel = site.machine.veths.containerKernel(this.inKernel);
-    this.containers = new Containers({ ...context, networks, table, record, stored, storedNames }, domain, kernel);
+    this.containers = new Containers({ ...context, networks, table, record, stored, storedNames }, domain, {
+      ...realContainersPlatform,
+      kernel,
+    });
     const policyConfig = { expectPolicy: false } as const;
     this.policy = policyFeature(
       { ...context, endpoints: table, directory, record },

@@ -186,7 +186,9 @@ export class Veths {
       pinForwardingEntries: nothing,
       resolveNeighbours: nothing,
       forgetConnections: nothing,
-      swarm: { begin: async () => {}, update: () => {}, isPending: false, problem: undefined },
+      chainNames: async () => [],
+      isEgressBridgeUnisolated: async () => false,
+      filterForeignBridge: nothing,
     };
   }
 

@@ -2,10 +2,13 @@
  * Plays a scenario with runtimes: the real endpoint machine, plugins and adapters of h1 serve the models of Docker, podman and CNI. When
  * the faults have ended, the host must come to rest three times: as it is, with a new container of each runtime, and without containers.
  */
+
 import type { Millis } from "../../../base/time.ts";
 import type { EndpointRow } from "../../../features/containers/endpoint-row.ts";
 import { overlayOfRouter } from "../../../features/containers/overlay.ts";
+import { DockerAdapter } from "../../../features/docker/adapter.ts";
 import { answerDocker } from "../../../features/docker/answer.ts";
+import { realDockerPlatform } from "../../../features/docker/platform.ts";
 import { dockerOverlay } from "../../../features/docker/plugin.ts";
 import type { Feature } from "../../../features/feature.ts";
 import { podmanFeature } from "../../../features/podman/feature.ts";
@@ -136,7 +139,9 @@ export class RuntimeHost {
     };
     const overlay = overlayOfRouter({ ...context, containers, networks, table, policy, ...withoutHost });
     const egressKernel = this.#site.machine.veths.egressKernel(router.inKernel);
-    const docker = dockerOverlay(context, overlay, this.#models.docker.apiFor(router), egressKernel);
+    const platform = { ...realDockerPlatform, api: this.#models.docker.apiFor(router), egress: egressKernel };
+    const adapter = new DockerAdapter(platform, context.store);
+    const docker = dockerOverlay(context, overlay, { platform, adapter, server: undefined, swept: () => {} });
     const podmanProgram = this.#models.podman.programFor(router);
     return [
       {
@@ -149,7 +154,11 @@ export class RuntimeHost {
           }),
         },
       },
-      podmanFeature(overlay, domain, { podmanProgram, namespaceOf: async ({ netns }) => netns }),
+      podmanFeature(overlay, domain, {
+        program: podmanProgram,
+        namespaceOf: async ({ netns }) => netns,
+        restoreNameServer: async () => {},
+      }),
     ];
   }
 }

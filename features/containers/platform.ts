@@ -1,0 +1,25 @@
+/** What containers and the runtimes' plugins need from the machine, in addition to `FeatureContext.kernel`. */
+
+import { randomMac } from "../../host/containers/attach.ts";
+import { resolveContainer } from "../../host/runtimes/container.ts";
+import { readRefusedSenders } from "../../host/spoofing/spoof.ts";
+import { type ContainerKernel, containerKernel } from "./container-kernel.ts";
+
+export interface ContainersPlatform {
+  readonly kernel: ContainerKernel;
+  /** Finds the container that a user names, by asking the runtimes. */
+  readonly resolveContainer: typeof resolveContainer;
+  readonly readRefusedSenders: typeof readRefusedSenders;
+  /** Returns a MAC for an interface that has no address in the mesh's range. */
+  randomMac(): string;
+  /** The wall clock, in milliseconds since the Unix epoch. */
+  unixMs(): number;
+}
+
+export const realContainersPlatform: ContainersPlatform = {
+  kernel: containerKernel,
+  resolveContainer,
+  readRefusedSenders,
+  randomMac,
+  unixMs: () => Date.now(),
+};
