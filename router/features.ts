@@ -42,6 +42,7 @@ import { realNetworksPlatform } from "../features/networks/platform.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { podmanFeature } from "../features/podman/feature.ts";
 import { policyFeature } from "../features/policy/feature.ts";
+import type { HostPolicy } from "../features/policy/host-policy.ts";
 import { publishFeature } from "../features/publish/feature.ts";
 import { realPublishPlatform } from "../features/publish/platform.ts";
 import { realSourcesPlatform, sourcesFeature } from "../features/sources/feature.ts";
@@ -50,7 +51,6 @@ import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { realRoutesPlatform } from "../features/subnet-routes/platform.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
-import { journalFilesIn } from "../host/files/journal-files.ts";
 import type { ImageLabels } from "../host/runtimes/container-labels.ts";
 import { wasReplaced } from "../mesh/members/member-records.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -78,6 +78,11 @@ export function featuresOf(
   const status = () => drive.status();
   // For true cycles: `const hook = late.add<T>("the ...")`, then `hook.set(...)` when the value exists.
   const late = new LateValues();
+  const latePolicy = late.add<HostPolicy>("the policies");
+  const lateRoutes = late.add<ReturnType<typeof routesFeature>>("the routes");
+  const lateFlows = late.add<HostFlows>("the flows");
+  const lateAllowlists = late.add<HostAllowlists>("the allowlists");
+  const lateNodeRole = late.add<NodeRole>("the node role");
   // First the features that others depend on. Each receives only features that are created above it.
   const networks = new Networks(context, config, realNetworksPlatform);
   const table = context.endpoints;
@@ -93,7 +98,6 @@ export function featuresOf(
   );
   const record = new HostRecord(context, table, storedNames, stored);
   const directory = new Directory(context, record);
-  const policy = policyFeature({ ...context, directory, record }, config, restAfterWork);
   const containers = new Containers(
     { ...context, networks, table, record, stored, storedNames },
     config.dns.domain,
@@ -104,17 +108,30 @@ export function featuresOf(
     networks,
     directory,
     own: containers.names,
-    datapathSocket: paths.datapathSocket,
-    journals: journalFilesIn(paths.resolved),
+    paths,
+    platform: platform.dns,
+    queryHooks: {
+      screen: () => lateAllowlists.get().screen,
+      resolvers: () => lateRoutes.get().resolvers(),
+      awaitAllowlist: (row) => lateAllowlists.get().enforceResponses(row),
+      awaitPolicies: (row) => latePolicy.get().enforceResponses(row),
+    },
   });
-  const { resolvedNames, beforeResponse } = names.server;
-  policy.follow({
-    of: (row) => resolvedNames.of(row).all(),
-    revisionOf: (row) => resolvedNames.of(row).revision,
-    isPublic: (address) => names.isPublic(address),
-    retain: (row, addresses) => resolvedNames.of(row).retain(context.clock.now(), addresses),
-  });
-  beforeResponse.push((row) => policy.enforceResponses(row));
+  const policy = policyFeature(
+    {
+      ...context,
+      directory,
+      record,
+      platform: platform.policy,
+      responses: { resolvedNames: names.server.resolvedNames, isPublic: (address) => names.isPublic(address) },
+      services: () => lateRoutes.get().services(),
+      assertTakesPods: () => lateNodeRole.get().assertTakesPods(),
+      enforced: (judge) => lateFlows.get().enforced(lateAllowlists.get().judging(judge)),
+    },
+    config,
+    restAfterWork,
+  );
+  latePolicy.set(policy);
   // A Kubernetes node on which weave is only the secondary pod network is treated like any other host here.
   const isNode = config.expectPolicy;
   const access = { ...context, networks, platform: platform.hostAccess };
@@ -149,8 +166,7 @@ export function featuresOf(
     },
     realRoutesPlatform,
   );
-  names.server.resolvers = () => routes.resolvers();
-  policy.services = () => routes.services();
+  lateRoutes.set(routes);
   const ready = async (): Promise<ReadyView> =>
     readiness(status(), context.clock.now(), {
       bridge: await bridgeProblem(),
@@ -177,21 +193,24 @@ export function featuresOf(
       hosts: () => overview.hosts(),
       routes: () => routes.elections().map(({ network, gateway }) => ({ network, gateway: gateway.host })),
       resolvedNames: (id, address) => names.server.resolvedNames.namesOf(id, address),
+      platform: platform.flows,
       gatewayProbePort: probePort,
       file: flowRecordIn(config.stateDirectory),
     },
     config.countFlows,
   );
+  lateFlows.set(flows);
   const allowlists = new HostAllowlists({
     ...context,
     names,
+    platform: platform.allowlists,
     hasNamesInPolicy: (row) => policy.permitsByName(row),
     filterBridgedFrames: () => policy.filterBridgedFrames(),
     domain: config.dns.domain,
     hadAllowlists: stored.existing().some(allowlistOf),
     refusedName: (row, name) => flows.refusedName(row, name),
   });
-  policy.enforced = (judge) => flows.enforced(allowlists.judging(judge));
+  lateAllowlists.set(allowlists);
   const refusedSenders = new RefusedSenders({ ...context, table, networks, platform: platform.containers });
   const publishing = {
     names: names.server.index,
@@ -221,7 +240,7 @@ export function featuresOf(
       await routes.applied();
     },
   });
-  policy.assertTakesPods = () => nodeRole.assertTakesPods();
+  lateNodeRole.set(nodeRole);
   const refused = cached(refusedFreshMs, () => context.clock.now(), platform.containers.readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());
@@ -241,6 +260,7 @@ export function featuresOf(
     flows,
     suggestFeature({
       members: context.members,
+      clock: context.clock,
       directory,
       policy,
       routeNames: () => names.routeNames.all(),
@@ -249,12 +269,12 @@ export function featuresOf(
     }),
     // Claims the addresses that containers have, before anything allocates one.
     containers,
-    dnsAddressFeature(context, config.dns, { networks, hostAddress }),
+    dnsAddressFeature(context, config.dns, { networks, hostAddress }, platform.dns),
     ingress,
     hostAddress,
     // A Kubernetes node needs no reserve of addresses: while it is cut off from the API server, it gets no new pods.
     ...(config.isNode ? [] : [addressReserveFeature(context, networks)]),
-    hostResolverFeature(context, () => {
+    hostResolverFeature(context, platform.dns.resolved, () => {
       const domain = hostAddress.isInUse && !config.isNode ? names.servedDomain() : undefined;
       return domain === undefined ? undefined : { domain, zones: [...routes.resolvers().keys()] };
     }),

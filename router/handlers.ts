@@ -114,11 +114,6 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   const dialled = () => new Set(drive.status().mesh.targets);
   const map = meshMapOf(parts, status);
   drive.on("describe", () => void map.describe());
-  const { flows } = parts.features;
-  flows.survey = (input) => drive.feed(input);
-  drive.on("flow-page-wanted", (output) => flows.surveyed(output));
-  drive.on("flow-page-received", (output) => flows.surveyed(output));
-  drive.on("probe-announced", (output) => flows.surveyed(output));
   return {
     "GET /v1/version": () => ({ version, protocol: { min: protocolVersion, max: protocolVersion } }),
     "GET /v1/status": status,

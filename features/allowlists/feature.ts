@@ -9,7 +9,6 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, identityOf, startsClosed } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
-import { forgetConnections } from "../../host/filter/tracked-connections.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { type Allowlist, allowlistOf, assertEnforceable, egressLabel } from "../containers/allowlist.ts";
@@ -19,11 +18,13 @@ import { resolutionsMax } from "../dns/resolutions.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Judge } from "../policy/judge.ts";
 import { permissionsOf, permits } from "./permissions.ts";
+import type { AllowlistsPlatform } from "./platform.ts";
 import { AllowlistScreen, type ScreenDeps } from "./query-screen.ts";
 import { allowlistTables, type OwnRules, ownRules, type Permissions, type Sender } from "./rules.ts";
 
 interface Deps extends Pick<FeatureContext, "kernel" | "event">, ScreenDeps {
   readonly names: MeshNames;
+  readonly platform: AllowlistsPlatform;
   /** Whether a policy rule with `domainNames` depends on the DNS responses that this container receives. */
   readonly hasNamesInPolicy: (row: EndpointRow) => boolean;
   /**
@@ -78,15 +79,13 @@ export class HostAllowlists implements Feature {
    * that arrive during one update share the next update.
    */
   readonly #reconcileBatch = coalesced(() => this.#reconcile());
-  readonly #screen: AllowlistScreen;
+  readonly screen: AllowlistScreen;
   #reported: ReadonlySet<string> = new Set();
   #problem: string | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#screen = new AllowlistScreen(deps, (address) => this.#ended.has(address));
-    deps.names.server.screen = this.#screen;
-    deps.names.server.beforeResponse.push((row) => this.#enforceResponses(row));
+    this.screen = new AllowlistScreen(deps, (address) => this.#ended.has(address));
   }
 
   async begin(): Promise<void> {
@@ -100,7 +99,7 @@ export class HostAllowlists implements Feature {
     });
     await declared.catch(() => ignoreError("kernel-state-is-retried"));
     await this.#check();
-    this.#screen.begin();
+    this.screen.begin();
   }
 
   /** Refuses a container whose allowlist this host could not enforce. @throws NETWORK_REFUSED */
@@ -128,7 +127,9 @@ export class HostAllowlists implements Feature {
     await Promise.all([this.#deps.filterBridgedFrames(), this.#reconcile()]);
     // A previous user of an address may have left conntrack entries, which the rules would accept as established.
     const addresses = this.#restricted.get(idOf(this.#rowOf(row) as EndpointRow))?.addresses ?? [];
-    await Promise.all(addresses.filter((address) => !this.#cleared.has(address)).map(forgetConnections));
+    await Promise.all(
+      addresses.filter((address) => !this.#cleared.has(address)).map(this.#deps.platform.forgetConnections),
+    );
     for (const address of addresses) this.#cleared.add(address);
   }
 
@@ -163,7 +164,7 @@ export class HostAllowlists implements Feature {
    * Resolves when the rules permit all addresses that this container has received in DNS responses. Returns undefined
    * if they do already, so that the response does not wait for updates that concern other containers.
    */
-  #enforceResponses(receiver: Attachment): Promise<void> | undefined {
+  enforceResponses(receiver: Attachment): Promise<void> | undefined {
     const row = this.#rowOf(receiver);
     if (row === undefined || allowlistOf(row) === undefined) return undefined;
     const { names, endpoints } = this.#deps;

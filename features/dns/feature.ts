@@ -1,34 +1,34 @@
 /** DNS: the names of containers, and the address at which containers reach the DNS server. */
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { withReading } from "../../base/metric.ts";
-import { hasAttachments } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { JournalFiles } from "../../host/files/journal-files.ts";
-import { missingOptions } from "../../host/kernel/missing-options.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import { hostAddressIn } from "../containers/owners.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { HostAddress } from "../host-access/host-address.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { dnsAddressState, dnsPortTable, forgetUntranslatedQueries } from "./dns-address.ts";
+import { dnsAddressState, dnsPortTable } from "./dns-address.ts";
 import { addName, namesHandlers } from "./handlers.ts";
 import { MeshNames, type NamesOptions } from "./mesh-names.ts";
 import { namesMetrics } from "./metrics.ts";
+import type { DnsPaths, DnsPlatform } from "./platform.ts";
+import type { QueryHooks } from "./server.ts";
 
 interface Parts {
   readonly networks: Networks;
   readonly directory: DirectoryView;
   readonly own: ContainerNames;
-  readonly datapathSocket?: string;
-  readonly journals?: JournalFiles;
+  readonly queryHooks: QueryHooks;
+  readonly paths: DnsPaths;
+  readonly platform: DnsPlatform;
 }
 
 export function namesFeature(context: FeatureContext, options: NamesOptions, { own, ...parts }: Parts) {
   const names = new MeshNames(options, { ...context, ...parts });
   parts.networks.watch(async () => names.networksChanged());
   return Object.assign(names, {
-    handlers: namesHandlers({ ...context, names, own }),
+    handlers: namesHandlers({ ...context, names, own, platform: parts.platform }),
     metrics: async () => withReading(namesMetrics, { names: names.status() }),
     presentChanged: () => names.hostsChanged(),
     membersChanged: () => names.hostsChanged(),
@@ -43,6 +43,7 @@ export function dnsAddressFeature(
   context: FeatureContext,
   { listenAt }: NamesOptions,
   { networks, hostAddress }: { readonly networks: Networks; readonly hostAddress: HostAddress },
+  platform: DnsPlatform,
 ): Feature {
   // No routes are declared before `begin`: the list of subnets is still incomplete then, so the reconciler would remove
   // routes that the previous router has installed.
@@ -57,18 +58,18 @@ export function dnsAddressFeature(
     if (!hasBegun) return;
     const segments = [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()];
     const hasHostAddress = hostAddressIn(context.ipam()) !== undefined;
-    needsRule ||= networks.usedHere().length > 0 || (!hasHostAddress && hasAttachments());
+    needsRule ||= networks.usedHere().length > 0 || (!hasHostAddress && platform.hasAttachments());
     const tables = [dnsPortTable(isNeeded, hasZones)];
     await context.kernel.set("DNS address", { ...dnsAddressState(isNeeded ? segments : [], !needsRule), tables });
   };
-  const forgetQueries = () => forgetUntranslatedQueries().catch(() => ignoreError("dns-flow-expires"));
+  const forgetQueries = () => platform.forgetUntranslatedQueries().catch(() => ignoreError("dns-flow-expires"));
   networks.watch(declare);
   // The state is declared again in `ownersChanged`, because a joining host learns the mesh's range together with the
   // owners of addresses. The reconciler reports a failure.
   return {
     name: "DNS address",
     async begin() {
-      hasZones = (await missingOptions(["zones"])).length === 0;
+      hasZones = await platform.hasZones();
       hasBegun = true;
       await declare();
       if (!isNeeded) return;

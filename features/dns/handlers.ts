@@ -6,17 +6,18 @@ import type { NameRequest, RegisteredName, RemoveNamesRequest } from "../../api/
 import type { AnswerOf, Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import { resolveContainer } from "../../host/runtimes/container.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
 import { checkedAddress, checkedName, checkedService, outsideName } from "../containers/dns-name.ts";
 import { addressesOn, type RowName } from "../containers/endpoint-row.ts";
 import { exposedOwner, externOwner, hostsPrefix } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { MeshNames } from "./mesh-names.ts";
+import type { DnsPlatform } from "./platform.ts";
 
 export interface NamesParts extends Pick<FeatureContext, "peerKeyOf"> {
   readonly names: MeshNames;
   readonly own: ContainerNames;
+  readonly platform: Pick<DnsPlatform, "resolveContainer">;
 }
 
 type NamesRoute = Extract<keyof Handlers, `${string} /v1/names${string}`>;
@@ -66,7 +67,7 @@ export async function addName(
 }
 
 async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Promise<AnswerOf<"POST /v1/names">> {
-  const owner = await ownerOf(request.container);
+  const owner = await ownerOf(parts.platform, request.container);
   const addresses = request.addresses.map(checkedAddress);
   const name = checkedName(request.name ?? owner.name ?? "", parts.own.domain);
   const services = Object.fromEntries(
@@ -82,21 +83,26 @@ async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Prom
 }
 
 async function remove(
-  { names, own }: NamesParts,
+  { names, own, platform }: NamesParts,
   { container, name, addresses: given }: Parsed<typeof RemoveNamesRequest>,
 ): Promise<{ readonly changed: boolean }> {
   const addresses = given.map(checkedAddress);
   if (container === undefined && name === undefined && addresses.length === 0)
     throw missing("name", "container, name or addresses");
-  const { id } = await ownerOf(container);
+  const { id } = await ownerOf(platform, container);
   const before = new Set(own.of(id).map((removed) => removed.name));
   const changed = (await own.remove(id, name && checkedName(name, own.domain), addresses)) > 0;
   for (const former of changed ? before : []) await names.revokeOwn(former);
   return { changed };
 }
 
-async function ownerOf(container = externOwner): Promise<{ readonly id: string; readonly name?: string }> {
-  return container === externOwner || container === exposedOwner ? { id: container } : resolveContainer(container);
+async function ownerOf(
+  platform: NamesParts["platform"],
+  container = externOwner,
+): Promise<{ readonly id: string; readonly name?: string }> {
+  return container === externOwner || container === exposedOwner
+    ? { id: container }
+    : platform.resolveContainer(container);
 }
 
 function missing(field: string, wanted: string): Error {

@@ -23,7 +23,7 @@ type Kind = "udp" | "tcp" | "nftables";
 const inheritedMsMax: Millis = 5_000;
 
 export class HeldSockets {
-  readonly #path: string | undefined;
+  readonly #path: string;
   /** The previous router's descriptors that the server has not taken yet, each as [namespace, kind, address, …]. */
   readonly #inherited = new Map<number, readonly string[]>();
   readonly #inUse = new Set<number>();
@@ -33,11 +33,11 @@ export class HeldSockets {
 
   /**
    * Fetches the previous router's sockets at once, because the launch may replace the datapath process.
-   * @param path the unix socket of the datapath process, or undefined if no process holds sockets
+   * @param path the unix socket of the datapath process
    */
-  constructor(path: string | undefined) {
+  constructor(path: string) {
     this.#path = path;
-    const holder = path === undefined ? undefined : connectToHolder(path);
+    const holder = connectToHolder(path);
     for (const descriptor of holder?.fetch() ?? [])
       this.#inherited.set(descriptor, loadAddon().describeSocket(descriptor).split(" "));
     // Close the connection. Otherwise a late reply would stay unread in it, and the sockets in that reply would occupy
@@ -106,11 +106,11 @@ export class HeldSockets {
 
   /** Sends all sockets to the datapath process. Calls in the same tick are batched into one message. O(containers). */
   deposit(): void {
-    if (this.#isScheduled || this.#path === undefined) return;
+    if (this.#isScheduled) return;
     this.#isScheduled = true;
     queueMicrotask(() => {
       this.#isScheduled = false;
-      if (this.#state !== "begun" || this.#path === undefined) return;
+      if (this.#state !== "begun") return;
       const all = [...this.#inUse, ...this.#inherited.keys()];
       if (this.#holder?.deposit(all)) return;
       // The datapath process may have been restarted, so reconnect and try once more.

@@ -6,10 +6,9 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { coalesced } from "../../host/serialize.ts";
-import { resolvedInstance, resolvedSearches, routeDomain, unrouteDomain } from "../../host/system/resolved.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
+import type { SystemdResolved } from "./platform.ts";
 
 const checkEveryMs: Millis = 2_000;
 const pauseMaxMs: Millis = 3_600_000;
@@ -21,6 +20,7 @@ const pauseMaxMs: Millis = 3_600_000;
  */
 export function hostResolverFeature(
   context: Pick<FeatureContext, "clock" | "event">,
+  resolved: SystemdResolved,
   domainsOf: () => { readonly domain: string; readonly zones: readonly string[] } | undefined,
 ): Feature {
   /** Identifies the process of systemd-resolved at the last check, so that a restart is noticed. */
@@ -38,7 +38,7 @@ export function hostResolverFeature(
       routedZones = zones;
       instance = undefined;
     }
-    const running = resolvedInstance();
+    const running = resolved.instance();
     if (running !== instance) {
       instance = running;
       isConfigured = false;
@@ -47,13 +47,13 @@ export function hostResolverFeature(
     }
     if (running === undefined || context.clock.now() < nextAttemptAt) return;
     // Verify that the setting is still there: network managers reset the settings of interfaces that they do not know.
-    if (isConfigured && resolvedSearches(domain) !== false) {
+    if (isConfigured && resolved.searches(domain) !== false) {
       attempts = 0;
       return;
     }
     nextAttemptAt = context.clock.now() + Math.min(pauseMaxMs, checkEveryMs * 2 ** attempts++);
     try {
-      await routeDomain(overlayBridge, domain, linkLocalAddress, zones);
+      await resolved.route(domain, zones);
       isConfigured = true;
     } catch (error) {
       context.event(event("warn", "resolved-not-configured", { reason: (error as Error).message }));
@@ -64,7 +64,7 @@ export function hostResolverFeature(
   async function withdraw(): Promise<void> {
     if (!isConfigured) return;
     isConfigured = false;
-    await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));
+    await resolved.unroute().catch(() => ignoreError("resolved-may-have-ended"));
   }
 
   return {

@@ -4,6 +4,7 @@
  * (features/dns/README.md#the-owner-of-a-name). Docker reports a container's networks only after its first process has
  * started, so the first responses wait for that report.
  */
+import type { Clock } from "../../base/time.ts";
 import { ClientQuota } from "./client-quota.ts";
 
 /**
@@ -23,6 +24,11 @@ export class LocalNames {
   readonly #lookUps = new Map<string, LocalLookUp>();
   readonly #awaited = new Map<string, PromiseWithResolvers<void>>();
   readonly #waiting = new ClientQuota(waitingMax);
+  readonly #clock: Pick<Clock, "after">;
+
+  constructor(clock: Pick<Clock, "after">) {
+    this.#clock = clock;
+  }
 
   /** Returns the container's look-up function, or undefined if Docker has not reported the container yet. */
   of(sandbox: string): LocalLookUp | undefined {
@@ -41,7 +47,7 @@ export class LocalNames {
     const leave = this.#waiting.take(sandbox);
     if (leave === undefined) return false;
     const awaited = this.#awaited.get(sandbox) ?? Promise.withResolvers<void>();
-    if (!this.#awaited.has(sandbox)) setTimeout(awaited.resolve, waitMsMax).unref();
+    if (!this.#awaited.has(sandbox)) this.#clock.after(waitMsMax, awaited.resolve);
     this.#awaited.set(sandbox, awaited);
     await awaited.promise;
     this.#awaited.delete(sandbox);

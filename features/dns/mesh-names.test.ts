@@ -8,6 +8,9 @@ import { a, b, domain, inSandbox, MemoryMesh, rowOf } from "../containers/testin
 import { routeApprovals } from "../subnet-routes/approval.ts";
 import { MeshNames } from "./mesh-names.ts";
 import { NameIndex } from "./name-index.ts";
+import { MemoryDnsPlatform, noHooks, noPaths } from "./testing/memory-platform.ts";
+
+const withoutSockets = { queryHooks: noHooks, paths: noPaths, platform: new MemoryDnsPlatform() };
 
 function twoHosts() {
   const mesh = new MemoryMesh();
@@ -16,7 +19,7 @@ function twoHosts() {
     const networks = { usedHere: () => [], find: () => undefined };
     const dns = new MeshNames(
       { domain, ttl: 1, listenAt: [] },
-      { ...host.context, networks, directory: host.directory },
+      { ...host.context, ...withoutSockets, networks, directory: host.directory },
     );
     host.features.push({ update: (names) => dns.update(names), membersChanged: () => dns.hostsChanged() });
     const add = (name: string, address: string) =>
@@ -233,6 +236,7 @@ test("after each change of a host's role or reachability its names count as they
   let state = "";
   const deps = {
     ...home.context,
+    ...withoutSockets,
     directory: home.directory,
     networks: { usedHere: () => [], find: () => undefined },
     isAdmin: () => state.includes("admin"),

@@ -8,9 +8,9 @@ import { apiError } from "../../api/error.ts";
 import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { formatCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Ip, Prefix } from "../../base/ip.ts";
+import { derived, type Input } from "../../base/input.ts";
+import { type Ip, type Prefix, prefixContains } from "../../base/ip.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
-import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
@@ -18,10 +18,7 @@ import type { FromProcess } from "../../datapath/process-messages.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { sandboxOf } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { JournalFiles } from "../../host/files/journal-files.ts";
-import { dockersResolver } from "../../host/filter/dns-ports.ts";
 import type { Task } from "../../host/system/periodic.ts";
-import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { routeOwner } from "../containers/owners.ts";
@@ -40,12 +37,12 @@ import {
   reservationOf,
 } from "./approval.ts";
 import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
-import { HeldSockets } from "./held-sockets.ts";
 import type { NameRecord } from "./name-index.ts";
+import type { DnsPaths, DnsPlatform } from "./platform.ts";
 import { ResolvedNames } from "./resolved-names.ts";
 import { RouteNames } from "./route-names.ts";
-import { sendHeartbeat } from "./sandbox.ts";
-import { DnsServer } from "./server.ts";
+import { DnsServer, type QueryHooks } from "./server.ts";
+import type { Listening } from "./transport.ts";
 
 export interface NamesOptions {
   /** The mesh's DNS domain, in lower case and without a trailing dot. */
@@ -72,15 +69,16 @@ export interface NamesDeps
     | "endpoints"
     | "event"
     | "clock"
+    | "random"
+    | "revisions"
   > {
   readonly mayUseNetwork: FeatureContext["mayUseNetwork"];
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "range" | "ipv6Prefix" | "addressOwners">;
   readonly networks: Pick<Networks, "usedHere" | "find">;
   readonly directory: DirectoryView;
-  /** The path of the unix socket of the datapath process. That process holds copies of the DNS server's sockets. */
-  readonly datapathSocket?: string;
-  /** The files in which the addresses that containers have resolved are kept across restarts of the router. */
-  readonly journals?: JournalFiles;
+  readonly queryHooks: QueryHooks;
+  readonly paths: DnsPaths;
+  readonly platform: Pick<DnsPlatform, "openTransport" | "openJournals" | "ownAddresses">;
 }
 
 /** The names of one host in the index, and the facts about the host with which they were read. */
@@ -107,7 +105,6 @@ export class MeshNames {
   readonly routeNames: RouteNames;
   readonly #options: NamesOptions;
   readonly #deps: NamesDeps;
-  readonly #held: HeldSockets;
   readonly #hosts = new Map<PeerKey, Indexed>();
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
   /** The records in the index that reserve approved names, by host and name. */
@@ -117,18 +114,23 @@ export class MeshNames {
   readonly #networkName = (number: number) =>
     number === defaultNetwork ? defaultNetworkName : this.#deps.networks.find(number)?.name;
   #ownAddresses: { readonly readAt: Millis; readonly all: ReadonlySet<string> } | undefined;
-  /** The failures to listen that were last logged: each address, followed by its error message. */
-  #failures: readonly string[] = [];
+  #listening: Listening = { addresses: [], failures: {} };
+  /** The mesh's IPv4 and IPv6 address ranges. They are unknown until this host has received the address ring. */
+  readonly #ranges: Input<readonly Prefix[]>;
   #isServing = false;
 
   constructor(options: NamesOptions, deps: NamesDeps) {
     this.#options = options;
     this.#deps = deps;
     this.#approvals = nameApprovals.on(deps);
-    this.#held = new HeldSockets(deps.datapathSocket);
+    this.#ranges = derived({ owners: deps.revisions.owners }, () => rangesIn(deps.ipam()));
     this.server = new DnsServer(options, {
-      held: this.#held,
-      resolvedNames: new ResolvedNames(deps.journals, deps.clock),
+      clock: deps.clock,
+      random: deps.random,
+      hooks: deps.queryHooks,
+      openTransport: (handler) => deps.platform.openTransport(deps.paths, handler),
+      resolvedNames: new ResolvedNames(deps.platform.openJournals(deps.paths), deps.clock),
+      isOfMesh: (address) => this.#ranges.get().some((range) => prefixContains(range, address)),
       onUse: (hosts) => deps.check(hosts),
       clients: () => this.#currentClients(),
       networkName: this.#networkName,
@@ -150,25 +152,23 @@ export class MeshNames {
     const { endpoints } = this.#deps;
     this.server.resolvedNames.keepOnly(endpoints.all());
     endpoints.watch(({ removed }) => removed.length > 0 && this.server.resolvedNames.keepOnly(endpoints.all()));
-    this.#held.begin();
-    // Keep the queries in containers diverted to this server. Docker needs a while to report many containers, and
-    // its own resolver would meanwhile answer that the mesh's names do not exist.
-    for (const socket of this.#held.inheritedAt(dockersResolver)) sendHeartbeat(socket);
+    this.server.transport.begin();
     this.#listen();
   }
 
   close(): void {
     this.#isServing = false;
-    this.server.end();
+    this.server.transport.end();
+    this.#listening = { addresses: [], failures: {} };
   }
 
   processMessage({ kind }: FromProcess): void {
-    if (kind === "state") this.#held.deposit();
+    if (kind === "state") this.server.transport.depositSockets();
   }
 
   /** Explains why the DNS server is not listening. Returns undefined if it listens, or if it is switched off. */
   problem(): string | undefined {
-    const { addresses, failures } = this.server.listening;
+    const { addresses, failures } = this.#listening;
     const [address] = this.#options.listenAt;
     if (address === undefined || addresses.length > 0) return undefined;
     return `no DNS server answers at ${address}: ${failures[address] ?? "it has not started"}`;
@@ -247,14 +247,14 @@ export class MeshNames {
    * only for such addresses.
    */
   isPublic(address: Ip): boolean {
-    return !this.isOwn(address) && isPublicAddress(address, this.#ranges());
+    return !this.isOwn(address) && isPublicAddress(address, this.#ranges.get());
   }
 
   /** Whether an interface of this host had the address within the last seconds. */
   isOwn(address: string): boolean {
     const now = this.#deps.clock.now();
     if (this.#ownAddresses === undefined || now - this.#ownAddresses.readAt > ownAddressesFreshMs)
-      this.#ownAddresses = { readAt: now, all: new Set(ownAddresses()) };
+      this.#ownAddresses = { readAt: now, all: new Set(this.#deps.platform.ownAddresses()) };
     return this.#ownAddresses.all.has(address);
   }
 
@@ -273,7 +273,7 @@ export class MeshNames {
       (name) =>
         `other hosts do not find ${name}, because it is outside ${domain}. ${this.#isConfined(self) ? "Run" : "Use a separate network, or run"} this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
     );
-    const unserved = Object.entries(this.server.listening.failures).map(
+    const unserved = Object.entries(this.#listening.failures).map(
       ([address, reason]) =>
         `no DNS server answers at ${address}: ${reason}. Stop the program that ss -tulpn shows at that address`,
     );
@@ -391,7 +391,8 @@ export class MeshNames {
   }
 
   status(): NamesView {
-    const { listening, counts, upstream } = this.server;
+    const { counts, transport } = this.server;
+    const listening = this.#listening;
     const { self } = this.#deps;
     const names = [...this.#hosts].flatMap(([, { records, isAway: away }]) =>
       [...records].flatMap(([{ hostId, hostName, name: container }, list]) =>
@@ -417,7 +418,7 @@ export class MeshNames {
       ttl: this.#options.ttl,
       listening: listening.addresses,
       failures: listening.failures,
-      upstream,
+      upstream: listening.addresses.length === 0 ? [] : transport.upstreamServers(),
       queries: { ...counts },
       names: [...names, ...ofRoutes].toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     };
@@ -512,22 +513,16 @@ export class MeshNames {
     return this.#clients.clients;
   }
 
-  /** Returns the mesh's IPv4 and IPv6 address ranges, as far as they are known. */
-  #ranges(): readonly Prefix[] {
-    const { range, ipv6Prefix } = this.#deps.ipam();
-    return [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((prefix) => prefix ?? []);
-  }
-
   /** Makes the server listen on the configured addresses, retries those that failed, and logs new failures. */
   #listen(): void {
     if (!this.#isServing) return;
-    this.#held.reconcile();
-    this.server.listen(this.#options.listenAt, this.#ranges());
-    const { failures } = this.server.listening;
-    const current = Object.entries(failures).flat();
-    if (areSameItems(current, this.#failures)) return;
-    this.#failures = current;
-    for (const [address, reason] of Object.entries(failures))
-      this.#deps.event(event("warn", "names-not-served", { address, reason }));
+    const before = this.#listening;
+    this.#listening = this.server.transport.listen(this.#options.listenAt);
+    for (const [address, reason] of Object.entries(this.#listening.failures))
+      if (reason !== before.failures[address]) this.#deps.event(event("warn", "names-not-served", { address, reason }));
   }
+}
+
+function rangesIn({ range, ipv6Prefix }: ReturnType<NamesDeps["ipam"]>): readonly Prefix[] {
+  return [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((prefix) => prefix ?? []);
 }

@@ -13,6 +13,9 @@ import { clientsOf, networksOf } from "./clients.ts";
 import { MeshNames, type NamesDeps } from "./mesh-names.ts";
 import { NameIndex, type NameRecord } from "./name-index.ts";
 import { Responder } from "./responder.ts";
+import { MemoryDnsPlatform, noHooks, noPaths } from "./testing/memory-platform.ts";
+
+const withoutSockets = { queryHooks: noHooks, paths: noPaths, platform: new MemoryDnsPlatform() };
 
 const [inside, outside] = ["10.40.0.1", "192.0.2.1"];
 
@@ -41,6 +44,7 @@ function server(first: Published, more = {}) {
   const { context, directory, features, table } = mesh.launch(a);
   const deps = {
     ...context,
+    ...withoutSockets,
     directory,
     networks: { usedHere: () => [{ number: 7, subnet: parseCidr("10.36.0.0/24") as Cidr }], find: () => undefined },
     isAdmin: (host: string) => host === b && facts.isAdmin,
@@ -243,7 +247,7 @@ const asked = { networks: [7], name: web.name, type: "A" as "A" | "PTR", records
 /** A client of network 7 has asked first, so its response is in the cache. */
 function answers({ networks, name, type, records, isStream }: typeof asked): readonly unknown[] {
   const index = new NameIndex({ isOwn: () => true, networkName: (network) => networkNames[network] });
-  const responder = new Responder(index, { domain, ttl: 1 }, seededRandom(1));
+  const responder = new Responder(index, { domain, ttl: 1 }, seededRandom(1), () => {});
   const ask = (from: readonly number[], about: string) => {
     const response = responder.respond(
       encode({ type: "query", id: 1, questions: [{ name: about, type }] }),
@@ -351,7 +355,7 @@ testVariants(
 test("a short name that only another network has is forwarded like one that no network has", () => {
   const index = new NameIndex({ isOwn: () => true, networkName: String });
   index.add(web);
-  const responder = new Responder(index, { domain, ttl: 1 }, seededRandom(1));
+  const responder = new Responder(index, { domain, ttl: 1 }, seededRandom(1), () => {});
   const query = encode({ type: "query", id: 1, questions: [{ name: "web", type: "A" }] });
   expect([[7], [8]].map((networks) => responder.respond(query, false, networks).kind)).toEqual(["answer", "forward"]);
 });

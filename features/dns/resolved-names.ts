@@ -32,16 +32,16 @@ const keptAfterEndMs: Millis = 60_000;
 const none = new Resolutions();
 
 export class ResolvedNames {
-  readonly #files: JournalFiles | undefined;
+  readonly #files: JournalFiles;
   readonly #clock: Pick<Clock, "now">;
   /** The journal of each container, keyed by the result of `identityOf`. */
   readonly #journals = new Map<string, Journal>();
 
-  /** Reads the journals of the previous router. If `files` is undefined, nothing survives a restart of the router. */
-  constructor(files: JournalFiles | undefined, clock: Pick<Clock, "now">) {
+  /** Reads the journals of the previous router. */
+  constructor(files: JournalFiles, clock: Pick<Clock, "now">) {
     this.#files = files;
     this.#clock = clock;
-    for (const [identity, text] of files?.readAll() ?? []) {
+    for (const [identity, text] of files.readAll()) {
       // Skip the text after the last newline, which is an incompletely written line.
       const responses = text
         .split("\n")
@@ -90,7 +90,7 @@ export class ResolvedNames {
       if (present.has(identity) || journal.endedAt !== undefined) continue;
       journal.endedAt = this.#clock.now();
       try {
-        this.#files?.remove(identity);
+        this.#files.remove(identity);
       } catch {
         ignoreError("journal-is-removed-at-the-next-launch");
       }
@@ -109,9 +109,9 @@ export class ResolvedNames {
   #append(identity: string, journal: Journal, response: Resolved): void {
     journal.written += response.addresses.length;
     if (journal.written > 2 * resolutionsMax) {
-      this.#files?.replace(identity, journal.resolutions.responses().map(lineOf).join(""));
+      this.#files.replace(identity, journal.resolutions.responses().map(lineOf).join(""));
       journal.written = journal.resolutions.all().length;
-    } else this.#files?.append(identity, lineOf(response));
+    } else this.#files.append(identity, lineOf(response));
   }
 
   #journalOf(identity: string): Journal {

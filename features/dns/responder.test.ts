@@ -44,7 +44,7 @@ const all = [
   registered("elsewhere", ["192.0.2.1"]),
 ];
 const index = indexOf(all);
-const responder = new Responder(index, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
+const responder = new Responder(index, { domain: "weave.internal", ttl: 7 }, seededRandom(1), () => {});
 
 const queryFor = (name: string, type: RecordType, more: Packet = {}) =>
   encode({ type: "query", id: 4_711, flags: 256, questions: [{ name, type }], ...more });
@@ -60,8 +60,9 @@ const dataOf = ({ answers = [] }: Packet) => answers.map((answer) => (answer as 
 
 test("reports the host of each response, also of one that was kept", () => {
   const used: string[] = [];
-  const watched = new Responder(index, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
-  watched.onUse = (hosts) => used.push(...hosts);
+  const watched = new Responder(index, { domain: "weave.internal", ttl: 7 }, seededRandom(1), (hosts) =>
+    used.push(...hosts),
+  );
   for (const name of ["db", "db", "unknown"]) watched.respond(queryFor(name, "A"), false, [0]);
   expect(used).toEqual(["p", "p"]);
 });
@@ -69,7 +70,7 @@ test("reports the host of each response, also of one that was kept", () => {
 test("a client gets the names of its networks only, also when the response was kept for another client", () => {
   const on = (network: number, name: string) => ({ ...registered(name, [`10.${32 + network}.0.1`]), network });
   const names = indexOf([on(0, "db"), on(1, "db"), on(2, "db"), on(2, "*.apps"), on(1, "x.cache"), on(2, "cache")]);
-  const server = new Responder(names, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
+  const server = new Responder(names, { domain: "weave.internal", ttl: 7 }, seededRandom(1), () => {});
   const found = (name: string, type: RecordType, networks: readonly number[]) => {
     const response = server.respond(queryFor(name, type), false, networks);
     return response.kind === "answer" ? dataOf(decode(Buffer.from(response.bytes))).join() : "";

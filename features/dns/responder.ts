@@ -44,15 +44,16 @@ interface Kept {
 }
 
 export class Responder {
-  /** Called with the hosts that published the name records in a response. */
-  onUse: ((hosts: ReadonlySet<PeerKey>) => void) | undefined;
+  readonly #onUse: (hosts: ReadonlySet<PeerKey>) => void;
   readonly #index: NameIndex;
   readonly #zone: Zone;
   readonly #random: Random;
   readonly #kept = new Map<string, Kept>();
   #keptRevision = 0;
 
-  constructor(index: NameIndex, zone: Zone, random: Random) {
+  /** @param onUse called with the hosts that published the name records in a response */
+  constructor(index: NameIndex, zone: Zone, random: Random, onUse: (hosts: ReadonlySet<PeerKey>) => void) {
+    this.#onUse = onUse;
     this.#index = index;
     this.#zone = zone;
     this.#random = random;
@@ -71,7 +72,7 @@ export class Responder {
     const key = isStream ? undefined : `${networks.join()} ${query.toString("latin1", 2)}`;
     const kept = key === undefined ? undefined : this.#find(key);
     if (kept !== undefined) {
-      this.onUse?.(kept.hosts);
+      this.#onUse(kept.hosts);
       return { kind: "answer", isName: kept.response.isName, bytes: numberedAs(query, kept.response.bytes) };
     }
     const packet = read(query);
@@ -79,7 +80,7 @@ export class Responder {
     if (packet === undefined || question === undefined) return refusal(query, codes.formatError);
     const hosts = new Set<PeerKey>();
     const answer = answerTo(question, this.#index.seenFrom(networks, hosts), this.#zone, this.#random);
-    this.onUse?.(hosts);
+    this.#onUse(hosts);
     if (answer === undefined) return { kind: "forward" };
     const bytes = this.#encode(packet, question, answer, isStream);
     if (answer.mayBeElsewhere === true) return { kind: "forward", otherwise: bytes };

@@ -34,7 +34,7 @@ const headerLength = 12;
 const refusals = [2, 4, 5];
 
 /** Alternatives to the host's own upstream servers for one query. The first field that is set is used. */
-interface Via {
+export interface Via {
   /** The address of a Kubernetes cluster's DNS server. */
   readonly server?: string | undefined;
   /** The path of the container's network namespace, in which the query is sent to Docker's resolver. */

@@ -68,7 +68,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
       // Stop serving in containers that turn out to have an allowlist. A container that restarted with dockerd reveals
       // its labels only now.
       for (const key of put.filter(allowlistOf).flatMap((row) => sandboxOf(row) ?? []))
-        void this.#bySandbox(key, () => this.#server.stopIn(key));
+        void this.#bySandbox(key, () => this.#server.transport.stopIn(key));
       this.#answer(put);
     });
     overlay.adapter.onInspected = ({ id }) => this.#answer(overlay.endpoints.all().filter((row) => idOf(row) === id));
@@ -122,7 +122,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
    */
   async states(key: string | undefined, { netns, identity }: Namespace): Promise<readonly KernelState[]> {
     if (key === undefined) return [];
-    const tables = await this.#bySandbox(key, async () => this.#server.serveIn(key, netns, identity));
+    const tables = await this.#bySandbox(key, async () => this.#server.transport.serveIn(key, netns, identity));
     return tables.map((table) => ({ tables: [table] }));
   }
 
@@ -131,7 +131,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
     const hadFailed = this.#failures.delete(key);
     if (isWritten) return;
     this.#failures.set(key, refusal);
-    await this.#bySandbox(key, () => this.#server.stopIn(key));
+    await this.#bySandbox(key, () => this.#server.transport.stopIn(key));
     if (!hadFailed) this.onFailure();
   }
 
@@ -221,7 +221,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
     this.#failures.delete(key);
     this.#startedAt.delete(key);
     this.#server.localNames.set(key, undefined);
-    void this.#bySandbox(key, () => this.#server.stopIn(key));
+    void this.#bySandbox(key, () => this.#server.transport.stopIn(key));
   }
 
   #sandboxes(): ReadonlySet<string> {

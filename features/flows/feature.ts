@@ -4,7 +4,6 @@
  * policy rules change, so that one reading does not mix packets from before and after the change. Each reading goes to
  * the table of the last hour, and to the record of the last week.
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import { apiError } from "../../api/error.ts";
 import type { FlowRecordsView, FlowRecordView, FlowsView, ProbesRequest } from "../../api/mesh-map.ts";
 import type { Handlers } from "../../api/routes.ts";
@@ -16,7 +15,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { parseIp } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import type { FlowInput, FlowOutput } from "../../gossip/survey/survey-types.ts";
+import type { FlowOutput, SettingsOutput } from "../../gossip/survey/survey-types.ts";
 import type { AnnouncedProbe, PageQuestion } from "../../gossip/survey/wire.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
@@ -34,7 +33,7 @@ import { flowView, hasEnd, listed, recordedView } from "./flow-view.ts";
 import { type End, Holders, type HoldersDeps } from "./holders.ts";
 import { emptyRecord, type NamedHost, OtherRecords, type PageHeading, pageFlowBytesMax } from "./other-records.ts";
 import { protocolName, protocolNumber, serviceOf } from "./protocols.ts";
-import { readRecordFile, removeRecordFile, writePauseMs, writeRecordFile } from "./record-file.ts";
+import { writePauseMs } from "./record-file.ts";
 import { dnsNameText, linesOf } from "./recorded-lines.ts";
 import { WeekRecord } from "./week-record.ts";
 
@@ -53,7 +52,7 @@ const shownMax = 1_000;
 /** The maximum number of DNS names recorded for one connection. Thousands of names can resolve to the same address. */
 const namesMax = 8;
 
-interface Deps extends HoldersDeps, Pick<FeatureContext, "kernel" | "event" | "clock" | "present" | "settings"> {
+interface Deps extends HoldersDeps, Pick<FeatureContext, "kernel" | "event" | "present" | "settings" | "survey"> {
   /** All hosts of the mesh, also those that are down. */
   hosts(): readonly NamedHost[];
   /** The names for which a container got an address from the DNS server, the latest first. */
@@ -77,8 +76,6 @@ export class HostFlows {
     "GET /v1/flows/week": ({ hosts = "self", ends }) => this.week(hosts, ends),
     "POST /v1/flows/probes": ({ probes }) => this.#announce(probes),
   };
-  /** Sends a message to other hosts by the survey protocol, in which hosts query each other. The router sets this. */
-  survey = (_input: FlowInput): void => {};
   readonly #deps: Deps;
   readonly #isCounting: boolean;
   readonly #reader: FlowReader;
@@ -92,12 +89,12 @@ export class HostFlows {
   readonly #probes = new AnnouncedProbes();
   readonly #read = cached(
     freshMs,
-    () => performance.now(),
+    () => this.#deps.clock.now(),
     () => this.#reader.read(),
   );
   readonly #readForChange = coalesced(async () => {
     if (this.#reader.problem === "") await this.#reader.read().catch(() => ignoreError("flows-are-read-again"));
-    await sleep(pauseMs + pausePerCounterMs * this.#reader.counters, undefined, { ref: false });
+    await this.#deps.clock.sleep(pauseMs + pausePerCounterMs * this.#reader.counters);
   });
   readonly #serializeWrites = oneAtATime();
   /** A verdict function for each version of the policies that was in force since the last reading, oldest first. */
@@ -115,26 +112,22 @@ export class HostFlows {
     this.#isCounting = isCounting;
     this.#holders = new Holders(deps, () => void this.#readForChange());
     const range = () => formatCidr(deps.settings().range);
-    this.#reader = new FlowReader({
-      kernel: deps.kernel,
-      event: deps.event,
-      range,
-      take: (reading) => this.#take(reading),
-    });
+    this.#reader = new FlowReader({ ...deps, range, take: (reading) => this.#take(reading) });
     this.#others = new OtherRecords({
       ...deps,
-      ask: (host, after) => this.survey({ kind: "ask-flow-page", host, after }),
+      ask: (host, after) => this.#deps.survey.send({ kind: "ask-flow-page", host, after }),
     });
+    deps.survey.watch((output) => this.#surveyed(output));
   }
 
   async begin(): Promise<void> {
     const { file } = this.#deps;
     if (!this.#isCounting) {
-      await this.#useFile("delete", () => removeRecordFile(file));
+      await this.#useFile("delete", () => this.#deps.platform.removeRecordFile(file));
       return endCountingFlows(this.#deps.kernel);
     }
     await this.#useFile("read", async () => {
-      const text = await readRecordFile(file);
+      const text = await this.#deps.platform.readRecordFile(file);
       if (text !== undefined) this.#week.restore(text);
     });
     this.#ownsFile = true;
@@ -156,14 +149,14 @@ export class HostFlows {
 
   /** Notes that new policy rules are in force. `judge` gives the verdicts for flows from now on. */
   enforced(judge: Judge): void {
-    this.#judges = [...(this.#reader.problem === "" ? this.#judges : []), { since: performance.now(), judge }];
+    this.#judges = [...(this.#reader.problem === "" ? this.#judges : []), { since: this.#deps.clock.now(), judge }];
     void this.#readForChange();
   }
 
   /** Records a denied flow for a container's DNS query that its label `weave.egress` has refused. */
   refusedName(row: EndpointRow, name: string): void {
     if (this.#reader.problem !== "") return;
-    const now = performance.now();
+    const now = this.#deps.clock.now();
     const flow: Flow = {
       from: this.#holders.endOf(row),
       to: { id: undefined, type: "name", name: dnsNameText(name), address: null, host: null },
@@ -185,11 +178,11 @@ export class HostFlows {
    * Handles a message from another host: a page of that host's recorded flows, a request for a page of this host's
    * flows, or the announcement of a test packet (probe).
    */
-  surveyed(output: FlowOutput): void {
+  #surveyed(output: FlowOutput | SettingsOutput): void {
     if (output.kind === "flow-page-received") this.#others.received(output.host, output.page);
     else if (output.kind === "flow-page-wanted")
       this.#answer(output.host, output.question).catch(() => ignoreError("flow-page-is-asked-again"));
-    else {
+    else if (output.kind === "probe-announced") {
       // A host may announce probes only from its own addresses, so that it cannot hide the flows of other hosts.
       const sender = this.#deps.host(output.host)?.id;
       const { client } = keyOf(output.probe);
@@ -206,7 +199,7 @@ export class HostFlows {
     await this.#readIfCounting();
     const { problem, beganAt } = this.#reader;
     if (problem !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${problem}`);
-    const now = performance.now();
+    const now = this.#deps.clock.now();
     const flows = this.#table.list(now).filter((flow) => hasEnd(flow, ends));
     const shown = listed(flows, limit).map((flow) => flowView(flow, now, this.#holders));
     const omitted = flows.length - shown.length;
@@ -233,7 +226,9 @@ export class HostFlows {
     // made, and a policy suggested from the record would then deny that connection.
     if (after === "" && this.#isCounting) await this.#reader.read();
     const isOff = this.#reader.problem !== "";
-    const { flows, next } = isOff ? { flows: [], next: undefined } : this.#week.page(Date.now(), after, bytesMax);
+    const { flows, next } = isOff
+      ? { flows: [], next: undefined }
+      : this.#week.page(this.#deps.platform.unixMs(), after, bytesMax);
     const { watchedMs, incomplete } = this.#week;
     const heading: PageHeading = isOff
       ? { state: "off", watchedMs: 0, incomplete: [] }
@@ -243,20 +238,21 @@ export class HostFlows {
 
   async #answer(host: PeerKey, question: PageQuestion): Promise<void> {
     const { heading, flows } = await this.#page(question.after, pageFlowBytesMax);
-    this.survey({ kind: "flow-page", host, question, page: utf8Encode(linesOf(heading, flows)) });
+    this.#deps.survey.send({ kind: "flow-page", host, question, page: utf8Encode(linesOf(heading, flows)) });
   }
 
   #announce(probes: ProbesRequest["probes"]): { readonly done: true } {
     for (const { delivered, ...probe } of probes) {
       this.#expect(this.#deps.mac, probe);
       const host = delivered ? this.#hostAt(keyOf(probe).server) : undefined;
-      if (host !== undefined && host !== this.#deps.self) this.survey({ kind: "announce-probe", host, probe });
+      if (host !== undefined && host !== this.#deps.self)
+        this.#deps.survey.send({ kind: "announce-probe", host, probe });
     }
     return { done: true };
   }
 
   #expect(sender: string, probe: AnnouncedProbe): void {
-    if (this.#reader.problem === "") this.#probes.add(performance.now(), sender, keyOf(probe));
+    if (this.#reader.problem === "") this.#probes.add(this.#deps.clock.now(), sender, keyOf(probe));
   }
 
   /** Returns the host that has the address, or else the gateway of the most specific route to the address. */
@@ -273,7 +269,7 @@ export class HostFlows {
   }
 
   #take({ counts, beganAt, weight, watchedMs, hasSkippedDatagrams }: Reading): void {
-    const now = performance.now();
+    const now = this.#deps.clock.now();
     const week = this.#week;
     const { mac } = this.#deps;
     const past: Past = {
@@ -364,14 +360,16 @@ export class HostFlows {
   async #keep(): Promise<void> {
     this.#week.tidy();
     const pause = writePauseMs(this.#week.bytes, this.#writtenAt === undefined);
-    if (this.#reader.problem === "" && performance.now() - (this.#writtenAt ?? 0) >= pause) await this.#write();
+    if (this.#reader.problem === "" && this.#deps.clock.now() - (this.#writtenAt ?? 0) >= pause) await this.#write();
   }
 
   async #write(): Promise<void> {
     if (!this.#ownsFile) return;
-    this.#writtenAt = performance.now();
-    const text = this.#week.saved(Date.now());
-    await this.#serializeWrites(() => this.#useFile("write", () => writeRecordFile(this.#deps.file, text)));
+    this.#writtenAt = this.#deps.clock.now();
+    const text = this.#week.saved(this.#deps.platform.unixMs());
+    await this.#serializeWrites(() =>
+      this.#useFile("write", () => this.#deps.platform.writeRecordFile(this.#deps.file, text)),
+    );
   }
 
   /**

@@ -2,17 +2,15 @@
  * Keeps the kernel's rules for counting flows installed, and reads their counters. On a busy host only a sample of the
  * packets is counted (features/flows/README.md#counting-flows).
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { countAttachedPackets } from "../../host/containers/attachment.ts";
-import { areBridgedFramesFiltered } from "../../host/devices/bridged-frames.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { FeatureContext } from "../feature.ts";
-import { countFlows, endCountingFlows, type FlowCounts, hookFlows, isSpare } from "./flow-counters.ts";
+import { endCountingFlows, type FlowCounts, hookFlows, isSpare } from "./flow-counters.ts";
 import type { Counting } from "./flow-rules.ts";
 import { timeoutMs, versions } from "./flow-sets.ts";
+import type { FlowsPlatform } from "./platform.ts";
 
 export interface Reading {
   readonly counts: FlowCounts;
@@ -26,7 +24,8 @@ export interface Reading {
   readonly hasSkippedDatagrams: boolean;
 }
 
-interface Deps extends Pick<FeatureContext, "kernel" | "event"> {
+interface Deps extends Pick<FeatureContext, "kernel" | "event" | "clock"> {
+  readonly platform: FlowsPlatform;
   /** The mesh's IPv4 range, as a prefix. */
   range(): string;
   take(reading: Reading): void;
@@ -71,7 +70,7 @@ export class FlowReader {
       await endCountingFlows(this.#deps.kernel);
       await this.#hasHostChanged();
       await this.#count("all");
-      this.#readAt = performance.now();
+      this.#readAt = this.#deps.clock.now();
       if (this.problem !== "") this.beganAt = this.#readAt;
       this.problem = "";
     } catch (error) {
@@ -103,7 +102,7 @@ export class FlowReader {
    */
   async pace(): Promise<void> {
     if (this.problem !== "") return;
-    const passed = { at: performance.now(), packets: countAttachedPackets() };
+    const passed = { at: this.#deps.clock.now(), packets: this.#deps.platform.countAttachedPackets() };
     const before = this.#passed;
     this.#passed = passed;
     if (before === undefined) return;
@@ -119,7 +118,9 @@ export class FlowReader {
 
   async #hasHostChanged(): Promise<boolean> {
     const before = this.#host;
-    const areFiltered = await Promise.all(versions.map(areBridgedFramesFiltered));
+    const areFiltered = await Promise.all(
+      versions.map((version) => this.#deps.platform.areBridgedFramesFiltered(version)),
+    );
     this.#host = { switched: versions.filter((_, at) => !areFiltered[at]), range: this.#deps.range() };
     return !areSameItems(this.#host.switched, before.switched) || this.#host.range !== before.range;
   }
@@ -133,10 +134,10 @@ export class FlowReader {
   async #sample(): Promise<void> {
     const wasSampling = this.#packets !== "all";
     await (wasSampling ? this.#count("all") : this.#take());
-    const beganAt = performance.now();
-    await sleep(sampleMs);
+    const beganAt = this.#deps.clock.now();
+    await this.#deps.clock.sleep(sampleMs);
     await this.#count(this.#hasManyDatagrams ? "tracked openings" : "openings");
-    const endedAt = performance.now();
+    const endedAt = this.#deps.clock.now();
     const sinceMs = endedAt - (wasSampling ? this.#sampledAt : beganAt);
     this.#sampledAt = endedAt;
     const before = this.#datagrams;
@@ -145,8 +146,8 @@ export class FlowReader {
   }
 
   async #take(weight = 1): Promise<void> {
-    const beganAt = performance.now();
-    const counts = await countFlows();
+    const beganAt = this.#deps.clock.now();
+    const counts = await this.#deps.platform.countFlows();
     if (counts === undefined) return this.begin();
     // The counts cover at most the sets' timeout, because the kernel has forgotten the flows that ended before that.
     const watchedMs = Math.min(timeoutMs, beganAt - this.#readAt);

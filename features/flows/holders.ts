@@ -1,6 +1,6 @@
 /**
  * Identifies the client and the server of a flow: which container, host or DNS name has an address, or had it at an
- * earlier time. All times are those of `performance.now`.
+ * earlier time. All times are those of the router's clock.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { FlowEndView } from "../../api/mesh-map.ts";
@@ -12,7 +12,6 @@ import { getOrCreate, setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { isClosed } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
-import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
@@ -20,6 +19,7 @@ import { isContainer } from "../policy/mesh-objects.ts";
 import { withOwner } from "../policy/objects/owner-labels.ts";
 import type { FlowKey } from "./flow-counters.ts";
 import { identityOf } from "./flow-identity.ts";
+import type { FlowsPlatform } from "./platform.ts";
 
 export interface End extends Omit<FlowEndView, "ended"> {
   /** The id of the container, or of the host's directory entry. Undefined if the address belongs to neither. */
@@ -33,7 +33,8 @@ export interface Ends {
 
 type Holder = Omit<End, "address">;
 
-export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam" | "host" | "clusterOf"> {
+export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam" | "host" | "clusterOf" | "clock"> {
+  readonly platform: FlowsPlatform;
   readonly directory: DirectoryView;
   readonly endpoints: EndpointsView<EndpointRow>;
   /** Returns the subnet routes to networks behind gateway hosts, including the default route. */
@@ -69,7 +70,7 @@ export class Holders {
     const leave = (address: string, holder: Holder) => {
       const earlier = this.#former.get(address)?.slice(1 - formerOfAddressMax) ?? [];
       this.#former.delete(address);
-      this.#former.set(address, [...earlier, { holder, until: performance.now() }]);
+      this.#former.set(address, [...earlier, { holder, until: this.#deps.clock.now() }]);
       if (this.#former.size > addressesMax) this.#former.delete(this.#former.keys().next().value as string);
       left();
     };
@@ -99,7 +100,7 @@ export class Holders {
     let own: ReadonlySet<string> | undefined;
     let networks: readonly Cidr[] | undefined;
     const isOwn = (address: string) => {
-      own ??= new Set([...ownAddresses(), linkLocalAddress]);
+      own ??= new Set([...this.#deps.platform.ownAddresses(), linkLocalAddress]);
       return own.has(address);
     };
     const isRouted = (address: string) => {

@@ -1,27 +1,26 @@
 /** The dependencies that the router passes to the policy feature. */
-import { filterBridgedFrames } from "../../host/devices/bridged-frames.ts";
-import { forgetConnections } from "../../host/filter/tracked-connections.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { HostRecord } from "../containers/host-record.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
-import { Enforcement } from "./enforcement.ts";
-import { EstablishedConnections, type EstablishedDeps } from "./established.ts";
-import type { PolicyTable } from "./listing.ts";
+import type { Judge } from "./judge.ts";
+import type { PolicyPlatform } from "./platform.ts";
+import type { Responses } from "./resolved-addresses.ts";
+import type { Services } from "./viewpoint.ts";
 
 export interface PolicyDeps extends FeatureContext {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly directory: DirectoryView;
   readonly record: Pick<HostRecord, "annotate">;
+  readonly platform: PolicyPlatform;
+  readonly responses: Responses;
+  /**
+   * Returns what verdicts need to know about Kubernetes Services: the ranges that clusters offer, and the source
+   * address that this node gives to other hosts' connections to Services.
+   */
+  services(): Services;
+  /** Throws if this host accepts no pods at present, and so must refuse a cluster's objects too. */
+  assertTakesPods(): void;
+  /** Called when new rules are in force. `judge` returns the same verdicts as these rules. */
+  enforced(judge: Judge): void;
 }
-
-/** The kernel operations that policies need in addition to `FeatureContext.kernel`. The simulator replaces them. */
-export const realKernel = {
-  enforcementOf: (table: PolicyTable): Pick<Enforcement, "enforce" | "align" | "doubt" | "counts"> =>
-    new Enforcement(table),
-  establishedOf: (deps: EstablishedDeps): Pick<EstablishedConnections, keyof EstablishedConnections> =>
-    new EstablishedConnections(deps),
-  filterBridgedFrames,
-  forgetConnections,
-};
-export type PolicyKernel = typeof realKernel;

@@ -10,7 +10,7 @@ import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
-import type { PolicyDeps, PolicyKernel } from "./deps.ts";
+import type { PolicyDeps } from "./deps.ts";
 import { guardedFactsOf } from "./group-guard.ts";
 import { type Snapshot, snapshotOf } from "./judge.ts";
 import { policyTables } from "./listing.ts";
@@ -52,9 +52,8 @@ export class DomainRules {
   problem: string | undefined;
   readonly #domain: PolicyDomain;
   readonly #deps: PolicyDeps;
-  readonly #kernel: PolicyKernel;
   readonly #listener: Listener;
-  readonly #enforcement: ReturnType<PolicyKernel["enforcementOf"]>;
+  readonly #enforcement: ReturnType<PolicyDeps["platform"]["enforcementOf"]>;
   readonly #compiler = new Compiler();
   /**
    * The cache keys of the endpoints whose guard rules (group-guard.ts) are in force. Undefined if these rules must be
@@ -64,12 +63,11 @@ export class DomainRules {
   #cancelAlign = () => {};
   #cancelRest = () => {};
 
-  constructor(domain: PolicyDomain, deps: PolicyDeps, kernel: PolicyKernel, listener: Listener) {
+  constructor(domain: PolicyDomain, deps: PolicyDeps, listener: Listener) {
     this.#domain = domain;
     this.#deps = deps;
-    this.#kernel = kernel;
     this.#listener = listener;
-    this.#enforcement = kernel.enforcementOf(policyTables[domain.source]);
+    this.#enforcement = deps.platform.enforcementOf(policyTables[domain.source]);
     this.snapshot = snapshotOf(domain.objects);
   }
 
@@ -171,7 +169,7 @@ export class DomainRules {
   async #filterBridgedFrames(): Promise<void> {
     if (!this.#domain.alwaysFiltersBridge && !this.isFiltering) return;
     await this.#listener.beforeTracking();
-    await this.#kernel.filterBridgedFrames();
+    await this.#deps.platform.filterBridgedFrames();
   }
 
   /**

@@ -3,7 +3,7 @@
 import type { Handlers } from "../../api/routes.ts";
 import { withReading } from "../../base/metric.ts";
 import type { Feature } from "../feature.ts";
-import type { PolicyDeps, PolicyKernel } from "./deps.ts";
+import type { PolicyDeps } from "./deps.ts";
 import { HostPolicy } from "./host-policy.ts";
 import { policyMetrics } from "./metrics.ts";
 import { readObjects } from "./objects/read-objects.ts";
@@ -16,9 +16,8 @@ export function policyFeature(
   context: PolicyDeps,
   config: { readonly expectPolicy: boolean },
   rest: () => void,
-  kernel?: PolicyKernel,
 ): HostPolicy & Feature {
-  const policy = new HostPolicy({ isExpected: config.expectPolicy, rest }, context, kernel);
+  const policy = new HostPolicy({ isExpected: config.expectPolicy, rest }, context);
   return Object.assign(policy, {
     handlers: policyHandlers(policy),
     metrics: async () => withReading(policyMetrics, { policy: await policy.status() }),

@@ -26,7 +26,7 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { ineffectivePodLabelError } from "../containers/weave-labels.ts";
 import type { EndpointChange } from "../feature.ts";
 import { ClusterDomain } from "./cluster-domain.ts";
-import { type PolicyDeps, type PolicyKernel, realKernel } from "./deps.ts";
+import type { PolicyDeps } from "./deps.ts";
 import { DomainRules } from "./domain-rules.ts";
 import { type Judge, judgeOf } from "./judge.ts";
 import { MemberAddresses } from "./member-addresses.ts";
@@ -42,9 +42,8 @@ import {
   policyStatusView,
   policyVerdictView,
 } from "./policy-view.ts";
-import type { Responses } from "./resolved-addresses.ts";
 import type { Service } from "./verdict.ts";
-import { readViewpoints, type Services, type Viewpoints } from "./viewpoint.ts";
+import { readViewpoints, type Viewpoints } from "./viewpoint.ts";
 
 export interface PolicyOptions {
   /**
@@ -70,28 +69,14 @@ export class HostPolicy {
     { everyMs: retryEveryMs, run: () => this.#inBoth((rules) => rules.retry()) },
     { everyMs: retainEveryMs, run: () => this.#followExpiry() },
   ];
-  /**
-   * Returns what verdicts need to know about Kubernetes Services: the ranges that clusters offer, and the source
-   * address that this node gives to other hosts' connections to Services. The feature for subnet routes replaces this
-   * function.
-   */
-  services = (): Services => ({ offers: [], client: undefined });
-  /**
-   * Throws if this host accepts no pods at present, and so must refuse a cluster's objects too. The feature for the
-   * node role replaces this function.
-   */
-  assertTakesPods = (): void => {};
-  /** Called when new rules are in force. `judge` returns the same verdicts as these rules. */
-  enforced = (_judge: Judge): void => {};
   readonly #deps: PolicyDeps;
-  readonly #kernel: PolicyKernel;
   readonly #cluster: ClusterDomain;
   readonly #mesh: MeshDomain;
   readonly #clusterRules: DomainRules;
   readonly #meshRules: DomainRules;
   readonly #memberAddresses: MemberAddresses;
   readonly #addressesForCluster: MemberAddresses;
-  readonly #established: ReturnType<PolicyKernel["establishedOf"]>;
+  readonly #established: ReturnType<PolicyDeps["platform"]["establishedOf"]>;
   /** For each container interface, the revision of its resolved DNS addresses that the rules in force include. */
   readonly #revisions = new WeakMap<Attachment, number>();
   /**
@@ -101,32 +86,31 @@ export class HostPolicy {
   readonly #enforceResolved = coalesced(async () => {
     const { resolved, objects } = this.#mesh;
     const rows = this.#mesh.rows();
-    const revisions = rows.map((row) => [row, resolved.responses.revisionOf(row)] as const);
+    const revisions = rows.map((row) => [row, this.#deps.responses.resolvedNames.of(row).revision] as const);
     // A failure is retried, and must not keep containers from resolving names.
     if (resolved.read(rows, objects.policies) !== this.#meshRules.resolved) await this.#meshRules.reconcileOrRetry();
     for (const [row, revision] of revisions) this.#revisions.set(row, revision);
   });
   #hasBegun = false;
 
-  constructor({ isExpected, rest }: PolicyOptions, deps: PolicyDeps, kernel = realKernel) {
+  constructor({ isExpected, rest }: PolicyOptions, deps: PolicyDeps) {
     this.#deps = deps;
-    this.#kernel = kernel;
     this.#mesh = new MeshDomain(deps, () => this.#cluster.hasAgent);
     this.#cluster = new ClusterDomain(deps, isExpected, this.#mesh.objects);
     const { clock, event: report, endpoints } = deps;
-    this.#established = kernel.establishedOf({
+    this.#established = deps.platform.establishedOf({
       clock,
       event: report,
       rows: () => endpoints.all(),
       inForce: () => this.#meshInForce(),
     });
     const listener = {
-      enforced: () => this.enforced(this.#judge()),
+      enforced: () => deps.enforced(this.#judge()),
       rest,
       beforeTracking: () => this.#established.adopt(),
     };
-    this.#clusterRules = new DomainRules(this.#cluster, deps, kernel, listener);
-    this.#meshRules = new DomainRules(this.#mesh, deps, kernel, listener);
+    this.#clusterRules = new DomainRules(this.#cluster, deps, listener);
+    this.#meshRules = new DomainRules(this.#mesh, deps, listener);
     this.#memberAddresses = new MemberAddresses(deps);
     const isOwnNode = (host: PeerKey) => deps.hasNodeRole(host) && deps.clusterOf(host) === deps.clusterOf(deps.self);
     this.#addressesForCluster = new MemberAddresses(deps, isOwnNode);
@@ -156,11 +140,6 @@ export class HostPolicy {
     if (this.#mesh.shared.hasPolicies) this.#established.judgeSoon();
   }
 
-  /** Lets rules with `domainNames` match the addresses in the DNS server's responses. Call it before `begin`. */
-  follow(responses: Responses): void {
-    this.#mesh.resolved.responses = responses;
-  }
-
   get hasDomainNames(): boolean {
     return this.#mesh.resolved.areNeededBy(this.#mesh.objects.policies);
   }
@@ -171,7 +150,7 @@ export class HostPolicy {
    */
   enforceResponses(receiver: Attachment): Promise<void> | undefined {
     if (!this.#hasBegun || !this.hasDomainNames) return undefined;
-    const revision = this.#mesh.resolved.responses.revisionOf(receiver);
+    const revision = this.#deps.responses.resolvedNames.of(receiver).revision;
     return revision === (this.#revisions.get(receiver) ?? 0) ? undefined : this.#enforceResolved();
   }
 
@@ -186,7 +165,7 @@ export class HostPolicy {
    */
   async filterBridgedFrames(): Promise<void> {
     await this.#established.adopt();
-    await this.#kernel.filterBridgedFrames();
+    await this.#deps.platform.filterBridgedFrames();
   }
 
   /** Reads the shared values with these names, which have changed, and updates the rules if they concern policies. */
@@ -413,7 +392,7 @@ export class HostPolicy {
   }
 
   async #takeFromAgent(take: () => PolicyRefusalsView): Promise<PolicyRefusalsView> {
-    this.assertTakesPods();
+    this.#deps.assertTakesPods();
     const hadAgent = this.#cluster.hasAgent;
     const answer = take();
     if (answer.refused === undefined) return answer;
@@ -454,7 +433,8 @@ export class HostPolicy {
 
   #viewpoints(rows: readonly EndpointRow[]): Viewpoints {
     const cluster = this.#cluster.hasAgent ? this.#cluster.objects : undefined;
-    return readViewpoints({ rows, directory: this.#deps.directory, cluster, services: this.services() });
+    const { directory, services, platform } = this.#deps;
+    return readViewpoints({ rows, directory, cluster, services: services(), network: platform.readHostNetwork() });
   }
 
   /**
@@ -476,7 +456,7 @@ export class HostPolicy {
   }
 
   #anonymousClient(): string {
-    const { client } = this.services();
+    const { client } = this.#deps.services();
     if (client !== undefined) return formatIpv4(client.address);
     throw apiError("POLICY_POD_NOT_FOUND", "this host has no anonymous client. Use a node that offers Services", {
       pod: anonymousClient,
@@ -484,7 +464,7 @@ export class HostPolicy {
   }
 
   #forgetConnections(addresses: readonly string[]): void {
-    Promise.all(addresses.map(this.#kernel.forgetConnections)).catch((error: Error) =>
+    Promise.all(addresses.map(this.#deps.platform.forgetConnections)).catch((error: Error) =>
       this.#deps.event(event("warn", "connections-not-forgotten", { reason: error.message })),
     );
   }

@@ -26,7 +26,7 @@ export class MeshDomain implements PolicyDomain {
   readonly objects = new Objects(this.source);
   readonly alwaysFiltersBridge = false;
   readonly shared: MeshObjects;
-  readonly resolved = new ResolvedAddresses();
+  readonly resolved: ResolvedAddresses;
   readonly #deps: PolicyDeps;
   readonly #hasAgent: () => boolean;
   readonly #others: OtherDomains;
@@ -37,6 +37,7 @@ export class MeshDomain implements PolicyDomain {
   constructor(deps: PolicyDeps, hasAgent: () => boolean) {
     this.#deps = deps;
     this.#hasAgent = hasAgent;
+    this.resolved = new ResolvedAddresses(deps);
     this.shared = new MeshObjects(this.objects, deps);
     this.#others = new OtherDomains(this.objects, deps.directory, this.objects);
   }
@@ -94,7 +95,7 @@ export class MeshDomain implements PolicyDomain {
       ...this.shared.warnings(rows),
       ...(isDedicatedNode ? nonPodWarnings(rows) : []),
       ...(isFiltering && rows.some(({ published }) => published)
-        ? closedPortWarnings(this.objects, readHost(rows))
+        ? closedPortWarnings(this.objects, readHost(rows, this.#deps.platform.readHostNetwork()))
         : []),
       ...(isFiltering && rows.some(({ allowed }) => allowed?.length)
         ? this.#allowedAddressWarnings(rows, compiled)

@@ -3,26 +3,28 @@
  * rules then see the real client. `docker-proxy` accepts the others and opens a second connection. The client's rules
  * then see the host as the server, and the container's rules see the host as the client.
  */
-import { networkInterfaces } from "node:os";
 import { isLoopback } from "../../base/ip.ts";
-import { egressBridge } from "../../host/devices/network-devices.ts";
-import { readText } from "../../host/files/text-file.ts";
 import type { PublishedPort } from "../../host/runtimes/runtime-container.ts";
-import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import { egressAddressesOf } from "./pod-interface.ts";
 import { type Ends, isInRange, type PolicyDomains, podAt, type Service } from "./verdict.ts";
 
-/** The facts about this host that verdicts depend on. */
-export interface HostView {
+/** The host's own network configuration. */
+export interface HostNetwork {
   readonly addresses: readonly string[];
+  /** The host's addresses on Docker's egress bridge, without link-local ones. */
+  readonly egressGateways: readonly string[];
+  /** Whether Docker runs `docker-proxy`. It is false with dockerd's `--userland-proxy=false`. */
+  readonly hasProxy: boolean;
+}
+
+/** The facts about this host that verdicts depend on. */
+export interface HostView extends Pick<HostNetwork, "addresses" | "hasProxy"> {
   /** The addresses of this host's containers on Docker's egress interface. */
   readonly egressAddresses: readonly string[];
   readonly publications: readonly Publication[];
-  /** Whether Docker runs `docker-proxy`. It is false with dockerd's `--userland-proxy=false`. */
-  readonly hasProxy: boolean;
   readonly domains?: PolicyDomains;
 }
 
@@ -39,10 +41,9 @@ export interface Leg extends Ends {
 
 export const ipsOf = (texts: readonly string[]) => texts.flatMap((text) => readIp(text) ?? []);
 
-export function readHost(rows: readonly EndpointRow[]): HostView {
-  const gateways = ipsOf(
-    (networkInterfaces()[egressBridge] ?? []).flatMap((info) => (info.scopeid ? [] : info.address)),
-  );
+/** Combines the host's network configuration with the ports that its containers publish. */
+export function readHost(rows: readonly EndpointRow[], { addresses, egressGateways, hasProxy }: HostNetwork): HostView {
+  const gateways = ipsOf(egressGateways);
   const publications = rows.flatMap(({ published = [], egressInterface }) =>
     published.flatMap((port) => {
       // Fall back to the container's IPv4 address, because docker-proxy relays IPv6 connections to an IPv4-only
@@ -57,12 +58,11 @@ export function readHost(rows: readonly EndpointRow[]): HostView {
     }),
   );
   return {
-    addresses: ownAddresses(),
+    addresses,
     egressAddresses: egressAddressesOfAll(rows),
     // Remove duplicates, because each interface of a container lists all of the container's published ports.
     publications: [...new Map(publications.map((publication) => [textOf(publication), publication])).values()],
-    // Without its proxy, Docker also translates connections to 127.0.0.1, and enables `route_localnet` for that.
-    hasProxy: readText(`/proc/sys/net/ipv4/conf/${egressBridge}/route_localnet`)?.trim() !== "1",
+    hasProxy,
   };
 }
 

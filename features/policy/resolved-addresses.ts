@@ -6,24 +6,24 @@ import { matchesDomain } from "../../base/domain-pattern.ts";
 import type { Ip } from "../../base/ip.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import type { Attachment } from "../../host/containers/attachment.ts";
-import { listConnections } from "../../host/filter/tracked-connections.ts";
+import type { Clock } from "../../base/time.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
+import type { ResolvedNames } from "../dns/resolved-names.ts";
 import type { Cluster, NamedAddress } from "./objects/cluster.ts";
+import type { PolicyPlatform } from "./platform.ts";
 import { judgedAddresses } from "./pod-interface.ts";
 
-/** The DNS server's record of its responses (features/dns/resolved-names.ts). */
+/** The DNS server's record of its responses. */
 export interface Responses {
-  /**
-   * Returns the addresses that a container has resolved. The array keeps its identity until it changes, and each pair
-   * of name and address keeps its identity too.
-   */
-  of(row: EndpointRow): readonly NamedAddress[];
-  /** Returns a number that changes whenever the result of `of` changes. O(1). */
-  revisionOf(row: Attachment): number;
+  readonly resolvedNames: ResolvedNames;
+  /** Whether a response may open the firewall for this address. */
   isPublic(address: Ip): boolean;
-  /** Delays the expiry of these addresses. */
-  retain(row: EndpointRow, addresses: ReadonlySet<string>): void;
+}
+
+interface Deps {
+  readonly responses: Responses;
+  readonly clock: Pick<Clock, "now">;
+  readonly platform: Pick<PolicyPlatform, "listConnections">;
 }
 
 type Resolved = NonNullable<Cluster["resolved"]>;
@@ -31,7 +31,7 @@ type Resolved = NonNullable<Cluster["resolved"]>;
 const nothing: Resolved = new Map();
 
 export class ResolvedAddresses {
-  responses: Responses = { of: () => [], revisionOf: () => 0, isPublic: () => false, retain: () => {} };
+  readonly #deps: Deps;
   #policies: Cluster["policies"] | undefined;
   #patterns: readonly string[] = [];
   /**
@@ -41,6 +41,10 @@ export class ResolvedAddresses {
   #counts = new WeakMap<NamedAddress, boolean>();
   #counted = new WeakMap<readonly NamedAddress[], readonly NamedAddress[]>();
   #last = nothing;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
 
   /** Whether any of the policies has a rule with `domainNames`. The call also updates the cached patterns. */
   areNeededBy(policies: Cluster["policies"]): boolean {
@@ -61,7 +65,7 @@ export class ResolvedAddresses {
   read(rows: readonly EndpointRow[], policies: Cluster["policies"]): Resolved {
     const next = new Map<string, readonly NamedAddress[]>();
     for (const row of this.areNeededBy(policies) ? rows : []) {
-      const all = this.responses.of(row);
+      const all = this.#deps.responses.resolvedNames.of(row).all();
       const counted = getOrCreate(this.#counted, all, () => {
         const fresh = all.filter((named) => getOrCreate(this.#counts, named, () => this.#isCounted(named)));
         const before = this.#last.get(judgedAddresses(row)[0] ?? "");
@@ -82,14 +86,19 @@ export class ResolvedAddresses {
    */
   async retainConnected(rows: readonly EndpointRow[]): Promise<void> {
     if (this.#last.size === 0) return;
-    const byClient = Map.groupBy(await listConnections(new Set(this.#last.keys())), ({ client }) => client.address);
+    const { responses, clock, platform } = this.#deps;
+    const byClient = Map.groupBy(
+      await platform.listConnections(new Set(this.#last.keys())),
+      ({ client }) => client.address,
+    );
     for (const row of rows) {
       const connections = judgedAddresses(row).flatMap((address) => byClient.get(address) ?? []);
-      if (connections.length > 0) this.responses.retain(row, new Set(connections.map(({ server }) => server.address)));
+      const servers = new Set(connections.map(({ server }) => server.address));
+      if (servers.size > 0) responses.resolvedNames.of(row).retain(clock.now(), servers);
     }
   }
 
   #isCounted({ name, address }: NamedAddress): boolean {
-    return this.#patterns.some((pattern) => matchesDomain(pattern, name)) && this.responses.isPublic(address);
+    return this.#patterns.some((pattern) => matchesDomain(pattern, name)) && this.#deps.responses.isPublic(address);
   }
 }

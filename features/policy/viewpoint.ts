@@ -10,7 +10,7 @@ import type { Objects, PodSource } from "./objects/objects.ts";
 import { belongsTo } from "./other-domains.ts";
 import { judgedAddresses, withFloating } from "./pod-interface.ts";
 import { policyDomainOf } from "./policy-domain.ts";
-import { type HostView, publishedAt, readHost } from "./published-ports.ts";
+import { type HostNetwork, type HostView, publishedAt, readHost } from "./published-ports.ts";
 import type { Ends } from "./verdict.ts";
 
 /**
@@ -36,6 +36,7 @@ interface HostFacts {
   /** The objects of this host's Kubernetes cluster. Undefined if the host has no Kubernetes agent. */
   readonly cluster: Objects | undefined;
   readonly services: Services;
+  readonly network: HostNetwork;
 }
 
 /**
@@ -44,7 +45,7 @@ interface HostFacts {
  */
 export function readViewpoints(facts: HostFacts): Viewpoints {
   const { rows, cluster, services } = facts;
-  const host = readHost(rows);
+  const host = readHost(rows, facts.network);
   // Leave out the anonymous client's address. It is on an interface of the node, but is not exempt from policies as the
   // node is.
   const client = services.client && formatIpv4(services.client.address);

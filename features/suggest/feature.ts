@@ -1,5 +1,4 @@
 /** The API's handlers for `weave policy suggest`, and for the dry run of `weave policy apply`. */
-import { setImmediate as yieldToOtherWork } from "node:timers/promises";
 import { apiError } from "../../api/error.ts";
 import type { FlowRecordsView } from "../../api/mesh-map.ts";
 import type { PolicyDryRunView, PolicySuggestionView, RefusedConnectionView } from "../../api/policy-suggestion.ts";
@@ -15,7 +14,7 @@ import { connectionsIn, type Mesh, type RunningContainer } from "./connections.t
 import { dryRunOf, isAtStake } from "./dry-run.ts";
 import { suggestionOf } from "./suggestion.ts";
 
-interface Deps extends Pick<FeatureContext, "members"> {
+interface Deps extends Pick<FeatureContext, "members" | "clock"> {
   readonly directory: Pick<DirectoryView, "all">;
   readonly policy: Pick<HostPolicy, "preview">;
   /** Returns the fully qualified DNS names that admins have given to machines behind subnet routes. */
@@ -67,7 +66,7 @@ async function dryRun(deps: Deps, manifests: readonly unknown[]): Promise<Policy
   const refusalOf = dryRunOf({ before, after });
   const refused: RefusedConnectionView[] = [];
   for (const [at, connection] of atStake.entries()) {
-    if (at % judgedAtOnce === 0) await yieldToOtherWork();
+    if (at % judgedAtOnce === 0) await deps.clock.sleep(0);
     const refusal = refusalOf(connection);
     if (refusal !== undefined) refused.push(refusal);
   }

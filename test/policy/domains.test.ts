@@ -13,12 +13,16 @@ import { type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { hostOwner } from "../../features/containers/owners.ts";
 import { a, b, type MemoryHost, MemoryMesh, rowOf } from "../../features/containers/testing/memory-mesh.ts";
+import { ResolvedNames } from "../../features/dns/resolved-names.ts";
+import { MemoryDnsPlatform } from "../../features/dns/testing/memory-platform.ts";
 import { type RuleSet, wholeOf } from "../../features/policy/compiler/rule-set.ts";
-import type { PolicyDeps, PolicyKernel } from "../../features/policy/deps.ts";
+import type { PolicyDeps } from "../../features/policy/deps.ts";
 import { HostPolicy } from "../../features/policy/host-policy.ts";
 import type { Judge } from "../../features/policy/judge.ts";
 import { type PolicyTable, policyTables } from "../../features/policy/listing.ts";
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
+import { memoryPolicyPlatform } from "../../features/policy/testing/memory-platform.ts";
+import type { Services } from "../../features/policy/viewpoint.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
 import { applicable } from "./applicable.ts";
@@ -62,34 +66,28 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
   const tables = earlier?.tables ?? new Map<PolicyTable, RuleSet>();
   /** The kernel refuses changes of these tables. */
   const locked = new Set<PolicyTable>();
-  const kernel = {
-    enforcementOf: (table: PolicyTable) => ({
-      async enforce(rules: RuleSet) {
-        if (locked.has(table)) throw new Error("locked");
-        tables.set(table, rules);
-      },
-      align: nothing,
-      doubt: nothing,
-      counts: async () => new Map(),
-    }),
-    establishedOf: () => ({ problem: undefined, adopt: nothing, judgeNow: nothing, judgeSoon() {}, close() {} }),
-    filterBridgedFrames: nothing,
-    forgetConnections: nothing,
-  };
+  const platform = memoryPolicyPlatform(async (table, rules) => {
+    if (locked.has(table)) throw new Error("locked");
+    tables.set(table, rules);
+  });
+  const services = vi.fn((): Services => ({ offers: [], client: undefined }));
+  const judges: Judge[] = [];
+  const clock = { now: () => 0, after: () => () => {} };
   const deps = {
     ...host.context,
     directory: host.directory,
     record: host.record,
     ipam: () => ({ ...host.context.ipam(), range }),
     addressUsers: () => addressUsers,
-    clock: { after: () => () => {} },
+    clock,
+    platform,
+    responses: { resolvedNames: new ResolvedNames(new MemoryDnsPlatform().openJournals(), clock) },
+    services,
+    assertTakesPods() {},
+    enforced: (judge: Judge) => judges.push(judge),
     kernel: { watch: () => {}, set: nothing },
   } as unknown as PolicyDeps;
-  const policy = new HostPolicy(
-    { isExpected: domain !== "home", rest: () => {} },
-    deps,
-    kernel as unknown as PolicyKernel,
-  );
+  const policy = new HostPolicy({ isExpected: domain !== "home", rest: () => {} }, deps);
   host.features.push(policy);
   await policy.begin();
   await host.record.begin();
@@ -141,7 +139,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     };
     return [passes(peer, own) ? "in" : [], passes(own, peer) ? "out" : []].flat().join();
   }
-  return { ...host, policy, tables, locked, run, rulesLet, open };
+  return { ...host, policy, services, judges, tables, locked, run, rulesLet, open };
 }
 
 async function mixedMesh() {
@@ -396,8 +394,8 @@ test("a verdict on a Service leaves the decision to its cluster, which judges th
   await home.run(honest);
   await red.run(honest, [], [guard(["Accept", ofHome], ["Deny", ofRed])]);
   const offers = [{ cluster: "red", network: parseCidr("10.96.0.0/12")! }];
-  red.policy.services = () => ({ offers, client: parseCidr("10.40.0.8/32") });
-  home.policy.services = () => ({ offers, client: undefined });
+  red.services.mockReturnValue({ offers, client: parseCidr("10.40.0.8/32") });
+  home.services.mockReturnValue({ offers, client: undefined });
   const undecided = { allowed: null, to: { otherDomain: { cluster: "red", isService: true } } };
   for (const { policy } of [home, red])
     expect(policy.verdict(domains.home.web, "10.96.0.5", service)).toMatchObject(undecided);
@@ -408,8 +406,6 @@ test("a verdict on a Service leaves the decision to its cluster, which judges th
 
 test("each policy domain's policies protect only its own, and a verdict says which policy domain decides", async () => {
   const { home, red, blue } = await mixedMesh();
-  const judges: Judge[] = [];
-  home.policy.enforced = (judge) => judges.push(judge);
   const closed = { metadata: { namespace: "shop", name: "closed" }, spec: { podSelector: {} } };
   await blue.run(honest);
   await red.run(honest);
@@ -424,7 +420,7 @@ test("each policy domain's policies protect only its own, and a verdict says whi
     allowed: null,
     to: { isolatedBy: [], otherDomain: { cluster: "red" } },
   });
-  expect(judges.at(-1)?.(domains.home.web, domains.red.db, service).verdict).toBe("unjudged");
+  expect(home.judges.at(-1)?.(domains.home.web, domains.red.db, service).verdict).toBe("unjudged");
   const manifest = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...closed };
   expect((await red.policy.apply([manifest])).applied).toMatchObject([{ selected: 2 }]);
   await expect(red.policy.apply([manifest, { ...manifest, spec: { ingress: [] } }])).rejects.toThrow("is given twice");

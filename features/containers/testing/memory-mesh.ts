@@ -6,6 +6,7 @@ import { Controllers } from "../../../base/controller.ts";
 import type { PeerKey } from "../../../base/host-id.ts";
 import { Revision } from "../../../base/input.ts";
 import type { DurableWrite } from "../../../base/machine.ts";
+import { seededRandom } from "../../../base/random.ts";
 import { hostInterfaceName } from "../../../host/containers/attachment.ts";
 import { systemClock } from "../../../host/system/clock.ts";
 import type { Feature, FeatureContext } from "../../feature.ts";
@@ -224,6 +225,7 @@ export class MemoryMesh {
       confinement: () => undefined,
       host: (key: PeerKey) => ({ isAway: false, name: this.members.get(key) }),
       check: () => {},
+      random: seededRandom(1),
       event: () => {},
     };
   }

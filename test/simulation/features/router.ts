@@ -20,11 +20,13 @@ import { realContainersPlatform } from "../../../features/containers/platform.ts
 import { StoredContainers } from "../../../features/containers/stored-containers.ts";
 import { StoredNames } from "../../../features/containers/stored-names.ts";
 import { namesFeature } from "../../../features/dns/feature.ts";
+import { MemoryDnsPlatform, noHooks, noPaths } from "../../../features/dns/testing/memory-platform.ts";
 import type { DatapathContext, Feature, FeatureContext } from "../../../features/feature.ts";
 import { lanFeature } from "../../../features/lan/feature.ts";
 import { Networks } from "../../../features/networks/host-networks.ts";
-import type { PolicyKernel } from "../../../features/policy/deps.ts";
 import { policyFeature } from "../../../features/policy/feature.ts";
+import type { PolicyPlatform } from "../../../features/policy/platform.ts";
+import { memoryPolicyPlatform } from "../../../features/policy/testing/memory-platform.ts";
 import { AcceptedRoutes } from "../../../features/subnet-routes/accepted-routes.ts";
 import { routesFeature } from "../../../features/subnet-routes/feature.ts";
 import type { RoutesPlatform } from "../../../features/subnet-routes/platform.ts";
@@ -126,15 +128,24 @@ export class FeatureRouter {
       ...realContainersPlatform,
       kernel,
     });
-    const policyConfig = { expectPolicy: false } as const;
-    this.policy = policyFeature(
-      { ...context, endpoints: table, directory, record },
-      policyConfig,
-      () => {},
-      this.#policyKernel(),
-    );
     const dns = { domain, ttl: 1, listenAt: [] };
-    this.names = namesFeature(context, dns, { networks, directory, own: undefined as never });
+    const withoutSockets = { queryHooks: noHooks, paths: noPaths, platform: new MemoryDnsPlatform() };
+    this.names = namesFeature(context, dns, { networks, directory, own: undefined as never, ...withoutSockets });
+    this.policy = policyFeature(
+      {
+        ...context,
+        endpoints: table,
+        directory,
+        record,
+        platform: this.#policyPlatform(),
+        responses: { resolvedNames: this.names.server.resolvedNames, isPublic: () => false },
+        services: () => ({ offers: [], client: undefined }),
+        assertTakesPods() {},
+        enforced() {},
+      },
+      { expectPolicy: false },
+      () => {},
+    );
     this.lan = lanFeature(
       context,
       { networks, directory },
@@ -372,28 +383,17 @@ export class FeatureRouter {
     };
   }
 
-  #policyKernel(): PolicyKernel {
-    const nothing = async () => {};
-    return {
-      // Simulated hosts have no pods, so only the mesh's table is written.
-      enforcementOf: () => ({
-        enforce: async (rules) => {
-          if (this.#runtimes) await this.context.clock.sleep(slowRulesMs);
-          await this.inKernel(
-            () => {
-              this.#machine.policyRules = rules;
-            },
-            { mayFail: true },
-          );
+  #policyPlatform(): PolicyPlatform {
+    // Simulated hosts have no pods, so only the mesh's table is written.
+    return memoryPolicyPlatform(async (_table, rules) => {
+      if (this.#runtimes) await this.context.clock.sleep(slowRulesMs);
+      await this.inKernel(
+        () => {
+          this.#machine.policyRules = rules;
         },
-        align: nothing,
-        doubt: nothing,
-        counts: async () => new Map(),
-      }),
-      establishedOf: () => ({ problem: undefined, adopt: nothing, judgeNow: nothing, judgeSoon() {}, close() {} }),
-      filterBridgedFrames: nothing,
-      forgetConnections: nothing,
-    };
+        { mayFail: true },
+      );
+    });
   }
 
   #routesKernel(): RoutesPlatform {

@@ -1,0 +1,38 @@
+/** Everything that policies need from the machine, apart from the kernel's reconciler. */
+import { networkInterfaces } from "node:os";
+import { filterBridgedFrames } from "../../host/devices/bridged-frames.ts";
+import { egressBridge } from "../../host/devices/network-devices.ts";
+import { readText } from "../../host/files/text-file.ts";
+import { forgetConnections, listConnections, type TrackedConnection } from "../../host/filter/tracked-connections.ts";
+import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
+import { Enforcement } from "./enforcement.ts";
+import { EstablishedConnections, type EstablishedDeps } from "./established.ts";
+import type { PolicyTable } from "./listing.ts";
+import type { HostNetwork } from "./published-ports.ts";
+
+export interface PolicyPlatform {
+  /** Creates the writer of one nftables table. */
+  enforcementOf(table: PolicyTable): Pick<Enforcement, "enforce" | "align" | "doubt" | "counts">;
+  establishedOf(deps: EstablishedDeps): Pick<EstablishedConnections, keyof EstablishedConnections>;
+  /** Enables br_netfilter on the mesh's bridges. A repeated call is cheap. @throws HOST_REQUIREMENT_MISSING */
+  filterBridgedFrames(): Promise<void>;
+  /** Deletes the conntrack entries of an address. @throws HOST_NETLINK_REFUSED */
+  forgetConnections(address: string): Promise<void>;
+  /** Lists the conntrack entries of these addresses. @throws HOST_NETLINK_REFUSED */
+  listConnections(addresses: ReadonlySet<string>): Promise<readonly TrackedConnection[]>;
+  readHostNetwork(): HostNetwork;
+}
+
+export const realPolicyPlatform: PolicyPlatform = {
+  enforcementOf: (table) => new Enforcement(table),
+  establishedOf: (deps) => new EstablishedConnections(deps),
+  filterBridgedFrames,
+  forgetConnections,
+  listConnections,
+  readHostNetwork: () => ({
+    addresses: ownAddresses(),
+    egressGateways: (networkInterfaces()[egressBridge] ?? []).flatMap((info) => (info.scopeid ? [] : info.address)),
+    // Without its proxy, Docker also translates connections to 127.0.0.1, and enables `route_localnet` for that.
+    hasProxy: readText(`/proc/sys/net/ipv4/conf/${egressBridge}/route_localnet`)?.trim() !== "1",
+  }),
+};

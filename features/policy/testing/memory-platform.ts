@@ -1,0 +1,22 @@
+/** A policy platform for a host without connections, whose rules go to a function instead of the kernel. */
+import type { RuleSet } from "../compiler/rule-set.ts";
+import type { PolicyTable } from "../listing.ts";
+import type { PolicyPlatform } from "../platform.ts";
+
+const nothing = async () => {};
+
+export function memoryPolicyPlatform(enforce: (table: PolicyTable, rules: RuleSet) => Promise<void>): PolicyPlatform {
+  return {
+    enforcementOf: (table) => ({
+      enforce: (rules) => enforce(table, rules),
+      align: nothing,
+      doubt: nothing,
+      counts: async () => new Map(),
+    }),
+    establishedOf: () => ({ problem: undefined, adopt: nothing, judgeNow: nothing, judgeSoon() {}, close() {} }),
+    filterBridgedFrames: nothing,
+    forgetConnections: nothing,
+    listConnections: async () => [],
+    readHostNetwork: () => ({ addresses: [], egressGateways: [], hasProxy: true }),
+  };
+}
