@@ -18,7 +18,8 @@ import type { LanRole } from "./lan-rules.ts";
 import type { LanFrames } from "./lan-socket.ts";
 import type { LanPlatform } from "./platform.ts";
 
-export interface LanPortParts extends Pick<FeatureContext, "crypto" | "random" | "identity" | "clock" | "event"> {
+export interface LanPortParts
+  extends Pick<FeatureContext, "kernel" | "crypto" | "random" | "identity" | "clock" | "event"> {
   readonly platform: LanPlatform;
   /** Whether to accept hellos that this host sends for the network with this number. */
   isKnown(host: PeerKey, network: number): boolean;
