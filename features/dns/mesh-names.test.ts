@@ -100,6 +100,15 @@ test("a name in a route's approval needs no admin's host, is given once by two g
   expect(launch(a).find("printer")).toEqual([]);
 });
 
+test("a route's name follows approvals that are repeated, changed, revoked and given again, without a restart", () => {
+  const { mesh, home } = twoHosts();
+  for (const address of ["192.168.5.50", "192.168.5.50", "192.168.5.51", undefined, "192.168.5.50", undefined]) {
+    const approval = address === undefined ? undefined : { names: [{ name: "printer", address }] };
+    mesh.set(routeApprovals.nameOf({ host: b, id: "192.168.5.0/24" }), routeApprovals.write(approval));
+    expect(home.find("printer")).toEqual(address === undefined ? [] : [address]);
+  }
+});
+
 test("a former admin keeps the names that it approved for itself, and warns about the others", async () => {
   const { home, office, setAdmin } = twoHosts();
   setAdmin(a, true);

@@ -44,3 +44,15 @@ test("an undo that succeeds leaves no route within its network accepted", async 
   expect(routes.all().map(formatCidr)).toEqual(["198.51.100.0/24"]);
   expect(await remove("203.0.113.0/24")).toBe(false);
 });
+
+test("one undo ends an acceptance that was repeated, and a later one needs its own undo", async () => {
+  const disk = new MemoryDisk();
+  const routes = new AcceptedRoutes(disk);
+  const network = cidr("203.0.113.0/24");
+  const isAccepted = () => [routes, new AcceptedRoutes(disk)].map((router) => router.covers(network));
+  for (const changes of [2, 4]) {
+    expect([routes.add(network), routes.add(network), ...isAccepted()]).toEqual([true, false, true, true]);
+    await routes.remove(network, async () => {});
+    expect([routes.revision.get(), ...isAccepted()]).toEqual([changes, false, false]);
+  }
+});

@@ -2,13 +2,13 @@
 import { expect, test } from "vitest";
 import { a, b, closedPort, type MemoryHost, MemoryMesh, rowOf } from "../../features/containers/testing/memory-mesh.ts";
 import { TestMesh } from "../../features/testing/test-mesh.ts";
-import { Overview, type OverviewHost, realOverviewPlatform } from "./overview.ts";
+import { Overview, type OverviewHost } from "./overview.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const office: OverviewHost = { key: b, id: "bb", name: "office", downSince: null, ephemeral: false, confined: false };
 
 /** `peers`: the topology, which forgets a host that is away. */
-function overviewOf({ context, directory }: MemoryHost, peers = new Map()): Overview {
+function overviewOf({ context, directory }: MemoryHost, peers = new Map(), time = new TestMesh()): Overview {
   const status = () =>
     ({
       mesh: { key: a, peers },
@@ -16,10 +16,28 @@ function overviewOf({ context, directory }: MemoryHost, peers = new Map()): Over
       ipam: { owners: [], disputed: [] },
       datapath: { peers: [] },
     }) as unknown as RouterStatus;
-  const { controllers, revisions } = new TestMesh().launch(a);
+  const { controllers, revisions } = time.launch(a);
   const deps = { store: context.store, controllers, revisions, status, directory, networks: { find: () => undefined } };
-  return new Overview(deps, realOverviewPlatform);
+  return new Overview(deps, { unixMs: () => time.clock.now() });
 }
+
+test("each outage of a host has its own start, which is stored although no user has asked for it", async () => {
+  const time = new TestMesh();
+  const here = new MemoryMesh().launch(a);
+  const peers = new Map();
+  await overviewOf(here, peers, time).begin();
+  for (let outages = 0; outages < 2; outages++) {
+    peers.set(b, { reachable: true });
+    time.revisions.present.advance();
+    await time.pass(60_000);
+    const since = time.clock.now();
+    peers.delete(b);
+    time.revisions.present.advance();
+    await time.pass(60_000);
+    const afterRestart = overviewOf(here).hosts();
+    expect(afterRestart.map(({ downSince }) => downSince)).toEqual([null, since]);
+  }
+});
 
 test("a container is listed once, and only its own host lists one whose labels are not known yet", async () => {
   const mesh = new MemoryMesh();
