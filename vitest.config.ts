@@ -1,7 +1,7 @@
 import { globSync } from "node:fs";
 import { defineConfig } from "vitest/config";
-import { LongestFirst } from "./test/longest-first.ts";
 import { modules } from "./test/modules.ts";
+import { LongestFirst } from "./test/runner/longest-first.ts";
 
 const exclude = ["**/node_modules/**", "build/**"];
 const cluster = "test/kubernetes/{real-cluster,k3s-guides}/**/*.test.ts";
@@ -40,7 +40,7 @@ const pure = globSync("**/*.test.ts", { exclude: [...exclude, "datapath/native/*
   return modules[innermost]?.shells !== undefined;
 });
 // The limits end a test that hangs. A busy machine may take ten times as long as an idle one.
-const unit = { setupFiles: ["test/fast-check.ts"], testTimeout: 120_000, hookTimeout: 120_000 };
+const unit = { setupFiles: ["test/runner/fast-check.ts"], testTimeout: 120_000, hookTimeout: 120_000 };
 // These tests share a process, because a process for each file would cost more than most of them. They use Node's own
 // module loader, because Vite's module runner slows down each call of an imported function.
 const computing = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } };
@@ -51,7 +51,7 @@ const workers = (count: number) => ({ maxWorkers: count, sequence: { groupOrder:
 
 export default defineConfig({
   test: {
-    globalSetup: ["test/prepare-machine.ts"],
+    globalSetup: ["test/runner/prepare-machine.ts"],
     sequence: { sequencer: LongestFirst },
     projects: [
       // `./test/run` gives the projects `pure` and `unit` the same four workers. Pure tests keep a processor busy,

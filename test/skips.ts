@@ -1,5 +1,5 @@
 /**
- * The tests that a run may skip, each with its reason. `summary.ts` counts any other skipped test as failed.
+ * The tests that a run may skip, each with its reason. `runner/summary.ts` counts any other skipped test as failed.
  * A slow product or a busy machine is never a reason.
  */
 import { existsSync } from "node:fs";

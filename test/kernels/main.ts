@@ -40,5 +40,5 @@ for (const [architecture, some] of Map.groupBy(chosen, (vm) => vm.architecture))
     if (report !== undefined) writeFileSync(reportOf(vm), report);
   }
 }
-const summary = spawnSync(process.execPath, ["test/summary.ts", ...chosen.map(reportOf)], { stdio: "inherit" });
+const summary = spawnSync(process.execPath, ["test/runner/summary.ts", ...chosen.map(reportOf)], { stdio: "inherit" });
 process.exitCode = summary.status ?? 1;

@@ -46,7 +46,7 @@ export async function runVm(vm: Vm, debianPackage: string): Promise<string | und
   // One folder below the installation's root, where our modules look for the native parts.
   const program = join(dirname(realpathSync(join(files, "usr/bin/weave"))), "test/main.js");
   await bundle(vm.file, work.path, program);
-  copyFileSync(join(here, "../prepare-machine.sh"), join(dirname(program), "prepare-machine.sh"));
+  copyFileSync(join(here, "../runner/prepare-machine.sh"), join(dirname(program), "prepare-machine.sh"));
   const pack = 'pack() { (cd "$1" && find "$2" | busybox cpio -o -H newc 2>/dev/null); }';
   shell("-ec", `${pack}; { cat "$1"; pack "$2" lib/modules; pack "$3" .; } >"$4"`, "sh", root, kernel, files, initrd);
 

@@ -17,7 +17,7 @@ export default defineConfig({
   test: {
     include: [...tests],
     runner: "test/mutation/runner.ts",
-    setupFiles: ["test/fast-check.ts"],
+    setupFiles: ["test/runner/fast-check.ts"],
     sequence: { sequencer: ListedOrder },
     isolate: false,
     maxWorkers: 1,

@@ -36,7 +36,7 @@ test("actionlint accepts the workflows, and shellcheck the scripts", async () =>
   await shell(clone, "build/package-programs/bin/actionlint >&2");
   await shell(
     clone,
-    "shellcheck -x -P SCRIPTDIR --severity=warning deploy/build deploy/*.sh deploy/*/*.sh test/*.sh weave-cli/lab/*.sh test/package/*.sh test/package/whole-machine/*.sh test/kubernetes/k3s-guides/*.sh test/kubernetes/k3s-guides/k3s >&2",
+    "shellcheck -x -P SCRIPTDIR --severity=warning deploy/build deploy/*.sh deploy/*/*.sh test/*.sh test/runner/*.sh weave-cli/lab/*.sh test/package/*.sh test/package/whole-machine/*.sh test/kubernetes/k3s-guides/*.sh test/kubernetes/k3s-guides/k3s >&2",
   );
 });
 

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { reasonToSkip } from "./skips.ts";
+import { reasonToSkip } from "../skips.ts";
 
 interface Report {
   readonly numPassedTests: number;

@@ -20,7 +20,7 @@ delegate_controllers() {
     for pid in $processes; do echo "$pid" 2>/dev/null >$leaf/cgroup.procs || true; done
   done
   echo "prepare-machine.sh: cannot move the processes of $cgroups (type: $(cat $cgroups/cgroup.type)) to $leaf." \
-    "Restart this container, and run sh test/prepare-machine.sh in it before any container runtime" >&2
+    "Restart this container, and run sh test/runner/prepare-machine.sh in it before any container runtime" >&2
   exit 69
 }
 

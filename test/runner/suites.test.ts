@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
-import { skips } from "./skips.ts";
+import { skips } from "../skips.ts";
 
-const root = join(import.meta.dirname, "..");
+const root = join(import.meta.dirname, "../..");
 const read = (path: string) => readFileSync(join(root, path), "utf8");
 
 describe("the workflows", () => {
@@ -84,7 +84,7 @@ describe("a skipped test", () => {
       JSON.stringify({ numPassedTests: 1, numFailedTests: 0, numFailedTestSuites: 0, testResults }),
     );
     const env = { ...process.env, WEAVE_TEST_FULL: full };
-    const { status, stdout } = spawnSync(process.execPath, ["test/summary.ts", report], { cwd: root, env });
+    const { status, stdout } = spawnSync(process.execPath, ["test/runner/summary.ts", report], { cwd: root, env });
     return [status, String(stdout).trim().split("\n").at(-1)];
   }
 
