@@ -31,24 +31,19 @@ import { hostAccessHandlers } from "../features/host-access/handlers.ts";
 import { HostAddress } from "../features/host-access/host-address.ts";
 import { Ingress } from "../features/host-access/ingress.ts";
 import { lanFeature } from "../features/lan/feature.ts";
-import { realLanPlatform } from "../features/lan/platform.ts";
 import { MeshFileFeature } from "../features/mesh-file/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
-import { realMulticastPlatform } from "../features/multicast/platform.ts";
 import { addressReserveFeature } from "../features/networks/address-reserve.ts";
 import { Networks } from "../features/networks/host-networks.ts";
 import { limitReportFeature } from "../features/networks/limit-report.ts";
-import { realNetworksPlatform } from "../features/networks/platform.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { podmanFeature } from "../features/podman/feature.ts";
 import { policyFeature } from "../features/policy/feature.ts";
 import type { HostPolicy } from "../features/policy/host-policy.ts";
 import { publishFeature } from "../features/publish/feature.ts";
-import { realPublishPlatform } from "../features/publish/platform.ts";
-import { realSourcesPlatform, sourcesFeature } from "../features/sources/feature.ts";
+import { sourcesFeature } from "../features/sources/feature.ts";
 import { AcceptedRoutes } from "../features/subnet-routes/accepted-routes.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
-import { realRoutesPlatform } from "../features/subnet-routes/platform.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
 import type { ImageLabels } from "../host/runtimes/container-labels.ts";
@@ -59,11 +54,10 @@ import { hostNameFeature } from "./joining/host-name.ts";
 import { publishedPorts } from "./map/published-ports.ts";
 import { ownTrafficFeature } from "./network/own-traffic.ts";
 import type { Platform } from "./platform.ts";
-import { restAfterWork } from "./process/heap.ts";
 import { flowRecordIn } from "./state/state-dir.ts";
 import { containerReport } from "./status/container-report.ts";
-import { Overview, realOverviewPlatform } from "./status/overview.ts";
-import { bridgeProblem, readiness } from "./status/readiness.ts";
+import { Overview } from "./status/overview.ts";
+import { readiness } from "./status/readiness.ts";
 
 export type Features = ReturnType<typeof featuresOf>;
 
@@ -84,7 +78,7 @@ export function featuresOf(
   const lateAllowlists = late.add<HostAllowlists>("the allowlists");
   const lateNodeRole = late.add<NodeRole>("the node role");
   // First the features that others depend on. Each receives only features that are created above it.
-  const networks = new Networks(context, config, realNetworksPlatform);
+  const networks = new Networks(context, config, platform.networks);
   const table = context.endpoints;
   const storedNames = new StoredNames(context.store);
   const imageLabels = late.add<ImageLabels>("the labels of images");
@@ -129,7 +123,7 @@ export function featuresOf(
       enforced: (judge) => lateFlows.get().enforced(lateAllowlists.get().judging(judge)),
     },
     config,
-    restAfterWork,
+    platform.restAfterWork,
   );
   latePolicy.set(policy);
   // A Kubernetes node on which weave is only the secondary pod network is treated like any other host here.
@@ -164,12 +158,12 @@ export function featuresOf(
       hasServices: config.isNode,
       dns: { domain: config.dns.domain, takeoversOf: (gateway, name) => names.takeoversOf(routeOwner, name, gateway) },
     },
-    realRoutesPlatform,
+    platform.routes,
   );
   lateRoutes.set(routes);
   const ready = async (): Promise<ReadyView> =>
     readiness(status(), context.clock.now(), {
-      bridge: await bridgeProblem(),
+      bridge: await platform.bridgeProblem(),
       protection: context.kernel.protections.missing().join("; ") || undefined,
       policy: policy.state().problem ?? undefined,
       names: names.problem() ?? docker.namesProblem(),
@@ -185,7 +179,7 @@ export function featuresOf(
     },
     platform.docker,
   );
-  const overview = new Overview({ ...context, status, directory, networks }, realOverviewPlatform);
+  const overview = new Overview({ ...context, status, directory, networks }, platform.overview);
   const flows = new HostFlows(
     {
       ...context,
@@ -217,7 +211,7 @@ export function featuresOf(
     domain: config.dns.domain,
     namespaces: containers.namespaces,
     isNode: config.isNode,
-    platform: realPublishPlatform,
+    platform: platform.publish,
   };
   const publish = publishFeature({ ...context, ...publishing, table, record, directory, ingress, networks });
   const meshFile = new MeshFileFeature({
@@ -256,7 +250,7 @@ export function featuresOf(
     // that this host publishes about its containers, before that record is first published.
     policy,
     ownTrafficFeature(context),
-    lanFeature(context, { networks, directory }, realLanPlatform),
+    lanFeature(context, { networks, directory }, platform.lan),
     flows,
     suggestFeature({
       members: context.members,
@@ -287,13 +281,13 @@ export function featuresOf(
     // DNS answers the queries that were queued during the restart, so the directory must have this host's entries
     // first.
     names,
-    reversePathFeature(context, networks, realNetworksPlatform),
+    reversePathFeature(context, networks, platform.networks),
     hostNameFeature(context, config),
     limitReportFeature(context),
     routes,
     sourcesFeature(
       { ...context, table, announced: routes.announcements, returnRoutes: publish.returnRoutes },
-      realSourcesPlatform,
+      platform.sources,
     ),
     // This feature ends the host's role as a Kubernetes node if that was revoked while no router ran. That changes
     // other features, so it begins after them.
@@ -301,7 +295,7 @@ export function featuresOf(
     intrudersFeature(context),
     publish,
     docker,
-    new HostMulticast({ ...context, networks, platform: realMulticastPlatform }),
+    new HostMulticast({ ...context, networks, platform: platform.multicast }),
     refusedSenders,
     overview,
     meshFile,

@@ -10,33 +10,62 @@ import { type DnsPlatform, realDnsPlatform } from "../features/dns/platform.ts";
 import { type DockerPlatform, realDockerPlatform } from "../features/docker/platform.ts";
 import { type FlowsPlatform, realFlowsPlatform } from "../features/flows/platform.ts";
 import { type HostAccessPlatform, realHostAccessPlatform } from "../features/host-access/platform.ts";
+import { type LanPlatform, realLanPlatform } from "../features/lan/platform.ts";
+import { type MulticastPlatform, realMulticastPlatform } from "../features/multicast/platform.ts";
+import { type NetworksPlatform, realNetworksPlatform } from "../features/networks/platform.ts";
 import { type PodmanPlatform, realPodmanPlatform } from "../features/podman/platform.ts";
 import { type PolicyPlatform, realPolicyPlatform } from "../features/policy/platform.ts";
+import { type PublishPlatform, realPublishPlatform } from "../features/publish/platform.ts";
+import { realSourcesPlatform, type SourcesPlatform } from "../features/sources/feature.ts";
+import { type RoutesPlatform, realRoutesPlatform } from "../features/subnet-routes/platform.ts";
 import { type KernelWatch, watchKernel } from "../host/kernel/watch.ts";
+import { restAfterWork } from "./process/heap.ts";
+import { type OverviewPlatform, realOverviewPlatform } from "./status/overview.ts";
+import { bridgeProblem } from "./status/readiness.ts";
 
 export interface Platform {
-  /** Starts to collect the kernel's changes for a periodic task. */
-  readonly watchKernel: () => KernelWatch;
+  readonly allowlists: AllowlistsPlatform;
   readonly cni: CniPlatform;
   readonly containers: ContainersPlatform;
-  readonly docker: DockerPlatform;
-  readonly hostAccess: HostAccessPlatform;
-  readonly podman: PodmanPlatform;
-  readonly allowlists: AllowlistsPlatform;
   readonly dns: DnsPlatform;
+  readonly docker: DockerPlatform;
   readonly flows: FlowsPlatform;
+  readonly hostAccess: HostAccessPlatform;
+  readonly lan: LanPlatform;
+  readonly multicast: MulticastPlatform;
+  readonly networks: NetworksPlatform;
+  readonly overview: OverviewPlatform;
+  readonly podman: PodmanPlatform;
   readonly policy: PolicyPlatform;
+  readonly publish: PublishPlatform;
+  readonly routes: RoutesPlatform;
+  readonly sources: SourcesPlatform;
+  /** Starts to collect the kernel's changes for a periodic task. */
+  readonly watchKernel: () => KernelWatch;
+  /** Describes a problem with the bridge or the TAP device, if there is one. */
+  readonly bridgeProblem: () => Promise<string | undefined>;
+  /** Collects garbage after work that has allocated much memory. */
+  readonly restAfterWork: () => void;
 }
 
 export const realPlatform: Platform = {
-  watchKernel,
+  allowlists: realAllowlistsPlatform,
   cni: realCniPlatform,
   containers: realContainersPlatform,
-  docker: realDockerPlatform,
-  hostAccess: realHostAccessPlatform,
-  podman: realPodmanPlatform,
-  allowlists: realAllowlistsPlatform,
   dns: realDnsPlatform,
+  docker: realDockerPlatform,
   flows: realFlowsPlatform,
+  hostAccess: realHostAccessPlatform,
+  lan: realLanPlatform,
+  multicast: realMulticastPlatform,
+  networks: realNetworksPlatform,
+  overview: realOverviewPlatform,
+  podman: realPodmanPlatform,
   policy: realPolicyPlatform,
+  publish: realPublishPlatform,
+  routes: realRoutesPlatform,
+  sources: realSourcesPlatform,
+  watchKernel,
+  bridgeProblem,
+  restAfterWork,
 };
