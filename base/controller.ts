@@ -6,7 +6,7 @@ import { assert } from "./assert.ts";
 import type { Activity, Barrier } from "./barrier.ts";
 import { WeaveError } from "./error.ts";
 import { ignoreError } from "./ignored-errors.ts";
-import { areSameValues, type Inputs, readInputs, watchInputs } from "./input.ts";
+import { areSameValues, type Inputs, readInputs, readyInputs, watchInputs } from "./input.ts";
 import { type EventOutput, event } from "./machine.ts";
 import type { Clock, Millis } from "./time.ts";
 import type { Warning, WarningKind } from "./warning-kinds.ts";
@@ -73,10 +73,11 @@ export class Controllers {
     for (const { name, isStarted } of this.#loops) assert(isStarted, `the controller of ${name} was never started`);
   }
 
-  warnings(): readonly Warning[] {
+  /** @param isKnown tells whether another warning already reports a failure with this reason */
+  warnings(isKnown: (reason: string) => boolean = () => false): readonly Warning[] {
     // A router whose identity another host uses has one warning for that, instead of one for each refused write.
     return this.#loops.flatMap(({ name, warningKind, problem, problemCode }) =>
-      problem === undefined || problemCode === "ROUTER_FENCED"
+      problem === undefined || problemCode === "ROUTER_FENCED" || isKnown(problem)
         ? []
         : { kind: warningKind, text: `cannot update ${name}: ${problem}` },
     );
@@ -191,9 +192,12 @@ class Loop<Values> implements Controller, Activity {
   async #run(): Promise<void> {
     this.#cancelTimers();
     try {
-      if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
+      this.#assertOpen();
       this.#attempted = undefined;
       this.#attempted = readInputs(this.#spec.inputs);
+      const ready = readyInputs(this.#spec.inputs);
+      if (ready !== undefined) await ready;
+      this.#assertOpen();
       await this.#spec.apply(this.#attempted);
       this.problem = undefined;
       this.#retryMs = retryMs.first;
@@ -205,6 +209,10 @@ class Loop<Values> implements Controller, Activity {
       const { pauseMs } = this.#spec;
       if (pauseMs !== undefined) this.#pausedUntil = this.#deps.clock.now() + pauseMs;
     }
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
   }
 
   #recordFailure(error: Error): void {

@@ -7,6 +7,11 @@ export interface Input<Value> {
   get(): Value;
   /** Calls `changed` after the value may have changed, possibly with a delay. `changed` must not throw. */
   watch(changed: () => void): void;
+  /**
+   * Returns a promise if other work must finish before a controller acts on the value that `get` has just returned. The
+   * promise never rejects.
+   */
+  ready?(): Promise<unknown> | undefined;
 }
 
 /** Inputs by name. */
@@ -109,6 +114,7 @@ export function derived<Values, Result>(
       return last.result;
     },
     watch: (changed) => watchInputs(inputs, changed),
+    ready: () => readyInputs(inputs),
   };
 }
 
@@ -120,6 +126,12 @@ export function readInputs<Values>(inputs: Inputs<Values>): Values {
 
 export function watchInputs<Values>(inputs: Inputs<Values>, changed: () => void): void {
   for (const name in inputs) inputs[name].watch(changed);
+}
+
+/** Combines `Input.ready` of several inputs. */
+export function readyInputs<Values>(inputs: Inputs<Values>): Promise<unknown> | undefined {
+  const waits = Object.values<Input<unknown>>(inputs).flatMap((input) => input.ready?.() ?? []);
+  return waits.length > 0 ? Promise.all(waits) : undefined;
 }
 
 /** Compares two results of `readInputs` for the same inputs. */
