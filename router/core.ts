@@ -86,10 +86,11 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     if (!this.#started) this.#start();
     if (input.kind === "wake") this.#wake(now);
     else if (input.kind === "request") this.#request(input.request, input.body);
-    else this.#post(messagesOfInput(input, this.#machines));
+    else if (input.kind !== "flush") this.#post(messagesOfInput(input, this.#machines));
     this.#workOff(now);
-    this.#refreshOwnership(now);
-    this.#refreshOverlay(now);
+    const isFlush = input.kind === "flush";
+    if (this.#ownershipDue && (isFlush || now >= this.#ownershipPacing.notBefore)) this.#refreshOwnership(now);
+    if (this.#overlayDue && (isFlush || now >= this.#overlayPacing.notBefore)) this.#refreshOverlay(now);
     this.#workOff(now);
     return this.#outputs;
   }
@@ -124,6 +125,11 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     "self" | "idOf"
   > {
     return this.#machines;
+  }
+
+  /** Whether an update of the datapath's tables waits for its pause to end. The input `flush` ends the pause. */
+  get hasDeferredTables(): boolean {
+    return this.#overlayDue || this.#ownershipDue;
   }
 
   /** Returns only the status of address management, which is cheaper than `status` for frequent callers. */
@@ -225,7 +231,6 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   }
 
   #refreshOwnership(now: Millis): void {
-    if (!this.#ownershipDue || now < this.#ownershipPacing.notBefore) return;
     this.#ownershipDue = false;
     const users = this.#machines.ipam.addressUsers();
     if (users === undefined || (users === this.#users && this.#rights !== undefined)) return;
@@ -238,7 +243,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   /** Updates the present peers and the datapath's tables. At most once a step, after the queue is drained. */
   #refreshOverlay(now: Millis): void {
     const view = this.#view;
-    if (!view || !this.#overlayDue || now < this.#overlayPacing.notBefore) return;
+    if (!view) return;
     this.#overlayDue = false;
     const present = presentIn(view);
     this.#overlayPacing.took(now, present.size);
@@ -254,5 +259,6 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     }
     const overlay = overlayOf(view, (host) => this.#machines.members.termsOf(host).networks);
     if (overlay) this.#inner.push({ to: "datapath", input: overlay });
+    this.#inner.push({ to: "shell-later", input: { kind: "overlay-changed" } });
   }
 }

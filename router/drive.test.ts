@@ -42,6 +42,17 @@ test("outputs are carried out in order, and an input that they cause waits for t
   expect(done).toEqual(["persist", "write", "close", "closed"]);
 });
 
+test("the barrier waits for the outputs that are held until the disk has their data", async () => {
+  const { driver, done } = driven(() => [
+    { kind: "persist", writes: [] },
+    { kind: "close", connection: 1 },
+  ]);
+  driver.start();
+  await driver.pending();
+  expect(done).toEqual(["persist", "close"]);
+  expect(driver.pending()).toBeUndefined();
+});
+
 test("requests of one turn share a sync, and nothing leaves before it", async () => {
   const { driver, done } = driven((input) => {
     if (input.kind !== "request") return [{ kind: "event", level: "info", name: input.kind, facts: {} }];

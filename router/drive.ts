@@ -11,7 +11,9 @@
  * machines may be half-updated. So they catch errors in framing and decoding themselves, before they change any state
  * (mesh/connections/connection.ts, base/wire-fields.ts). At most `requestsMax` callers wait at a time.
  */
+
 import { apiError } from "../api/error.ts";
+import type { Activity } from "../base/barrier.ts";
 import { WeaveError } from "../base/error.ts";
 import type { Machine, PersistOutput } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -54,7 +56,10 @@ const requestTimeoutMs: Millis = 55_000;
 const sleepMsMax = 3_600_000;
 
 /** Runs a core with real time and I/O. `Status` is the core's status type, which outside tests is `RouterStatus`. */
-export class Drive<Status> {
+export class Drive<Status> implements Activity {
+  readonly name = "the state on disk";
+  /** A failed write ends the router. */
+  readonly problem = undefined;
   readonly #core: Machine<RouterInput, RouterOutput, Status>;
   readonly #deps: DriveDeps;
   readonly #waiting = new Map<number, PromiseWithResolvers<Granted>>();
@@ -129,6 +134,12 @@ export class Drive<Status> {
 
   status(): Status {
     return this.#core.status();
+  }
+
+  /** Waits for the outputs that are held until the disk has their data. */
+  pending(): Promise<void> | undefined {
+    // Immediates run in order, so this one follows the one that `#hold` has set.
+    return this.#held.length > 0 ? new Promise((resolve) => setImmediate(resolve)) : undefined;
   }
 
   /** Stops the timer and ignores further inputs. Waiting callers get API_ROUTER_ENDING. */

@@ -76,6 +76,79 @@ test("state that the kernel refuses is a missing protection until a retry succee
   expect(await listing(host)).toContain("443");
 });
 
+/** `damage` blocks the event loop, so the router has not read the kernel's notification when the next statement runs. */
+const withBarrier = `${started}
+  import { execFileSync } from "node:child_process";
+  import { Barrier } from "${new URL("../../base/barrier.ts", import.meta.url).pathname}";
+  import { Controllers } from "${new URL("../../base/controller.ts", import.meta.url).pathname}";
+  import { systemClock as clock } from "${new URL("../system/clock.ts", import.meta.url).pathname}";
+  const barrier = new Barrier(clock);
+  barrier.track(kernel);
+  const nft = (command) => execFileSync("nft", [command], { encoding: "utf8" });
+  const damage = () => nft("delete table inet weave_test");
+  const isIntact = () => nft("list ruleset").includes("443");
+  const settled = () => barrier.settled(60_000);
+`;
+const applied = { pending: [], failed: [] };
+
+test("the barrier waits until a deleted table is restored and the watchers have run, and skips their pause", async () => {
+  await using host = await scratchNamespace("h");
+  using router = scratchProgram(
+    host,
+    `${withBarrier}
+    const calls = [];
+    kernel.watch(async ({ ownTables }) => void (ownTables && calls.push(await clock.sleep(20).then(isIntact))), 3_600_000);`,
+  );
+  await router.ask("declare()");
+  for (const calls of [[true], [true, true]])
+    expect(await router.ask("damage(), settled().then((result) => [result, isIntact(), calls])")).toEqual([
+      applied,
+      true,
+      calls,
+    ]);
+  expect(await router.ask("barrier.isIdle()")).toBe(true);
+});
+
+test("the barrier waits for a write in progress, and reports one that the kernel refuses", async () => {
+  await using host = await scratchNamespace("h");
+  using router = scratchProgram(host, withBarrier);
+  await router.ask("settled()");
+  expect(await router.ask("declare(), settled().then((result) => [result, isIntact()])")).toEqual([applied, true]);
+  const unwritable = { ...table, chains: chainsFrom({ arriving: [[jump("missing")]] }, { arriving: input }) };
+  await router.ask(`void kernel.set("test", { tables: [${JSON.stringify(unwritable)}] }).catch(() => {})`);
+  expect(await router.ask("settled()")).toEqual({
+    pending: [],
+    failed: [{ name: "the kernel's state", reason: expect.stringMatching(/^test: /) }],
+  });
+  expect(await router.ask("declare().then(settled)")).toEqual(applied);
+});
+
+test("a controller that follows the kernel's changes finds the declared state restored", async () => {
+  await using host = await scratchNamespace("h");
+  using router = scratchProgram(
+    host,
+    `${withBarrier}
+    const runs = [];
+    const inputs = { tables: kernel.changes(({ ownTables }) => ownTables) };
+    const spec = { name: "the test", warningKind: "other", inputs, apply: () => runs.push(isIntact()) };
+    const controller = new Controllers({ clock, event() {}, barrier }).add(spec);`,
+  );
+  await router.ask("declare().then(() => controller.start())");
+  expect(await router.ask("damage(), controller.applied().then(() => runs)")).toEqual([true, true]);
+});
+
+test("closing finishes the write in progress, and refuses later ones", async () => {
+  await using host = await scratchNamespace("h");
+  let isWritten = false;
+  void host.kernel.set("test", { tables: [table] }).then(() => {
+    isWritten = true;
+  });
+  await host.kernel.close();
+  expect(isWritten).toBe(true);
+  await expect(host.kernel.set("test", {})).rejects.toMatchObject({ code: "API_ROUTER_ENDING" });
+  expect(await listing(host)).toContain("443");
+});
+
 test("a route is written only after the table that guards it, and removed before it", async () => {
   await using host = await scratchNamespace("h");
   const kernel = new Reconciler(host.path);

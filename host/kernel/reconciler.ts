@@ -7,7 +7,9 @@
  * packet is lost.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
+import type { Activity } from "../../base/barrier.ts";
+import { Controllers } from "../../base/controller.ts";
+import { WeaveError } from "../../base/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Input } from "../../base/input.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
@@ -16,12 +18,13 @@ import type { Millis } from "../../base/time.ts";
 import { Protections } from "../filter/protections.ts";
 import { gateTableName } from "../nftables/transaction.ts";
 import { coalesced } from "../serialize.ts";
+import { systemClock } from "../system/clock.ts";
 import { type GateDeps, GateKeeper } from "./gate-keeper.ts";
 import { Routing } from "./routing.ts";
 import type { Kernel, KernelState, TableSpec } from "./state.ts";
 import { sysctlRestorer } from "./sysctls.ts";
 import { tableId, writeTable } from "./tables.ts";
-import { announceUnknownChanges, everythingChanged, type KernelChanges, watchKernel } from "./watch.ts";
+import { announceUnknownChanges, everythingChanged, type KernelChanges, kernelRevision, watchKernel } from "./watch.ts";
 
 /**
  * The pause between two runs of a watcher, a callback that reacts to changes in the kernel. It limits the cost if
@@ -38,7 +41,8 @@ const overflowShare = 20;
 const unannouncedEveryMs: Millis = 120_000;
 
 /** A router has one reconciler for its own network namespace. */
-export class Reconciler implements Kernel {
+export class Reconciler implements Kernel, Activity {
+  readonly name = "the kernel's state";
   readonly netns: string | undefined;
   readonly protections = new Protections();
   readonly gate: GateKeeper;
@@ -48,6 +52,15 @@ export class Reconciler implements Kernel {
   #restore: (() => Promise<void>) | undefined;
   /** Opens the gate if it is shut. Undefined until `keepGate` is called. */
   #reopen: (() => Promise<void>) | undefined;
+  /** The writes in progress. These promises never reject. */
+  readonly #writes = new Set<Promise<unknown>>();
+  readonly #watchers: Activity[] = [];
+  /** Runs the watchers. The barrier sees them as a part of this activity. */
+  readonly #controllers = new Controllers({
+    clock: systemClock,
+    event: (output) => this.#report(output),
+    barrier: { track: (watcher) => void this.#watchers.push(watcher) },
+  });
   #isClosed = false;
 
   constructor(netns?: string) {
@@ -97,12 +110,32 @@ export class Reconciler implements Kernel {
     if (!this.#isClosed) await this.#reopen?.().catch(() => ignoreError("kernel-state-is-retried"));
   }
 
-  /** Stops restoring. The kernel keeps its state. */
-  close(): void {
+  /** The writes that the kernel has refused, or else the failure of a watcher. */
+  get problem(): string | undefined {
+    const refused = [...this.#owners].flatMap(([name, { failure }]) =>
+      failure === undefined ? [] : `${name}: ${failure}`,
+    );
+    return refused.length > 0 ? refused.join("; ") : this.#watchers.find(({ problem }) => problem)?.problem;
+  }
+
+  /** Every watcher first restores the declared state, so this also covers notifications that have not been read yet. */
+  pending(): Promise<unknown> | undefined {
+    const work = [...this.#writes, ...this.#watchers.flatMap((watcher) => watcher.pending() ?? [])];
+    return work.length > 0 ? Promise.allSettled(work) : undefined;
+  }
+
+  /**
+   * Stops restoring, and refuses new declarations. The kernel keeps its state. Resolves when the writes in progress have
+   * finished, so that they cannot bring back what the caller removes next.
+   */
+  async close(): Promise<void> {
     this.#isClosed = true;
+    this.#controllers.close();
+    await Promise.all(this.#writes);
   }
 
   async set(name: string, wanted: KernelState): Promise<void> {
+    if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
     const owner = getOrCreate(this.#owners, name, () => new Owner(this.netns, this.protections));
     owner.want(wanted);
     await this.#reconcile(name, owner);
@@ -111,47 +144,63 @@ export class Reconciler implements Kernel {
     // Check the routing state of all owners. When an address is removed, the kernel also removes the other addresses of
     // its subnet. When a device's last address is removed, it removes all routes through the device.
     for (const [otherName, otherOwner] of this.#owners)
-      if (otherOwner.routing.doubt({ devices: false, routes: true }))
+      if (!this.#isClosed && otherOwner.routing.doubt({ devices: false, routes: true }))
         await this.#reconcile(otherName, otherOwner).catch(() => ignoreError("kernel-state-is-retried"));
   }
 
-  watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs = defaultPauseMs): void {
-    let isBusy = false;
-    let isDue = false;
-    let hasFailed = false;
-    const run = async () => {
-      while (isDue && !this.#isClosed) {
-        const changed = watch.take();
+  watch(reconcile: (changed: KernelChanges) => void | Promise<void>, leastPauseMs = defaultPauseMs): void {
+    let notify = () => {};
+    const watch = watchKernel(() => notify());
+    const input: Input<number> = {
+      get: kernelRevision,
+      watch(changed) {
+        notify = changed;
+      },
+    };
+    /** The revision of the last successful call. Undefined after a failure. */
+    let handled: number | undefined = kernelRevision();
+    let pauseMs: Millis = 0;
+    const controller = this.#controllers.add({
+      name: this.name,
+      warningKind: "protection",
+      inputs: { revision: input },
+      get pauseMs() {
+        return pauseMs;
+      },
+      apply: async ({ revision }) => {
+        // A controller also runs when it starts, but a watcher is called only after a change.
+        if (revision === handled) return;
+        const taken = watch.take();
+        const changed = handled === undefined ? everythingChanged : taken;
         const began = performance.now();
-        isDue = false;
+        handled = undefined;
         try {
           await this.#restore?.();
-          if (!this.#isClosed) await reconcile(hasFailed ? everythingChanged : changed);
-          hasFailed = false;
-        } catch (error) {
-          if (!hasFailed) this.#report(event("warn", "kernel-not-restored", { reason: (error as Error).message }));
-          isDue = true;
-          hasFailed = true;
+          if (!this.#isClosed) await reconcile(changed);
+          handled = revision;
+        } finally {
+          pauseMs = Math.max(leastPauseMs, taken.allTables ? overflowShare * (performance.now() - began) : 0);
         }
-        const overflowPauseMs = changed.allTables ? overflowShare * (performance.now() - began) : 0;
-        await sleep(Math.max(pauseMs, hasFailed ? retryMs : 0, overflowPauseMs), undefined, { ref: false });
-      }
-      isBusy = false;
-    };
-    const watch = watchKernel(() => {
-      isDue = true;
-      if (!isBusy) queueMicrotask(() => void run());
-      isBusy = true;
+      },
     });
+    void controller.start();
   }
 
   changes(concerns: (changed: KernelChanges) => boolean): Input<number> {
     const watch = watchKernel();
     let revision = 0;
+    let restoredAt = 0;
     return {
-      // Reading the notifications here, and not only after the pause, lets the barrier see every earlier change.
+      // Reading the notifications here, and not only after the pause, lets `Controller.applied` see every earlier change.
       get: () => (concerns(watch.take()) ? ++revision : revision),
       watch: (changed) => this.watch((taken) => (concerns(taken) ? changed() : undefined)),
+      ready: () => {
+        const wanted = revision;
+        if (wanted === restoredAt) return undefined;
+        return this.#restore?.().then(() => {
+          restoredAt = wanted;
+        });
+      },
     };
   }
 
@@ -167,7 +216,14 @@ export class Reconciler implements Kernel {
     }
   }
 
-  async #reconcile(name: string, owner: Owner): Promise<void> {
+  #reconcile(name: string, owner: Owner): Promise<void> {
+    const write = this.#write(name, owner);
+    const settled: Promise<unknown> = Promise.allSettled([write]).then(() => this.#writes.delete(settled));
+    this.#writes.add(settled);
+    return write;
+  }
+
+  async #write(name: string, owner: Owner): Promise<void> {
     try {
       await owner.reconcile();
       owner.failure = undefined;

@@ -20,7 +20,7 @@ export interface Kernel {
   /** The path of the network namespace that it writes to. Undefined for the process's own namespace. */
   readonly netns: string | undefined;
   /** The security-critical state that the kernel currently refuses. */
-  readonly protections: Pick<Protections, "missing" | "assertInForce">;
+  readonly protections: Pick<Protections, "missing" | "hasFailure" | "assertInForce">;
   readonly gate: {
     /**
      * Updates the set of ports whose frames the gate's rules mark (gate-keeper.ts). Call it after a LAN port has joined
@@ -32,18 +32,20 @@ export interface Kernel {
    * Writes `wanted` to the kernel, and keeps it there. It replaces the state that `owner` declared before, so `{}`
    * removes that state. Resolves when the state is in force. After a failure the reconciler retries by itself, until
    * the owner declares something else.
-   * @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED
+   * @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED, API_ROUTER_ENDING
    */
   set(owner: string, wanted: KernelState): Promise<void>;
   /**
-   * Calls `reconcile` after changes in the kernel, once all declared state is restored. Use it for state that cannot be
-   * declared, or that depends on the host's configuration. Calls do not overlap, and a call that throws is repeated.
+   * Calls `reconcile` after changes in the kernel, once all declared state is restored. Use it only if the reaction
+   * depends on what has changed; otherwise use a controller with `changes`. Calls do not overlap, a call that throws is
+   * repeated, and the barrier waits for them.
    * @param pauseMs the minimum time between two calls, by default half a second
    */
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs?: Millis): void;
   /**
    * Returns an input that advances with each change in the kernel that `concerns` selects. Its watchers are notified
-   * when all declared state is restored, and at most twice per second.
+   * at most twice per second, but `get` reads the pending notifications, which takes four system calls. A controller
+   * applies a new value only after the declared state has been restored.
    */
   changes(concerns: (changed: KernelChanges) => boolean): Input<number>;
   /** Retries at once the writes that the kernel has refused, and opens the gate if it is shut. Never throws. */

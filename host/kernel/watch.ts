@@ -54,6 +54,7 @@ const copy = new LinkCopy();
 const loadCopy = coalesced(async () => (copy.links === undefined ? copy.load() : undefined));
 let isOpen = false;
 let isInBurst = false;
+let revision = 0;
 
 /**
  * Starts to collect the kernel's changes. `changed` is called whenever there are new changes to `take`.
@@ -73,6 +74,12 @@ export function watchKernel(changed?: () => void): KernelWatch {
       return taken;
     },
   };
+}
+
+/** Returns a number that grows with each change that the watches collect. Call it only after `watchKernel`. */
+export function kernelRevision(): number {
+  read();
+  return revision;
 }
 
 /**
@@ -124,6 +131,7 @@ function read(): void {
 }
 
 function announce(changed: number, tables: readonly string[]): void {
+  revision++;
   for (const watch of watches) {
     watch.bits |= changed;
     for (const name of tables) watch.tables.add(name);

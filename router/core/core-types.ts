@@ -66,6 +66,8 @@ export type RouterRequest =
 
 export type RouterInput =
   | Wake
+  /** Updates the datapath's tables now, without the pause that lets several changes share one update. */
+  | { readonly kind: "flush" }
   | TransportInput
   | Extract<DatapathInput, { readonly kind: "process-up" | "process-down" | "process" | "probe" }>
   /** Tests now whether these hosts are still reachable. See `MeshContext.check`. */
@@ -88,6 +90,8 @@ export type RouterOutput =
   | Extract<MeshOutput, { readonly kind: "neighbour-up" | "neighbour-down" | "fenced" | "fence-lifted" }>
   /** The router has learned the mesh's range and mode. This output comes once per launch. */
   | { readonly kind: "ring-known" }
+  /** The topology has changed, and the datapath has its new peers. */
+  | { readonly kind: "overlay-changed" }
   /** Hosts became reachable or unreachable. */
   | { readonly kind: "present-changed" }
   /** The targets, the hosts that have answered at them, or the set of hosts in the topology may have changed. */

@@ -31,7 +31,7 @@ type Wires<Message extends { readonly kind: string }, Unlisted> = {
 const distantChecksMax = 16;
 
 /** The receivers of the router's inputs. An input that is not listed goes to the state machine `mesh`. */
-const inputWires: Wires<Exclude<RouterInput, { readonly kind: "wake" | "request" }>, MeshInput> = {
+const inputWires: Wires<Exclude<RouterInput, { readonly kind: "wake" | "flush" | "request" }>, MeshInput> = {
   "process-up": ["datapath"],
   "process-down": ["datapath"],
   process: ["datapath"],
@@ -122,7 +122,7 @@ const outputWires: { readonly [From in MachineName]: Wires<OutputOf<From>, Route
 };
 
 export function messagesOfInput(
-  input: Exclude<RouterInput, { readonly kind: "wake" | "request" }>,
+  input: Exclude<RouterInput, { readonly kind: "wake" | "flush" | "request" }>,
   machines: Machines,
 ): readonly InnerMessage[] {
   return follow(inputWires, input, machines) ?? [{ to: "mesh", input: input as MeshInput }];

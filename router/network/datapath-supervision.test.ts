@@ -1,5 +1,6 @@
 /** The supervision of the datapath process, with a process of the test's own. */
 
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { ProcessEvents } from "../../datapath/process-client.ts";
 import { type FromProcess, processProtocol, type ToProcess } from "../../datapath/process-messages.ts";
@@ -84,5 +85,48 @@ test("a process with another port is ended and another started, and an event say
   await vi.waitFor(() => expect(named).toContain("datapath-started"));
   expect(named).toContain("datapath-replaced");
   expect(fed).toEqual(["process-up", "process-down", "process-up"]);
+  supervision.end();
+});
+
+/** Returns a function that tells whether the work that is pending now has finished. */
+function follow(supervision: DatapathSupervision): () => Promise<boolean> {
+  const work = supervision.pending();
+  return () => Promise.race([Promise.resolve(work).then(() => true), nextTurn(false)]);
+}
+
+test("the barrier waits until the process has confirmed the tables, and asks only after a change", async () => {
+  const { supervision, fed, sent, opened } = await supervised({ ...state(6783), networks: [7] });
+  const isDone = follow(supervision);
+  expect(sent).toEqual(["underlay", "take-taps"]);
+  // The process reports a lost TAP device with the same kind of message.
+  opened[0]?.message({ kind: "networks", networks: [] });
+  expect(await isDone()).toBe(false);
+  opened[0]?.message({ kind: "networks", networks: [] });
+  expect(await isDone()).toBe(true);
+  // The router gets `state` and the loss, but not the confirmation.
+  expect(fed).toEqual(["process-up", "process", "process"]);
+  supervision.send({ kind: "probe-path", peer: 1 });
+  expect(supervision.pending()).toBeUndefined();
+});
+
+test("an answer does not confirm a command that was sent after its request", async () => {
+  const { supervision, fed, opened } = await supervised(state(6783));
+  supervision.send({ kind: "take-taps" });
+  supervision.send({ kind: "floods", set: [], remove: [1] });
+  const isDone = follow(supervision);
+  opened[0]?.message({ kind: "networks", networks: [7] });
+  expect([await isDone(), fed.length]).toEqual([false, 3]);
+  opened[0]?.message({ kind: "networks", networks: [7] });
+  expect([await isDone(), fed.length]).toEqual([true, 3]);
+});
+
+test("after the process has died, the barrier waits until the next one has reported its state", async () => {
+  const { supervision, opened } = await supervised(state(6783));
+  opened[0]?.closed("it ended");
+  const isDone = follow(supervision);
+  await vi.waitFor(() => expect(opened).toHaveLength(2));
+  expect(await isDone()).toBe(false);
+  opened[1]?.message(state(6783));
+  expect(await isDone()).toBe(true);
   supervision.end();
 });

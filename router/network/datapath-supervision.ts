@@ -6,11 +6,13 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
+import type { Activity } from "../../base/barrier.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import { event } from "../../base/machine.ts";
 import type { ProcessClient, ProcessEvents } from "../../datapath/process-client.ts";
 import type { FromProcess, OwnAddress, ToProcess } from "../../datapath/process-messages.ts";
 import type { RouterInput } from "../core/core-types.ts";
+import { CommandReceipts } from "./command-receipts.ts";
 
 /** A connection to a running process. */
 export type ProcessConnection = Pick<ProcessClient, "send" | "close">;
@@ -48,9 +50,14 @@ const settledMs = 10_000;
 const checkEveryMs = 10_000;
 const silentChecksMax = 4;
 
-export class DatapathSupervision {
+export class DatapathSupervision implements Activity {
+  readonly name = "the datapath process";
   readonly #deps: SupervisionDeps;
   #connection: ProcessConnection | undefined;
+  /** Undefined while no process is connected. */
+  #receipts: CommandReceipts | undefined;
+  /** Resolves when the next process has reported its state, or cannot be started. Undefined if none is awaited. */
+  #replacement: PromiseWithResolvers<void> | undefined;
   #underlayMtu: number;
   #addresses: readonly OwnAddress[] = [];
   #starts = 0;
@@ -72,6 +79,7 @@ export class DatapathSupervision {
    * @throws the error of `open`, so that the launch fails if the datapath does not start
    */
   async start(): Promise<void> {
+    this.#replacement = Promise.withResolvers();
     await this.#open();
     this.#watchdog = setInterval(() => this.#killIfSilent(), checkEveryMs).unref();
   }
@@ -83,7 +91,27 @@ export class DatapathSupervision {
 
   /** Sends a message to the process. If none runs, the message is dropped: all state is resent after `process-up`. */
   send(message: ToProcess): void {
-    this.#connection?.send(message);
+    this.#receipts?.send(message);
+  }
+
+  get problem(): string | undefined {
+    return this.#failure;
+  }
+
+  /** Waits until a process runs, and has carried out the commands that were sent so far. */
+  pending(): Promise<void> | undefined {
+    return this.#replacement?.promise ?? this.#receipts?.confirm();
+  }
+
+  #stopAwaiting(): void {
+    this.#replacement?.resolve();
+    this.#replacement = undefined;
+  }
+
+  #disconnect(): void {
+    this.#receipts?.close();
+    this.#receipts = undefined;
+    this.#connection = undefined;
   }
 
   /** Tells the datapath process the underlay's MTU and this host's addresses in the underlay, if they have changed. */
@@ -120,7 +148,8 @@ export class DatapathSupervision {
     clearTimeout(this.#timer);
     clearInterval(this.#watchdog);
     this.#connection?.close();
-    this.#connection = undefined;
+    this.#disconnect();
+    this.#stopAwaiting();
   }
 
   async #open(): Promise<void> {
@@ -130,11 +159,14 @@ export class DatapathSupervision {
       message: (message) => {
         if (isDown || this.#ended) return;
         this.#silentChecks = 0;
+        if (this.#receipts?.consume(message)) return;
         if (message.kind === "state") {
           if (!this.#isAsWanted(message)) return this.#replace(message);
           this.#tellUnderlay();
         }
         this.#deps.feed({ kind: "process", message });
+        // The state machines have answered `state` with all tables.
+        if (message.kind === "state") this.#stopAwaiting();
       },
       closed: (reason) => {
         if (isDown) return;
@@ -142,11 +174,13 @@ export class DatapathSupervision {
         if (!this.#ended) this.#lost(reason, performance.now() - upSince);
       },
     });
+    if (this.#failure !== undefined && !this.#ended) this.#replacement ??= Promise.withResolvers();
     this.#failure = undefined;
     if (started) this.#starts++;
     if (isDown) return; // The process died while we connected, and the next attempt is already scheduled.
     if (this.#ended) return connection.close();
     this.#connection = connection;
+    this.#receipts = new CommandReceipts((message) => connection.send(message));
     this.#silentChecks = 0;
     this.#deps.event(event("info", started ? "datapath-started" : "datapath-found"));
     this.#deps.feed({ kind: "process-up" });
@@ -171,8 +205,9 @@ export class DatapathSupervision {
   }
 
   #lost(reason: string, livedMs: number): void {
+    this.#replacement ??= Promise.withResolvers();
     if (this.#connection !== undefined) {
-      this.#connection = undefined;
+      this.#disconnect();
       this.#deps.feed({ kind: "process-down" });
     }
     if (livedMs >= settledMs) this.#retryMs = retryMsFirst;
@@ -185,6 +220,7 @@ export class DatapathSupervision {
       if (this.#ended) return;
       this.#open().catch((error: Error) => {
         this.#failure = error.message;
+        this.#stopAwaiting();
         this.#deps.event(event("error", "datapath-not-started", { reason: error.message, retryMs: this.#retryMs }));
         this.#retryLater();
       });

@@ -16,7 +16,7 @@ function running(more: Partial<Running> = {}) {
     unmapPort: async () => {},
     closeTransport: async () => {},
     closeApi: async () => {},
-    closeState: () => {},
+    closeState: async () => {},
     stateDirectory: "/nonexistent",
     paths: runPaths({ WEAVE_RUN_DIR: "/nonexistent" }),
     ...more,

@@ -37,7 +37,7 @@ export interface Running {
   /** Stops accepting API requests, and finishes those under way. */
   closeApi(): Promise<void>;
   /** Closes the features and the store, and releases the state directory. `isFinal` is false for an interrupt. */
-  closeState(isFinal: boolean): void;
+  closeState(isFinal: boolean): Promise<void>;
   readonly stateDirectory: string;
   readonly paths: RunPaths;
 }
@@ -80,7 +80,7 @@ export function endsOf(running: Running, exit: () => void): Ends {
       await Promise.all([endProcess?.(running.paths.datapathSocket), running.closeTransport()]);
     } finally {
       await Promise.all([running.unmapPort(), running.saveFlows()]);
-      running.closeState(endProcess !== undefined);
+      await running.closeState(endProcess !== undefined);
     }
   };
 

@@ -385,6 +385,7 @@ export class Host {
       case "neighbour-up":
       case "neighbour-down":
       case "ring-known":
+      case "overlay-changed":
       case "flow-page-wanted":
       case "flow-page-received":
       case "probe-announced":
