@@ -166,6 +166,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     platform: realPlatform,
   });
   const { list, controllers, request } = composition;
+  composition.barrier.track(driver);
+  composition.barrier.track(kernel);
 
   const addressesKnown = Promise.withResolvers<void>();
   const tls = { crypto: realCrypto, identitySeed: state.identitySeed, secrets: () => members.secrets() };
@@ -175,6 +177,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const path = packetPathOf({
     ...parts,
     kernel,
+    controllers,
+    barrier: composition.barrier,
     core,
     driver,
     request,
@@ -254,7 +258,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
         ...firstBootIgnored(config, core.ipamStatus()),
       ],
     },
-    rangeOverlapFeature(kernel, config, () => core.ipamStatus().range),
+    rangeOverlapFeature(context, config),
     // Tells the datapath whether the kernel's fast path is available, before the first peer connects.
     { name: "kernel path's devices", begin: () => path.kernelPath.start(network) },
     path.ports,
@@ -291,6 +295,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     path.hostNetwork,
     underlayOf({
       kernel,
+      controllers,
+      overlay: path.overlay,
       targets,
       peers: () => datapath.peerAddresses(),
       changed: path.useUnderlay,
@@ -320,10 +326,12 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       closeFastPath: () => path.kernelPath.end(),
       closeTransport: () => transport.stop(),
       closeApi: () => servers.end(),
-      closeState: (isFinal) => {
-        kernel.close();
+      closeState: async (isFinal) => {
         composition.close(isFinal);
+        const written = kernel.close();
         store.close();
+        // The lock is held until the writes have finished, so that the next router does not write at the same time.
+        await written;
         state[Symbol.dispose]();
       },
       stateDirectory: config.stateDirectory,

@@ -4,15 +4,16 @@
  */
 
 import type { FloodFilterView } from "../../api/status.ts";
+import type { Controller, Controllers } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
+import { Revision } from "../../base/input.ts";
 import { isIp } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
-import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { ownAddresses, type UnderlayDevice } from "../../host/underlay/underlay-devices.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
@@ -43,6 +44,12 @@ export async function removeFloodFilter(kernel: Kernel): Promise<void> {
   await kernel.set(owner, { tables: [{ ...floodTable, chains: [] }] }).catch(() => ignoreError("flood-rules-expire"));
 }
 
+interface FloodFilterDeps {
+  readonly kernel: Kernel;
+  readonly controllers: Pick<Controllers, "add">;
+  readonly event: (event: EventOutput) => void;
+}
+
 export class FloodFilter {
   readonly name = "flood filter";
   readonly tasks: readonly Task[] = [
@@ -52,7 +59,7 @@ export class FloodFilter {
         if (this.#mode === "off") return;
         if (host) this.#own = undefined;
         await this.#detectFlood();
-        await this.#write();
+        this.#changes.advance();
       },
     },
   ];
@@ -93,17 +100,20 @@ export class FloodFilter {
   #xdp: XdpFilter | undefined;
   #problems: { rules?: string; xdp?: string } = {};
   #isClosed = false;
-  readonly #write = coalesced(() => this.#writeNow());
+  /** Advances when the filter may be outdated. */
+  readonly #changes = new Revision();
+  readonly #controller: Controller;
 
-  constructor(
-    kernel: Kernel,
-    mode: FloodFilterView["mode"],
-    { controlPort, port }: FastPathSettings,
-    report: (event: EventOutput) => void,
-  ) {
-    this.#kernel = kernel;
+  constructor(deps: FloodFilterDeps, mode: FloodFilterView["mode"], { controlPort, port }: FastPathSettings) {
+    this.#controller = deps.controllers.add({
+      name: "the flood filter",
+      warningKind: "connections",
+      inputs: { changes: this.#changes },
+      apply: () => this.#write(),
+    });
+    this.#kernel = deps.kernel;
     this.#mode = mode;
-    this.#report = report;
+    this.#report = deps.event;
     this.#vxlanPort = port;
     this.#ports = { control: controlPort, vxlan: undefined };
   }
@@ -113,26 +123,27 @@ export class FloodFilter {
    */
   async begin(): Promise<void> {
     await removeFloodFilter(this.#kernel);
+    await this.#controller.start();
   }
 
   /** Observes a message to or from the datapath process, to learn the indexes of sessions and probes. */
   message(message: FromProcess | ToProcess): void {
     if (message.kind === "probe-indexes") {
       this.#probeIndexes = message.indexes;
-      void this.#write();
+      this.#changes.advance();
     }
     if (message.kind !== "state" && message.kind !== "sessions") return;
     const [added, removed] = message.kind === "state" ? [message.sessions, []] : [message.set, message.remove];
     for (const index of removed) this.#sessions.delete(index);
     for (const { localIndex } of added) this.#sessions.set(localIndex, performance.now() + sessionLifetimeMs);
     this.#isComplete ||= message.kind === "state";
-    void this.#write();
+    this.#changes.advance();
   }
 
   /** Records a new control connection, so that its remote `address` does not count as a stranger. */
   neighbourUp(peer: PeerKey, address: string): void {
     this.#neighbours.set(peer, address.replace(/%.*/, ""));
-    void this.#write();
+    this.#changes.advance();
   }
 
   neighbourDown(peer: PeerKey): void {
@@ -140,18 +151,18 @@ export class FloodFilter {
     if (address === undefined) return;
     this.#neighbours.delete(peer);
     setLatest(this.#formerNeighbours, address, true, formerNeighboursMax);
-    void this.#write();
+    this.#changes.advance();
   }
 
   fastPath(kernel: FastPathKernel): void {
     this.#fastPath = kernel;
-    void this.#write();
+    this.#changes.advance();
   }
 
   underlay(devices: readonly UnderlayDevice[]): void {
     this.#devices = devices;
     this.#own = undefined;
-    void this.#write();
+    this.#changes.advance();
   }
 
   async view(): Promise<FloodFilterView> {
@@ -187,8 +198,8 @@ export class FloodFilter {
     this.#excess = excess;
   }
 
-  /** Writes the filter to the kernel. It never throws: a failure is recorded in `#problems`. */
-  async #writeNow(): Promise<void> {
+  /** Writes the filter to the kernel. The host works without it, so a failure is only recorded in `#problems`. */
+  async #write(): Promise<void> {
     if (this.#mode === "off" || !this.#isComplete || this.#isClosed) return;
     const revision = Math.floor((3 * performance.now()) / leaseMs);
     // The guard is the fast path's set of rules that accept VXLAN only from agreed peers. Read it again if it seemed

@@ -1,15 +1,15 @@
 /**
  * Makes the host's routes match a plan (route-plan.ts), and updates the nftables sets of the guard (routed-rules.ts),
  * which lets packets pass directly only to and from agreed peers. First outdated routes are removed, then the sets of
- * permitted peers change, and then new direct routes are added. One change runs at a time. The caller requests a change
- * repeatedly, and a failed change is retried a second later.
+ * permitted peers change, and then new direct routes are added.
  */
 
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import type { Controller } from "../../base/controller.ts";
 import type { HostId } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { Revision, Variable } from "../../base/input.ts";
 import { ipOf } from "../../base/ip.ts";
-import { event } from "../../base/machine.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import { tunnelDevices } from "../../host/devices/network-devices.ts";
 import { overlayTap } from "../../host/devices/tap.ts";
@@ -23,7 +23,6 @@ import { refuseFormerBlocks, refuseFormerTunnels, routeTable, setRoutedConsent }
 import { tunnelProtocols } from "./routed-tunnels.ts";
 import type { KernelPathParts } from "./settings.ts";
 
-const retryMs = 1_000;
 /** For this time after a launch no host counts as gone, because the other hosts reconnect one by one. */
 const returnMs = 120_000;
 /** How many times the guard's set elements are renewed per timeout, so that they survive a failed renewal. */
@@ -58,48 +57,53 @@ export class HostRoutes {
   #declared: ReadonlyMap<string, HostRoute> = new Map();
   #consent = "";
   #renewAt = Number.POSITIVE_INFINITY;
-  /** The inputs of the current routes. */
-  #made: { readonly ownership: Ownership; readonly ways: string } | undefined;
-  #work: Promise<void> | undefined;
-  #notBefore = 0;
+  /** Undefined before the first call of `want`, and after `withdraw`. `text` stands for all fields but `ownership`. */
+  readonly #wanted = new Variable<(Ingredients & { readonly mayBeGone: boolean; readonly text: string }) | undefined>(
+    undefined,
+    (a, b) => a?.ownership === b?.ownership && a?.text === b?.text,
+  );
+  /** Advances when the guard's sets must be written again, even with the same content. */
+  readonly #rewrites = new Revision();
+  readonly #controller: Controller;
 
-  constructor(parts: KernelPathParts) {
+  /** @param refresh calls `want` with the current inputs. It lets the barrier see a change before the next tick does */
+  constructor(parts: KernelPathParts, refresh: () => void) {
     this.#parts = parts;
+    const get = () => {
+      refresh();
+      return this.#wanted.get();
+    };
+    this.#controller = parts.controllers.add({
+      name: "the routes to other hosts",
+      warningKind: "connections",
+      inputs: { wanted: { get, watch: (changed) => this.#wanted.watch(changed) }, rewrites: this.#rewrites },
+      apply: ({ wanted }) => wanted && this.#change(wanted, wanted.mayBeGone),
+    });
+  }
+
+  start(): void {
+    void this.#controller.start();
   }
 
   /** Forces the guard's sets to be written again. Call it after the guard was recreated, which empties them. */
   doubt(): void {
-    this.#consent = "";
-    this.#renewAt = 0;
+    this.#renewAt = Number.POSITIVE_INFINITY;
+    this.#rewrites.advance();
   }
 
   /** Starts a change of the routes if their inputs have changed. Call it often: otherwise it costs only O(peers). */
-  reconcile(now: number, ingredients: Ingredients): void {
-    const { ownership, best, ejected } = ingredients;
+  want(now: number, ingredients: Ingredients): void {
+    const { ways, best, ejected } = ingredients;
     const mayBeGone = now >= this.#returnedAt;
-    const ways = JSON.stringify([ingredients.ways, best, [...ejected], mayBeGone]);
-    const isMade = this.#made?.ownership === ownership && this.#made.ways === ways;
-    if (isMade && now < this.#renewAt) return;
-    if (this.#work || now < this.#notBefore) return;
-    this.#work = this.#change(now, ingredients)
-      .then(
-        () => {
-          this.#made = { ownership, ways };
-        },
-        (error: Error) => {
-          this.#made = undefined;
-          this.#notBefore = now + retryMs;
-          this.#parts.event(event("warn", "routes-not-changed", { reason: error.message }));
-        },
-      )
-      .finally(() => {
-        this.#work = undefined;
-      });
+    this.#wanted.set({ ...ingredients, mayBeGone, text: JSON.stringify([ways, best, [...ejected], mayBeGone]) });
+    if (now >= this.#renewAt) this.doubt();
   }
 
-  /** Stops sending and accepting direct traffic. Do not call `reconcile` afterwards. */
+  /** Stops sending and accepting direct traffic. Do not call `want` afterwards. */
   async withdraw(): Promise<void> {
-    await this.#work;
+    this.#wanted.set(undefined);
+    // Wait for the change in progress.
+    await this.#controller.applied().catch(() => ignoreError("outdated-route-is-replaced"));
     const stays = [overlayBridge, overlayTap, undefined];
     await declareRoutes(
       this.#parts.kernel,
@@ -108,13 +112,13 @@ export class HostRoutes {
     await setRoutedConsent({ nextHops: [], blocks: new Set(), hosts: new Set() }, undefined);
   }
 
-  async #change(now: number, ingredients: Ingredients): Promise<void> {
+  async #change(ingredients: Ingredients, mayBeGone: boolean): Promise<void> {
     const { ownership, ways, best, ejected } = ingredients;
     const probes = new Map(ways.flatMap(({ target, hop }) => (target === undefined ? [] : [[target, hop]])));
     if (ejected.size > 0) await refuseFormerTunnels();
     const all = new Set([...ownership.owned.keys()].filter((key) => !ejected.has(ownership.idOf(key))));
     await refuseFormerBlocks([...ownership.owned].flatMap(([key, ranges]) => (all.has(key) ? [] : ranges)));
-    const plan = planOf(now < this.#returnedAt ? { ...ownership, present: all } : ownership, hopsOf(best), probes);
+    const plan = planOf(mayBeGone ? ownership : { ...ownership, present: all }, hopsOf(best), probes);
     const wanted = new Map([...plan].map(([block, way]) => [block, routeOf(block, way, this.#parts.settings.mtu)]));
     // A block that gets a direct route keeps its old route until the guard permits the new one.
     const meanwhile = [...wanted].flatMap(([block, route]) =>
@@ -122,13 +126,13 @@ export class HostRoutes {
     );
     // The kernel may refuse an outdated route. That must not block the update of the guard and of the new routes.
     await declareRoutes(this.#parts.kernel, meanwhile).catch(() => ignoreError("outdated-route-is-replaced"));
-    await this.#allow(now, ingredients);
+    await this.#allow(ingredients);
     this.#declared = wanted;
     await declareRoutes(this.#parts.kernel, [...wanted.values()]);
   }
 
   /** Updates the guard's sets to permit every agreed path, whether its probes are answered or not. */
-  async #allow(now: number, { ownership, ways }: Ingredients): Promise<void> {
+  async #allow({ ownership, ways }: Ingredients): Promise<void> {
     const { consentMs } = this.#parts.settings;
     const blocksBehind = (isMeant: (way: PeerWay) => boolean) => {
       const plan = planOf(ownership, hopsOf(ways.filter(isMeant)), new Map());
@@ -143,8 +147,11 @@ export class HostRoutes {
         carrier === "route" ? [] : [[hop.address, tunnelProtocols[carrier]] as const],
       ),
     };
-    const text = JSON.stringify(Object.values(consent).map((elements) => [...elements]));
-    if (text === this.#consent && now < this.#renewAt) return;
+    const text = JSON.stringify([this.#rewrites.get(), Object.values(consent).map((elements) => [...elements])]);
+    if (text === this.#consent) return;
+    const now = performance.now();
+    // A failed write empties the sets.
+    this.#consent = "";
     await setRoutedConsent(consent, consentMs);
     this.#renewAt = now + (consentMs ?? Number.POSITIVE_INFINITY) / renewalsInTime;
     this.#consent = text;

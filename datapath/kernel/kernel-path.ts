@@ -4,7 +4,9 @@
  * which host owns which addresses. The host has no containers at that point, and switches its mode at most once.
  */
 
-import { event } from "../../base/machine.ts";
+import type { Controller } from "../../base/controller.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
+import { Variable } from "../../base/input.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { userOfUdpPort } from "../../host/underlay/port-holder.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
@@ -16,7 +18,6 @@ import { RoutedShell } from "./routed-path.ts";
 import { allowsKernelPath, type KernelPathParts } from "./settings.ts";
 import { FastPathShell } from "./vxlan-path.ts";
 
-const retryMs = 1_000;
 /** How often the router asks the kernel which paths it uses. */
 const pollEveryMs = 10_000;
 
@@ -31,12 +32,19 @@ export class KernelPath {
   #routed: RoutedShell | undefined;
   #wanted: FastPathKernel | undefined;
   #isOpen = false;
-  #changing: Promise<void> = Promise.resolve();
+  readonly #isMeshRouted = new Variable(false);
+  readonly #mode: Controller;
   #isEnded = false;
 
   constructor(parts: KernelPathParts) {
     this.#parts = parts;
     this.vxlan = new FastPathShell(parts);
+    this.#mode = parts.controllers.add({
+      name: "this host's devices for the routed mesh",
+      warningKind: "connections",
+      inputs: { isMeshRouted: this.#isMeshRouted },
+      apply: ({ isMeshRouted }) => isMeshRouted && !this.#routed && !this.#isEnded && this.#changeOver(),
+    });
   }
 
   get isRouted(): boolean {
@@ -44,6 +52,8 @@ export class KernelPath {
   }
 
   start({ isRouted, fastPath }: { readonly isRouted: boolean; readonly fastPath: FastPathFound }): void {
+    this.vxlan.start();
+    void this.#mode.start();
     if (isRouted) this.#route();
     else this.vxlan.report(fastPath);
     this.#parts.kernel.watch((changed) => (this.#routed ? undefined : this.vxlan.restore(changed)));
@@ -60,16 +70,12 @@ export class KernelPath {
    * switch is retried; until it succeeds, containers reach no other host.
    */
   ringKnown(): void {
-    if (this.#routed || this.#isEnded || !this.#parts.ownership()) return;
-    this.#changing = this.#changeOver().catch((error: Error) => {
-      this.#parts.event(event("warn", "routes-not-begun", { reason: error.message }));
-      setTimeout(() => this.ringKnown(), retryMs).unref();
-    });
+    this.#isMeshRouted.set(this.#parts.ownership() !== undefined);
   }
 
   /** Resolves when the switch to routed mode has finished or failed. A failure is retried. */
   changedOver(): Promise<void> {
-    return this.#changing;
+    return this.#mode.applied().catch(() => ignoreError("controller-is-retried"));
   }
 
   async #changeOver(): Promise<void> {
@@ -112,7 +118,7 @@ export class KernelPath {
 
   async end(): Promise<void> {
     this.#isEnded = true;
-    await this.#changing;
+    await this.changedOver();
     await (this.#routed ? this.#routed.end() : this.vxlan.end());
   }
 

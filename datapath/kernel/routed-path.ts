@@ -12,8 +12,10 @@
 
 import { randomBytes } from "node:crypto";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import type { Controller } from "../../base/controller.ts";
 import type { HostId } from "../../base/host-id.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
+import { Variable } from "../../base/input.ts";
 import { event } from "../../base/machine.ts";
 import { tunnelDevices } from "../../host/devices/network-devices.ts";
 import { overlayTap } from "../../host/devices/tap.ts";
@@ -43,7 +45,10 @@ type Agreed = FastPathKernel["peers"][number] & { readonly id: HostId };
 export class RoutedShell {
   readonly #parts: KernelPathParts;
   readonly #probes = new RouteProbes(() => randomBytes(8).toString("hex"));
-  #agreed: readonly Agreed[] = [];
+  readonly #agreed = new Variable<readonly Agreed[]>([]);
+  /** Whether this host may allocate its addresses in the range. */
+  readonly #isOpen = new Variable(false);
+  readonly #underlay: Controller;
   #segments: ReadonlyMap<string, Segment> = new Map();
   #ejected: ReadonlySet<string> = new Set();
   #problems = "";
@@ -69,12 +74,23 @@ export class RoutedShell {
   constructor(parts: KernelPathParts) {
     this.#parts = parts;
     this.#tunnels = new HostTunnels(parts.kernel, parts.settings);
-    this.#routes = new HostRoutes(parts);
+    this.#routes = new HostRoutes(parts, () => this.#plan(performance.now()));
+    this.#underlay = parts.controllers.add({
+      name: "the direct paths to other hosts",
+      warningKind: "connections",
+      inputs: { agreed: this.#agreed, isOpen: this.#isOpen },
+      apply: async () => {
+        await this.#findSegments();
+        await this.#serialize(() => this.#mendTunnels(false));
+      },
+    });
   }
 
   /** Call it after `ensureRouted` has set up the guard and the TAP device. */
   begin(): void {
     this.#offer();
+    this.#routes.start();
+    void this.#underlay.start();
     this.#timer = setInterval(() => this.#reconcile(), reconcileEveryMs).unref();
     this.#parts.kernel.watch((changed) => this.#mend(changed));
   }
@@ -94,16 +110,12 @@ export class RoutedShell {
   /** Allocates this host's addresses in the range, and opens the probe sockets on them. */
   open(): void {
     void this.#openSocket("route");
-    this.#mendTunnelsSoon();
+    this.#isOpen.set(true);
   }
 
   want({ peers, inherited }: FastPathKernel): void {
     this.#ejected = inherited?.ejected ?? new Set();
-    this.#agreed = peers.map((peer) => ({ ...peer, id: peer.mac as HostId }));
-    this.#findSegments().then(
-      () => this.#mendTunnelsSoon(),
-      (error: Error) => this.#parts.event(event("warn", "segments-not-found", { reason: error.message })),
-    );
+    this.#agreed.set(peers.map((peer) => ({ ...peer, id: peer.mac as HostId })));
   }
 
   /** Restores the parts of the host's network that other programs may have changed. */
@@ -130,16 +142,9 @@ export class RoutedShell {
     this.#routes.doubt();
   }
 
-  /** Queues an update of the tunnels. A failure is logged, and the next call of `#mend` retries. */
-  #mendTunnelsSoon(): void {
-    this.#serialize(() => this.#mendTunnels(false)).catch((error: Error) =>
-      this.#parts.event(event("warn", "tunnels-not-changed", { reason: error.message })),
-    );
-  }
-
   async #mendTunnels(isDoubted: boolean): Promise<void> {
     // Each tunnel device needs an address in the mesh's range, and addresses can be allocated only after `open`.
-    if (this.#isEnded || !this.#opened.has("route")) return;
+    if (this.#isEnded || !this.#isOpen.get()) return;
     const segments = [...this.#segments.values()];
     const withoutRoute = segments.filter(({ why }) => why !== undefined);
     const served = withoutRoute.length > 0 ? withoutRoute : segments;
@@ -187,7 +192,7 @@ export class RoutedShell {
   }
 
   async #findSegments(): Promise<void> {
-    this.#segments = await segmentsOf(this.#agreed.map(({ address }) => address));
+    this.#segments = await segmentsOf(this.#agreed.get().map(({ address }) => address));
   }
 
   /**
@@ -210,15 +215,21 @@ export class RoutedShell {
   }
 
   #reconcile(): void {
-    const ownership = this.#parts.ownership();
-    if (ownership === undefined) return;
-    if (this.#agreed.length > 0) void this.#noteTraffic();
+    if (this.#agreed.get().length > 0) void this.#noteTraffic();
     const now = performance.now();
-    const byPeer = new Map(this.#agreed.map((peer) => [peer, this.#waysTo(peer, ownership)]));
+    const byPeer = this.#plan(now);
+    if (byPeer) this.#tell(new Map([...byPeer].map(([peer, ways]) => [peer.id, this.#stateOf(now, peer, ways)])));
+  }
+
+  /** Sends the probes that are due, and passes the current paths on to the routes. Returns each peer's paths. */
+  #plan(now: number): ReadonlyMap<Agreed, readonly PeerWay[]> | undefined {
+    const ownership = this.#parts.ownership();
+    if (ownership === undefined || this.#isEnded) return undefined;
+    const byPeer = new Map(this.#agreed.get().map((peer) => [peer, this.#waysTo(peer, ownership)]));
     this.#probe(now, [...byPeer.values()]);
-    this.#tell(new Map([...byPeer].map(([peer, ways]) => [peer.id, this.#stateOf(now, peer, ways)])));
     const best = [...byPeer.values()].flatMap((ways) => ways.find(({ id }) => this.#probes.isAlive(id)) ?? []);
-    this.#routes.reconcile(now, { ownership, ways: [...byPeer.values()].flat(), best, ejected: this.#ejected });
+    this.#routes.want(now, { ownership, ways: [...byPeer.values()].flat(), best, ejected: this.#ejected });
+    return byPeer;
   }
 
   /** Returns the possible direct paths to a peer, best first: a plain route, then IPIP, then VXLAN. */

@@ -4,6 +4,7 @@
 
 import { createHash } from "node:crypto";
 import type { Cidr, Ipv4 } from "../../base/address.ts";
+import type { Controllers } from "../../base/controller.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { vxlanPortOf } from "../../host/devices/network-devices.ts";
@@ -41,6 +42,7 @@ export interface KernelSettings extends FastPathOptions {
 
 export interface KernelPathParts {
   readonly kernel: Kernel;
+  readonly controllers: Pick<Controllers, "add">;
   readonly settings: KernelSettings;
   event(event: EventOutput): void;
   feed(input: KernelPathInput): void;

@@ -6,6 +6,8 @@
  */
 
 import { cached } from "../../base/cached.ts";
+import type { Controller } from "../../base/controller.ts";
+import { Revision, Variable } from "../../base/input.ts";
 import { event } from "../../base/machine.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
@@ -39,7 +41,6 @@ import type { KernelPathParts } from "./settings.ts";
  * the nftables set `live` also counts the control frames that renew its element, one every five seconds.
  */
 const renewalsMax = 3;
-const retryMs = 1_000;
 /**
  * How long the kernel's counters are cached. It is below half a second, so that a client that reads them twice to
  * compute a rate does not get the same cached values.
@@ -48,10 +49,12 @@ const countersFreshMs = 400;
 
 export class FastPathShell {
   readonly #parts: KernelPathParts;
-  #wanted: FastPathKernel | undefined;
+  readonly #controller: Controller;
+  readonly #wanted = new Variable<FastPathKernel | undefined>(undefined);
+  /** Advances when the kernel's entries may have changed without us. */
+  readonly #invalidations = new Revision();
   /** The entries in the kernel. Undefined if they are unknown, and must be listed before the next change. */
   #present: FastPathEntries | undefined;
-  #isChanging = false;
   /** Serializes changes of the host's rules. */
   readonly #serialize = oneAtATime();
   #counted = new Map<number, number>();
@@ -65,13 +68,20 @@ export class FastPathShell {
 
   constructor(parts: KernelPathParts) {
     this.#parts = parts;
+    this.#controller = parts.controllers.add({
+      name: "the fast path",
+      warningKind: "connections",
+      inputs: { wanted: this.#wanted, invalidations: this.#invalidations },
+      apply: () => this.#serialize(() => this.#change()),
+    });
+  }
+
+  start(): void {
+    void this.#controller.start();
   }
 
   want(kernel: FastPathKernel): void {
-    this.#wanted = kernel;
-    if (this.#isChanging) return;
-    this.#isChanging = true;
-    void this.#serialize(() => this.#change());
+    this.#wanted.set(kernel);
   }
 
   /**
@@ -118,12 +128,12 @@ export class FastPathShell {
   /** Makes the next change list the kernel's entries first. Creating or deleting a device changes these entries. */
   #listAgain(): void {
     this.#present = undefined;
-    if (this.#wanted) this.want(this.#wanted);
+    this.#invalidations.advance();
   }
 
   /** Reads from the kernel to which peers it sent frames, and reports them. */
   async poll(): Promise<void> {
-    if (!this.#wanted || this.#wanted.peers.length === 0) return;
+    if (!this.#wanted.get()?.peers.length) return;
     const steered = await countSteered();
     const used: number[] = [];
     for (const [mark, { packets }] of steered) {
@@ -136,7 +146,7 @@ export class FastPathShell {
 
   /** Removes all entries from the kernel, so that the fast path neither sends nor accepts frames any more. */
   end(): Promise<void> {
-    this.#wanted = undefined;
+    this.#wanted.set(undefined);
     this.#isRetired = true;
     if (this.#parts.settings.mode === "off") return Promise.resolve();
     return this.#serialize(async () => changeFastPathEntries(await listFastPathEntries(), noFastPathEntries));
@@ -144,7 +154,7 @@ export class FastPathShell {
 
   /** Removes devices and rules permanently. */
   retire(): Promise<void> {
-    this.#wanted = undefined;
+    this.#wanted.set(undefined);
     this.#isUnusable = true;
     this.#isRetired = true;
     return this.#serialize(() => removeFastPath(this.#parts.kernel));
@@ -174,21 +184,16 @@ export class FastPathShell {
   }
 
   async #change(): Promise<void> {
-    this.#isChanging = false;
-    if (!this.#wanted || this.#isUnusable) return;
-    try {
-      const present = this.#present ?? (await listFastPathEntries());
-      // `end` or `retire` may have been called while the entries were listed.
-      if (!this.#wanted) return;
-      const macs = new Map([...this.#wanted.macs].filter(([mac]) => this.#hasNetwork(splitMac(mac).network)));
-      const wanted = entriesOf({ ...this.#wanted, macs }, present);
-      this.#present = undefined;
-      await changeFastPathEntries(present, wanted);
-      this.#present = wanted;
-    } catch (error) {
-      this.#parts.event(event("warn", "fast-path-not-changed", { reason: (error as Error).message }));
-      setTimeout(() => this.#wanted && this.want(this.#wanted), retryMs).unref();
-    }
+    if (!this.#wanted.get() || this.#isUnusable) return;
+    const present = this.#present ?? (await listFastPathEntries());
+    // Read the input again, because `end` or `retire` may have been called while the entries were listed.
+    const newest = this.#wanted.get();
+    if (!newest) return;
+    const macs = new Map([...newest.macs].filter(([mac]) => this.#hasNetwork(splitMac(mac).network)));
+    const wanted = entriesOf({ ...newest, macs }, present);
+    this.#present = undefined;
+    await changeFastPathEntries(present, wanted);
+    this.#present = wanted;
   }
 }
 

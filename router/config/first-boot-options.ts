@@ -4,13 +4,12 @@
  */
 
 import { existsSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { invalidSetting } from "../../api/config-file.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
-import type { Feature } from "../../features/feature.ts";
-import type { Kernel } from "../../host/kernel/state.ts";
-import { coalesced } from "../../host/serialize.ts";
+import { derived } from "../../base/input.ts";
+import type { Feature, FeatureContext } from "../../features/feature.ts";
 import { routesOverlapping } from "../../host/underlay/route.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { storeIn } from "../state/state-dir.ts";
@@ -84,22 +83,25 @@ export async function assertRangeFree(config: RouterConfig): Promise<void> {
  * Warns while the mesh's range overlaps routes that this host had when it learned the range. `weave doctor` finds
  * overlaps with routes that were added later.
  */
-export function rangeOverlapFeature(kernel: Kernel, config: RouterConfig, meshRange: () => Cidr | undefined): Feature {
+export function rangeOverlapFeature(context: FeatureContext, config: RouterConfig): Feature {
+  const { kernel, controllers, revisions, ipam } = context;
   const proposed = config.join === undefined || config.rangeExplicit ? config.range : undefined;
   let found = { range: "", routes: "" };
-  const check = coalesced(async () => {
-    const range = meshRange() ?? proposed;
-    if (range === undefined || (formatCidr(range) === found.range && found.routes === "")) return;
-    found = { range: formatCidr(range), routes: await overlapWith(range) };
+  const controller = controllers.add({
+    name: "the check of the mesh's range against this host's routes",
+    warningKind: "addresses",
+    inputs: {
+      range: derived({ owners: revisions.owners }, () => ipam().range ?? proposed, isDeepStrictEqual),
+      host: kernel.changes(({ host }) => host),
+    },
+    async apply({ range }) {
+      if (range === undefined || (formatCidr(range) === found.range && found.routes === "")) return;
+      found = { range: formatCidr(range), routes: await overlapWith(range) };
+    },
   });
   return {
     name: "range",
-    begin() {
-      kernel.watch(({ host }) => (host ? check() : undefined), 5_000);
-      return check();
-    },
-    // A failed check is repeated at the next change.
-    ownersChanged: () => void check().catch(() => ignoreError("option-check-is-retried")),
+    begin: () => controller.start(),
     warningKind: "addresses",
     warnings: () =>
       found.routes === ""

@@ -30,15 +30,21 @@ function shown(devices: readonly string[]): string {
  * deleted them. The kernel reconciler restores all other rules by itself.
  */
 export function gateFeature(
-  { endpoints, ipam }: FeatureContext,
+  { endpoints, ipam, controllers }: FeatureContext,
   kernel: Reconciler,
   restorePolicies: () => Promise<void>,
 ): Feature {
   const judged = () => judgedAddresses(endpoints.all(), rangesOf(ipam()));
+  const deletedDevices = controllers.add({
+    name: "the list of devices that lack a BPF program",
+    warningKind: "protection",
+    inputs: { interfaces: kernel.changes(({ interfaces }) => interfaces) },
+    apply: forgetDeletedDevices,
+  });
   return {
     name: "gate",
     begin() {
-      kernel.watch(({ interfaces }) => (interfaces ? forgetDeletedDevices() : undefined));
+      void deletedDevices.start();
       return kernel.keepGate({ restore: restorePolicies, judged });
     },
     warningKind: "protection",

@@ -6,7 +6,9 @@
  */
 
 import { EventEmitter, once } from "node:events";
+import type { Controller, Controllers } from "../../base/controller.ts";
 import { WeaveError } from "../../base/error.ts";
+import { Revision } from "../../base/input.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { KernelPath } from "../../datapath/kernel/kernel-path.ts";
 import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
@@ -20,12 +22,12 @@ import {
 } from "../../host/devices/network-devices.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
 import { listLinks } from "../../host/netlink/link.ts";
-import { coalesced, oneAtATime } from "../../host/serialize.ts";
-import type { Task } from "../../host/system/periodic.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import { type BridgeSettings, ensureSeparateDevices, removeSeparateDevices } from "./network.ts";
 
 interface NetworkPortsParts {
   readonly kernel: Kernel;
+  readonly controllers: Pick<Controllers, "add">;
   readonly bridge: BridgeSettings;
   readonly endpoints: EndpointsView;
   readonly kernelPath: KernelPath;
@@ -35,15 +37,11 @@ interface NetworkPortsParts {
   event(event: EventOutput): void;
 }
 
-/** How often the handover of a TAP device is retried, if the datapath process did not take it. */
-const retryEveryMs = 20_000;
 /** How long a handover waits for the datapath process. A process that is being replaced is back within this time. */
 const processPatienceMs = 15_000;
 
 export class NetworkPorts {
   readonly name = "network ports";
-  readonly warningKind = "networks";
-  readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#reconnect() }];
   readonly #parts: NetworkPortsParts;
   readonly #present = new Set<number>();
   /** The networks whose TAP device the datapath process has open, or "down" if no process runs. */
@@ -51,25 +49,40 @@ export class NetworkPorts {
   #isClosed = false;
   readonly #events = new EventEmitter<{ process: [] }>();
   readonly #serialize = oneAtATime();
+  /** The networks of an earlier router whose devices have not been checked yet. */
+  readonly #adopted = new Set<number>();
   /**
-   * Hands over the TAP devices that the datapath process lacks. A new process has none, and a process loses one when
-   * another program deletes the device.
+   * Advances when the datapath process reports that it lacks a TAP device. A new process has none, and a process loses
+   * one when another program deletes the device.
    */
-  readonly #reconnect = coalesced(() =>
-    this.#serialize(async () => {
-      if (this.#cutOff().length > 0) await this.#restore();
-    }).catch((error: Error) => this.#parts.event(event("warn", "network-not-restored", { reason: error.message }))),
-  );
+  readonly #losses = new Revision();
+  readonly #controllers: readonly Controller[];
 
   constructor(parts: NetworkPortsParts) {
     this.#parts = parts;
+    this.#controllers = [
+      parts.controllers.add({
+        name: "the devices that the previous router left for separate networks",
+        warningKind: "networks",
+        inputs: {},
+        apply: () => this.#checkAdopted(),
+      }),
+      parts.controllers.add({
+        name: "the devices of separate networks",
+        warningKind: "networks",
+        inputs: { devices: parts.kernel.changes(({ devices }) => devices), losses: this.#losses },
+        apply: () => this.#serialize(() => this.#restore()),
+      }),
+    ];
   }
 
   /** Adopts the devices of an earlier router. They keep forwarding, so the launch does not wait for their check. */
   async begin(): Promise<void> {
-    for (const network of await separateNetworks()) this.#present.add(network);
-    void this.#checkAdopted();
-    this.#parts.kernel.watch(({ devices }) => (devices ? this.#serialize(() => this.#restore()) : undefined));
+    for (const network of await separateNetworks()) {
+      this.#present.add(network);
+      this.#adopted.add(network);
+    }
+    for (const controller of this.#controllers) void controller.start();
   }
 
   close(): void {
@@ -103,7 +116,7 @@ export class NetworkPorts {
     if (message.kind !== "state" && message.kind !== "networks") return;
     this.#process = new Set(message.networks);
     this.#events.emit("process");
-    void this.#reconnect();
+    if (this.#cutOff().length > 0) this.#losses.advance();
   }
 
   processDown(): void {
@@ -111,21 +124,16 @@ export class NetworkPorts {
     this.#events.emit("process");
   }
 
-  warnings(): readonly string[] {
-    const cutOff = this.#cutOff();
-    if (cutOff.length === 0 || this.#process === "down") return [];
-    return [`containers on ${cutOff.map(bridgeOf).join(", ")} do not reach other hosts; see the router's log`];
-  }
-
   /**
    * Checks the adopted devices. It takes the lock once per network, so that an attach need not wait for all of them.
    */
-  async #checkAdopted(): Promise<void> {
-    for (const network of this.present()) {
-      await this.#serialize(async () => {
+  #checkAdopted(): Promise<void> {
+    return forEachNetwork([...this.#adopted], (network) =>
+      this.#serialize(async () => {
         if (this.#present.has(network) && !this.#isClosed) await this.#ensureDevices(network);
-      }).catch((error: Error) => this.#notRestored(network, error));
-    }
+        this.#adopted.delete(network);
+      }),
+    );
   }
 
   async #add(network: number): Promise<void> {
@@ -196,18 +204,16 @@ export class NetworkPorts {
   /** Repairs the devices. Network managers remove unknown interfaces from bridges, take them down, or change MACs. */
   async #restore(): Promise<void> {
     if (this.#present.size === 0) return;
-    for (const network of await this.#damaged()) {
+    const damaged = await this.#damaged();
+    await forEachNetwork([...new Set([...damaged, ...this.#cutOff()])], async (network) => {
       if (this.#isClosed) return;
-      await this.#ensureDevices(network).then(
-        () => this.#parts.event(event("warn", "bridge-restored", { bridge: bridgeOf(network) })),
-        (error: Error) => this.#notRestored(network, error),
-      );
-    }
-    for (const network of this.#cutOff()) {
-      // Give up while no datapath process runs. The next process triggers another attempt.
-      if (this.#process === "down") return;
-      await this.#connect(network).catch((error: Error) => this.#notRestored(network, error));
-    }
+      if (damaged.includes(network)) {
+        await this.#ensureDevices(network);
+        this.#parts.event(event("warn", "bridge-restored", { bridge: bridgeOf(network) }));
+      }
+      // Do not wait while no datapath process runs. The next process triggers another attempt.
+      if (this.#process !== "down") await this.#connect(network);
+    });
   }
 
   async #damaged(): Promise<readonly number[]> {
@@ -224,10 +230,13 @@ export class NetworkPorts {
         links.get(tapOf(network))?.master !== bridgeOf(network),
     );
   }
+}
 
-  #notRestored(network: number, { message }: Error): void {
-    this.#parts.event(event("warn", "network-not-restored", { bridge: bridgeOf(network), reason: message }));
-  }
+/** Runs `work` for one network after the other, even after a failure. @throws the first error */
+async function forEachNetwork(networks: readonly number[], work: (network: number) => Promise<void>): Promise<void> {
+  const errors: unknown[] = [];
+  for (const network of networks) await work(network).catch((error) => errors.push(error));
+  if (errors.length > 0) throw errors[0];
 }
 
 function notCarried(network: number, why: string): WeaveError {

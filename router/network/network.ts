@@ -8,6 +8,8 @@
 import { rmSync } from "node:fs";
 import type { RunPaths } from "../../api/paths.ts";
 import type { Endpoint } from "../../base/address.ts";
+import type { Controller, Controllers } from "../../base/controller.ts";
+import { type Input, Variable } from "../../base/input.ts";
 import { parseIp } from "../../base/ip.ts";
 import {
   closeHostPorts,
@@ -51,9 +53,7 @@ import { removeAllRouting } from "../../host/kernel/routing.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
 import { removeAllTables } from "../../host/kernel/tables.ts";
 import { deleteLinkOfKind, getLink, listLinks, setLink } from "../../host/netlink/link.ts";
-import { coalesced } from "../../host/serialize.ts";
 import type { AntiSpoofing } from "../../host/spoofing/spoof.ts";
-import type { Task } from "../../host/system/periodic.ts";
 import type { RouterLog } from "../process/log.ts";
 
 /** The settings that the bridges of all networks share. */
@@ -137,6 +137,9 @@ export async function removeSeparateDevices(network: number): Promise<void> {
 
 interface HostNetworkParts {
   readonly kernel: Kernel;
+  readonly controllers: Pick<Controllers, "add">;
+  /** Advances when `foreignControlPorts` may have changed. */
+  readonly overlay: Input<number>;
   readonly settings: KernelSettings;
   readonly log: RouterLog;
   readonly isNode: boolean;
@@ -148,27 +151,54 @@ interface HostNetworkParts {
 
 /** The minimum time between two full checks of other programs' firewalls, because each check runs external commands. */
 const firewallsPauseMs = 20_000;
-const controlPortsEveryMs = 5_000;
+const controlPortsPauseMs = 1_000;
 
 /** Restores the host's network after changes by other programs. */
 export class HostNetwork {
   readonly name = "host network";
-  readonly tasks: readonly Task[] = [{ everyMs: controlPortsEveryMs, run: () => this.#closeControlPorts() }];
   readonly #parts: HostNetworkParts;
-  readonly #allowInFirewalld = coalesced(() => allowInFirewalld(this.#parts.hasSeparateNetworks()));
-  #firewallsRevision = "";
+  readonly #controllers: readonly Controller[];
+  /** The state of other programs' firewalls when weave's rules in iptables were last checked. Empty before that. */
+  readonly #firewallsRevision = new Variable("");
   /** Other hosts' control ports that are closed to containers. An entry stays even while its host is unreachable. */
   readonly #closedPorts = new Map<string, Endpoint>();
 
   constructor(parts: HostNetworkParts) {
+    const { kernel, controllers, overlay } = parts;
     this.#parts = parts;
+    this.#controllers = [
+      controllers.add({
+        name: `the bridge ${overlayBridge}`,
+        warningKind: "connections",
+        inputs: { devices: kernel.changes(({ devices }) => devices) },
+        apply: () => this.#restoreBridge(),
+      }),
+      controllers.add({
+        name: "weave's rules in iptables",
+        warningKind: "connections",
+        inputs: { changes: kernel.changes(({ rules, routes, devices }) => rules || routes || devices) },
+        apply: () => this.#reconcileFirewalls(),
+      }),
+      // firewalld takes seconds to answer while it reloads, and must not delay the next change of iptables.
+      controllers.add({
+        name: "weave's zone in firewalld",
+        warningKind: "connections",
+        inputs: { revision: this.#firewallsRevision },
+        apply: ({ revision }) => revision !== "" && allowInFirewalld(parts.hasSeparateNetworks()),
+      }),
+      controllers.add({
+        name: "the rules that keep containers from other hosts' control ports",
+        warningKind: "protection",
+        inputs: { overlay },
+        pauseMs: controlPortsPauseMs,
+        apply: () => this.#closeControlPorts(),
+      }),
+    ];
   }
 
+  /** The launch has just set up the host's network, so it does not wait for these checks. */
   begin(): void {
-    this.#parts.kernel.watch(({ devices }) => (devices ? this.#restoreBridge() : undefined));
-    this.#parts.kernel.watch(({ rules, routes, devices }) =>
-      rules || routes || devices ? this.#reconcileFirewalls() : undefined,
-    );
+    for (const controller of this.#controllers) void controller.start();
     // Changes to firewalld's zones or to the chains of iptables-legacy do not show in `firewallsRevision`, so they need
     // a full check.
     this.#parts.kernel.watch(async (changed) => {
@@ -188,15 +218,9 @@ export class HostNetwork {
    */
   async #reconcileFirewalls(): Promise<void> {
     const revision = [await firewallsRevision(), this.#parts.hasSeparateNetworks()].join();
-    if (revision === this.#firewallsRevision) return;
+    if (revision === this.#firewallsRevision.get()) return;
     await allowInIptables();
-    this.#firewallsRevision = revision;
-    // Do not wait for firewalld, so that it cannot delay the next change of iptables.
-    this.#allowInFirewalld().catch(({ message: reason }: Error) => {
-      // Clear the revision, so that the next check tries again.
-      this.#firewallsRevision = "";
-      this.#parts.log.logger.warn({ reason }, "kernel-not-restored");
-    });
+    this.#firewallsRevision.set(revision);
   }
 
   /**

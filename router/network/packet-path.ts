@@ -4,7 +4,9 @@
  */
 
 import type { Cidr } from "../../base/address.ts";
-import { type Input, Variable } from "../../base/input.ts";
+import type { Barrier } from "../../base/barrier.ts";
+import type { Controllers } from "../../base/controller.ts";
+import { type Input, Revision, Variable } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import { FloodFilter } from "../../datapath/flood-filter/flood-filter.ts";
@@ -27,6 +29,8 @@ import { probeCeilingFor } from "./underlay.ts";
 
 interface PacketPathParts extends Surroundings {
   readonly kernel: Kernel;
+  readonly controllers: Pick<Controllers, "add">;
+  readonly barrier: Pick<Barrier, "track">;
   readonly core: RouterCore;
   readonly driver: Drive<unknown>;
   readonly request: RequestIpam;
@@ -43,8 +47,8 @@ interface PacketPathParts extends Surroundings {
 
 /** Creates and connects the parts that move packets. It starts none of them: `launch.ts` does, in the right order. */
 export function packetPathOf(parts: PacketPathParts) {
-  const { config, paths, log, core, driver, list, report, settings, network } = parts;
-  const floodFilter = new FloodFilter(parts.kernel, config.floodFilter, settings, report);
+  const { config, paths, log, kernel, controllers, barrier, core, driver, list, report, settings, network } = parts;
+  const floodFilter = new FloodFilter({ kernel, controllers, event: report }, config.floodFilter, settings);
   const process = superviseProcess(
     parts,
     probeCeilingFor(parts.devices, settings.mtu),
@@ -59,7 +63,8 @@ export function packetPathOf(parts: PacketPathParts) {
     },
   );
   const kernelPath = new KernelPath({
-    kernel: parts.kernel,
+    kernel,
+    controllers,
     settings,
     event: report,
     feed: (input) => driver.feed(input),
@@ -71,7 +76,8 @@ export function packetPathOf(parts: PacketPathParts) {
     ownership: () => core.machines.ipam.ownership(),
   });
   const ports = new NetworkPorts({
-    kernel: parts.kernel,
+    kernel,
+    controllers,
     bridge: network.bridge,
     endpoints: parts.endpoints,
     kernelPath,
@@ -79,8 +85,11 @@ export function packetPathOf(parts: PacketPathParts) {
     handOver: (tap, number) => handOverTap(paths.datapathSocket, tap, number),
     event: report,
   });
+  const overlay = new Revision();
   const hostNetwork = new HostNetwork({
-    kernel: parts.kernel,
+    overlay,
+    kernel,
+    controllers,
     settings,
     log,
     isNode: config.expectPolicy,
@@ -101,13 +110,20 @@ export function packetPathOf(parts: PacketPathParts) {
     else process.send(message);
     floodFilter.message(message);
   });
-  driver.on("fast-path", ({ kernel }) => {
-    kernelPath.want(kernel);
-    floodFilter.fastPath(kernel);
+  driver.on("fast-path", ({ kernel: wanted }) => {
+    kernelPath.want(wanted);
+    floodFilter.fastPath(wanted);
   });
   driver.on("neighbour-up", ({ peer, endpoint }) => floodFilter.neighbourUp(peer, endpoint.host));
   driver.on("neighbour-down", ({ peer }) => floodFilter.neighbourDown(peer));
   driver.on("ring-known", () => kernelPath.ringKnown());
+  driver.on("overlay-changed", () => overlay.advance());
+  barrier.track({
+    name: "the datapath's tables",
+    problem: undefined,
+    pending: () => (core.hasDeferredTables ? Promise.resolve(driver.feed({ kind: "flush" })) : undefined),
+  });
+  barrier.track(process);
 
   let { devices, addresses } = parts;
   const underlayAddresses = new Variable<readonly string[]>(
@@ -142,6 +158,8 @@ export function packetPathOf(parts: PacketPathParts) {
     devices: ports,
   };
   return {
+    /** Advances when the topology has changed. */
+    overlay,
     process,
     kernelPath,
     ports,

@@ -5,10 +5,9 @@
  */
 
 import { defaultMtu, tunnelBytes } from "../../api/defaults.ts";
+import { derived, type Input } from "../../base/input.ts";
 import { areSameItems, maxOf, minOf } from "../../base/lists.ts";
-import type { Feature } from "../../features/feature.ts";
-import type { Kernel } from "../../host/kernel/state.ts";
-import { coalesced } from "../../host/serialize.ts";
+import type { Feature, FeatureContext } from "../../features/feature.ts";
 import {
   type UnderlayDevice,
   type UsableAddress,
@@ -39,8 +38,9 @@ export function probeCeilingFor(devices: readonly Pick<UnderlayDevice, "mtu">[],
   return Math.min(underlayMtuMax, Math.max(underlayMtuMin, largest));
 }
 
-interface UnderlayParts {
-  readonly kernel: Kernel;
+interface UnderlayParts extends Pick<FeatureContext, "kernel" | "controllers"> {
+  /** Advances when `peers` may have changed. */
+  readonly overlay: Input<number>;
   /** Hosts and addresses that the user named. */
   readonly targets: readonly string[];
   /** Underlay addresses of the peers. */
@@ -51,32 +51,42 @@ interface UnderlayParts {
   addressesChanged(addresses: readonly UsableAddress[]): void;
 }
 
-/** How often the interfaces are checked, which finds a larger MTU. The datapath notices a smaller MTU by itself. */
-const everyMs = 5_000;
+/** The pause between two checks of the interfaces, which find a larger MTU. The datapath notices a smaller one itself. */
+const pauseMs = 5_000;
 
 /**
  * Finds this host's addresses and the interfaces that lead to its peers. Repeats that when the peers or the host's
  * network change.
  */
 export function underlayOf(parts: UnderlayParts): Feature {
-  let known: readonly string[] | undefined;
-  const find = coalesced(async () => {
-    const addresses = addressesNow();
-    const devices = await underlayDevices(addresses);
-    known = addresses;
-    if (devices.length > 0) parts.changed(devices);
+  const { kernel, controllers, overlay } = parts;
+  const host = kernel.changes((changed) => changed.host);
+  const destinations = derived(
+    { overlay },
+    () => [...new Set([...parts.peers(), ...parts.targets])].toSorted(),
+    areSameItems,
+  );
+  const interfaces = controllers.add({
+    name: "the list of interfaces that lead to other hosts",
+    warningKind: "connections",
+    inputs: { host, destinations },
+    pauseMs,
+    async apply({ destinations }) {
+      const devices = await underlayDevices(destinations);
+      if (devices.length > 0) parts.changed(devices);
+    },
   });
-  const listAddresses = coalesced(async () => parts.addressesChanged(await usableAddresses()));
-  const addressesNow = () => [...new Set([...parts.peers(), ...parts.targets])].toSorted();
-  const isUpToDate = () => known !== undefined && areSameItems(addressesNow(), known);
+  const addresses = controllers.add({
+    name: "the list of this host's addresses",
+    warningKind: "connections",
+    inputs: { host },
+    apply: async () => parts.addressesChanged(await usableAddresses()),
+  });
   return {
     name: "underlay",
     begin() {
-      parts.kernel.watch(({ host }) => (host ? find() : undefined), everyMs);
-      parts.kernel.watch(({ host }) => (host ? listAddresses() : undefined));
-      // List the addresses once now, because one may have changed since the launch first listed them.
-      return listAddresses();
+      void interfaces.start();
+      return addresses.start();
     },
-    tasks: [{ everyMs, run: async () => (isUpToDate() ? undefined : find()) }],
   };
 }
