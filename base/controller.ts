@@ -130,7 +130,8 @@ class Loop<Values> implements Controller, Activity {
 
   async applied(): Promise<void> {
     assert(this.isStarted, `the controller of ${this.name} is needed before it has started`);
-    if (!this.#isCurrent()) return this.#enqueue();
+    // A run that has not begun will read newer values. Joining it saves reading the inputs for each of many callers.
+    if (this.#next !== undefined || !this.#isCurrent()) return this.#enqueue();
     return this.#running ?? (this.problem === undefined ? undefined : this.#enqueue());
   }
 
