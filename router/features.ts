@@ -107,7 +107,7 @@ export function featuresOf(
     queryHooks: {
       screen: () => lateAllowlists.get().screen,
       resolvers: () => lateRoutes.get().resolvers(),
-      awaitAllowlist: (row) => lateAllowlists.get().enforceResponses(row),
+      awaitAllowlist: (row) => lateAllowlists.get().rules.awaitFor(row),
       awaitPolicies: (row) => latePolicy.get().enforceResponses(row),
     },
   });

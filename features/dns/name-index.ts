@@ -1,5 +1,6 @@
 /** An index of all DNS name records of the mesh, with look-ups by name and by address in constant time. */
 import type { PeerKey } from "../../base/host-id.ts";
+import { type Input, Revision } from "../../base/input.ts";
 import type { RecordEntry } from "../containers/record-entry.ts";
 
 /**
@@ -130,8 +131,9 @@ export class NameIndex {
   /** For each name, the number of records in its subdomains. Such a name exists even without addresses (RFC 8020). */
   readonly #below = new Map<string, number>();
   readonly #deps: IndexDeps;
-  /** Increases with each change of the index, so that callers can invalidate their caches. */
-  revision = 0;
+  readonly #revision = new Revision();
+  /** Advances when a record is about to be added or deleted. Follow it only through a controller. */
+  readonly revision: Input<number> = this.#revision;
 
   constructor(deps: IndexDeps) {
     this.#deps = deps;
@@ -208,7 +210,7 @@ export class NameIndex {
   }
 
   add(record: NameRecord): void {
-    this.revision++;
+    this.#revision.advance();
     const key = keyOf(record.name, record.network);
     this.#byName.add(key, record);
     for (const address of record.addresses) this.#byAddress.add(keyOf(address, record.network), record);
@@ -217,7 +219,7 @@ export class NameIndex {
 
   /** Removes a record. Records are compared by identity, so pass the same object that was added. */
   delete(record: NameRecord): void {
-    this.revision++;
+    this.#revision.advance();
     const key = keyOf(record.name, record.network);
     this.#byName.delete(key, record);
     for (const address of record.addresses) this.#byAddress.delete(keyOf(address, record.network), record);

@@ -7,6 +7,7 @@
  */
 import { parseDomainPattern } from "../../base/domain-pattern.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { type Input, Revision } from "../../base/input.ts";
 import { parseIp } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Clock, Millis } from "../../base/time.ts";
@@ -32,6 +33,9 @@ const keptAfterEndMs: Millis = 60_000;
 const none = new Resolutions();
 
 export class ResolvedNames {
+  readonly #revision = new Revision();
+  /** Advances when the addresses of any container may have changed. */
+  readonly revision: Input<number> = this.#revision;
   readonly #files: JournalFiles;
   readonly #clock: Pick<Clock, "now">;
   /** The journal of each container, keyed by the result of `identityOf`. */
@@ -76,6 +80,7 @@ export class ResolvedNames {
     if (this.#journals.get(identity)?.endedAt !== undefined) this.#journals.delete(identity);
     const journal = this.#journalOf(identity);
     if (!journal.resolutions.record(this.#clock.now(), response)) return;
+    this.#revision.advance();
     try {
       this.#append(identity, journal, response);
     } catch {
@@ -104,6 +109,7 @@ export class ResolvedNames {
       if (now - endedAt > keptAfterEndMs) this.#journals.delete(identity);
       else resolutions.expire(now);
     }
+    this.#revision.advance();
   }
 
   #append(identity: string, journal: Journal, response: Resolved): void {

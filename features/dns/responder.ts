@@ -105,8 +105,8 @@ export class Responder {
   }
 
   #find(key: string) {
-    if (this.#keptRevision !== this.#index.revision) this.#kept.clear();
-    this.#keptRevision = this.#index.revision;
+    if (this.#keptRevision !== this.#index.revision.get()) this.#kept.clear();
+    this.#keptRevision = this.#index.revision.get();
     return this.#kept.get(key);
   }
 

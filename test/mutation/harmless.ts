@@ -241,7 +241,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "respond: key !== undefined && answer.answers.length <= 1 -> false": shortcut,
     "respond: answer.answers.length <= 1 -> true":
       "The same client would get the same addresses, only without shuffling.",
-    "#find: this.#keptRevision !== this.#index.revision -> true": shortcut,
+    "#find: this.#keptRevision !== this.#index.revision.get() -> true": shortcut,
   },
   "features/policy/mesh-objects.ts": {
     'podOf: (asPod ? name?.replace(`${asPod.namespace}/`, "") : name) || id -> true': result,
