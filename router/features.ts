@@ -108,7 +108,7 @@ export function featuresOf(
       screen: () => lateAllowlists.get().screen,
       resolvers: () => lateRoutes.get().resolvers(),
       awaitAllowlist: (row) => lateAllowlists.get().rules.awaitFor(row),
-      awaitPolicies: (row) => latePolicy.get().enforceResponses(row),
+      awaitPolicies: (row) => latePolicy.get().resolvedRules.awaitFor(row),
     },
   });
   const policy = policyFeature(

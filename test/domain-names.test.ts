@@ -51,7 +51,7 @@ const got = fc.array(
 const denyAll = { action: "Deny", to: [{ networks: ["0.0.0.0/0", "::/0"] }] };
 
 function objectsOf(source: "mesh" | "kubernetes" = "mesh"): Objects {
-  const objects = new Objects(source);
+  const objects = new Objects(source, () => []);
   const pods = Object.entries(clients).map(([name, addresses]) => ({
     uid: name,
     name,

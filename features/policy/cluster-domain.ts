@@ -6,6 +6,8 @@
 import { apiError } from "../../api/error.ts";
 import type { PolicyRefusalsView } from "../../api/policy.ts";
 import type { PolicyChanges } from "../../api/policy-types.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { Revision } from "../../base/input.ts";
 import type { Millis } from "../../base/time.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import type { DirectoryChange } from "../containers/directory.ts";
@@ -15,6 +17,7 @@ import type { Compiled } from "./compiler/compile.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { type Guarded, groupGuard } from "./group-guard.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
+import { MemberAddresses } from "./member-addresses.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
 import { OtherDomains } from "./other-domains.ts";
@@ -24,14 +27,14 @@ import { type PolicyDomain, policyDomainOf } from "./policy-domain.ts";
 
 /** How long a pod's CNI ADD waits for the pod's labels. After that the ADD fails, and kubelet tries again. */
 const podPatienceMs: Millis = 10_000;
-const podPollMs: Millis = 20;
 
 const objectsUnknown =
   "the cluster's policies are unknown, so pods keep the rules of the router's last run, and other policy domains take the pods for unknown addresses. Check that the router reaches the API server: kubectl -n weave logs ds/weave";
 
 export class ClusterDomain implements PolicyDomain {
   readonly source = "kubernetes";
-  readonly objects = new Objects(this.source);
+  readonly objects: Objects;
+  readonly revision = new Revision();
   /**
    * Whether the Kubernetes agent has sent the cluster's objects, to this router or to a previous one that stored them.
    */
@@ -40,6 +43,8 @@ export class ClusterDomain implements PolicyDomain {
   readonly #isDedicated: boolean;
   readonly #fromAgent: KubernetesObjects;
   readonly #others: OtherDomains;
+  /** The checks of the pods that wait for their objects. */
+  readonly #waiting = new Set<() => void>();
   #labelWarnings: readonly string[] = [];
 
   /**
@@ -49,6 +54,9 @@ export class ClusterDomain implements PolicyDomain {
   constructor(deps: PolicyDeps, isDedicated: boolean, mesh: Objects) {
     this.#deps = deps;
     this.#isDedicated = isDedicated;
+    const isOwnNode = (host: PeerKey) => deps.hasNodeRole(host) && deps.clusterOf(host) === deps.clusterOf(deps.self);
+    const hosts = new MemberAddresses(deps, isOwnNode);
+    this.objects = new Objects(this.source, () => hosts.all());
     this.#fromAgent = new KubernetesObjects(this.objects, deps.store, (told) => deps.event(told));
     this.#others = new OtherDomains(this.objects, deps.directory, mesh);
   }
@@ -94,11 +102,16 @@ export class ClusterDomain implements PolicyDomain {
    */
   readOthers(): void {
     if (this.hasAgent) this.#others.readAll();
+    this.revision.advance();
   }
 
-  /** Applies a change of the container directory. Returns false if the change cannot affect any rule. */
-  readDirectory(change: DirectoryChange): boolean {
-    return this.hasAgent && this.#others.read(change);
+  /** Reads the name of this node's cluster, which the node learns when it is admitted or its node role is approved. */
+  readName(): void {
+    if (this.objects.setCluster(this.#deps.clusterOf(this.#deps.self))) this.readOthers();
+  }
+
+  readDirectory(change: DirectoryChange): void {
+    if (this.hasAgent && this.#others.read(change)) this.revision.advance();
   }
 
   replace(read: ObjectsRead): PolicyRefusalsView {
@@ -109,6 +122,7 @@ export class ClusterDomain implements PolicyDomain {
   forget(): void {
     this.#fromAgent.forget();
     this.isKnown = false;
+    this.revision.advance();
   }
 
   /** Applies incremental changes from the agent. An empty request changes nothing, and its result has no `refused`. */
@@ -169,10 +183,19 @@ export class ClusterDomain implements PolicyDomain {
 
   /** Waits until it is known which policies select the pod. @throws POLICY_POD_UNKNOWN */
   async awaitObject(pod: PodTag, signal: AbortSignal | undefined): Promise<void> {
-    if (!this.hasAgent) return;
-    const { clock } = this.#deps;
-    const deadline = clock.now() + podPatienceMs;
-    while (!this.objects.has(pod) && clock.now() < deadline && !signal?.aborted) await clock.sleep(podPollMs);
+    if (!this.hasAgent || this.objects.has(pod)) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const check = () => {
+      if (this.objects.has(pod) || signal?.aborted) resolve();
+    };
+    const cancel = this.#deps.clock.after(podPatienceMs, resolve);
+    this.#waiting.add(check);
+    signal?.addEventListener("abort", check);
+    check();
+    await promise;
+    cancel();
+    this.#waiting.delete(check);
+    signal?.removeEventListener("abort", check);
     if (this.objects.has(pod)) return;
     throw apiError(
       "POLICY_POD_UNKNOWN",
@@ -184,6 +207,8 @@ export class ClusterDomain implements PolicyDomain {
   #took(answer: PolicyRefusalsView): PolicyRefusalsView {
     if (!this.hasAgent) this.#others.readAll();
     this.isKnown = true;
+    this.revision.advance();
+    for (const check of this.#waiting) check();
     return answer;
   }
 

@@ -2,12 +2,13 @@
  * Keeps the kernel's rules of one policy domain in step with its objects. A failure here does not hold up the other
  * domain's rules.
  */
+import type { Controller } from "../../base/controller.ts";
 import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
+import { derived, type Input, Revision, watchInputs } from "../../base/input.ts";
 import { abridged, areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { coalesced } from "../../host/serialize.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
 import type { PolicyDeps } from "./deps.ts";
@@ -28,6 +29,7 @@ const restAfterMs: Millis = 2_000;
  * For each policy domain, the owner name under which the kernel's reconciler keeps its guard rules (group-guard.ts).
  */
 const owners = { mesh: "policy", kubernetes: "pod policy" };
+const names = { mesh: "the rules of the mesh's policies", kubernetes: "the rules of the cluster's policies" };
 
 interface Listener {
   /** Called when new policy rules are in force. */
@@ -39,21 +41,18 @@ interface Listener {
 }
 
 export class DomainRules {
-  /**
-   * Compiles and writes the domain's rules, and resolves when they are in force.
-   * @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING
-   */
-  readonly reconcile = coalesced(() => this.#enforce());
+  /** Compiles and writes the domain's rules. It fails with HOST_NFTABLES_REFUSED or HOST_REQUIREMENT_MISSING. */
+  readonly controller: Controller;
   /** The rules in force, and the objects from which they were compiled. */
   compiled: Compiled | undefined;
   snapshot: Snapshot;
   resolved: Cluster["resolved"];
-  /** Why the last reconciliation failed. */
-  problem: string | undefined;
   readonly #domain: PolicyDomain;
   readonly #deps: PolicyDeps;
   readonly #listener: Listener;
   readonly #enforcement: ReturnType<PolicyDeps["platform"]["enforcementOf"]>;
+  /** Advances when the kernel may no longer have what was written. */
+  readonly #repairs = new Revision();
   readonly #compiler = new Compiler();
   /**
    * The cache keys of the endpoints whose guard rules (group-guard.ts) are in force. Undefined if these rules must be
@@ -63,12 +62,25 @@ export class DomainRules {
   #cancelAlign = () => {};
   #cancelRest = () => {};
 
-  constructor(domain: PolicyDomain, deps: PolicyDeps, listener: Listener) {
+  /** @param placement changes when the domain's interfaces on this host do, or the host's role */
+  constructor(domain: PolicyDomain, placement: Input<unknown>, deps: PolicyDeps, listener: Listener) {
     this.#domain = domain;
     this.#deps = deps;
     this.#listener = listener;
     this.#enforcement = deps.platform.enforcementOf(policyTables[domain.source]);
     this.snapshot = snapshotOf(domain.objects);
+    const { revisions } = deps;
+    const ranges = derived({ owners: revisions.owners }, () => rangesOf(deps.ipam()), areSameItems);
+    const deniedHosts: Input<unknown> = {
+      get: () => domain.objects.deniesHosts && domain.objects.hosts(),
+      watch: (changed) => watchInputs({ owners: revisions.owners, members: revisions.members }, changed),
+    };
+    this.controller = deps.controllers.add({
+      name: names[domain.source],
+      warningKind: "policy",
+      inputs: { objects: domain.revision, placement, ranges, deniedHosts, repairs: this.#repairs },
+      apply: ({ ranges }) => this.#enforce(ranges),
+    });
   }
 
   /** Whether a policy of this domain selects an endpoint of this host. */
@@ -84,18 +96,14 @@ export class DomainRules {
     ];
   }
 
-  /** Updates the kernel's rules without ever rejecting. After a failure, the next call of `retry` tries again. */
-  reconcileOrRetry(): Promise<void> {
-    return this.reconcile().catch(() => ignoreError("policy-is-retried"));
+  /** Resolves when the current rules are in force, or have been refused. The controller reports and retries that. */
+  attempted(): Promise<void> {
+    return this.controller.applied().catch(() => ignoreError("policy-is-retried"));
   }
 
-  async retry(): Promise<void> {
-    try {
-      if (this.problem !== undefined) await this.reconcile();
-      await this.#filterBridgedFrames();
-    } catch (error) {
-      this.#fails(error as Error);
-    }
+  /** Enables br_netfilter again if another program has switched it off. The controller reports a failure. */
+  async checkBridges(): Promise<void> {
+    if (this.controller.problem === undefined) await this.#filterBridgedFrames().catch(() => this.#repairs.advance());
   }
 
   /**
@@ -104,7 +112,8 @@ export class DomainRules {
    */
   async rewrite(): Promise<void> {
     await this.#enforcement.doubt();
-    await this.reconcile();
+    this.#repairs.advance();
+    await this.controller.applied();
   }
 
   async restore(changed: KernelChanges): Promise<void> {
@@ -126,20 +135,13 @@ export class DomainRules {
     this.#cancelRest();
   }
 
-  async #enforce(): Promise<void> {
+  async #enforce(ranges: readonly string[]): Promise<void> {
     const domain = this.#domain;
-    try {
-      domain.place();
-      domain.objects.setPodRanges(rangesOf(this.#deps.ipam()));
-      domain.objects.followHosts();
-      if (!domain.keepsEarlierRules) await this.#write();
-      await this.#filterBridgedFrames();
-      if (this.problem !== undefined) this.#deps.event(event("info", "policy-in-force"));
-      this.problem = undefined;
-    } catch (error) {
-      this.#fails(error as Error);
-      throw error;
-    }
+    domain.place();
+    domain.objects.setPodRanges(ranges);
+    domain.objects.followHosts();
+    if (!domain.keepsEarlierRules) await this.#write();
+    await this.#filterBridgedFrames();
   }
 
   async #write(): Promise<void> {
@@ -183,11 +185,5 @@ export class DomainRules {
       () => void this.#enforcement.align().catch(() => ignoreError("policy-alignment-is-optional")),
     );
     this.#cancelRest = this.#deps.clock.after(restAfterMs, () => this.#listener.rest());
-  }
-
-  /** Reports the failure until a later reconciliation succeeds. */
-  #fails({ message }: Error): void {
-    if (message !== this.problem) this.#deps.event(event("error", "policy-not-enforced", { reason: message }));
-    this.problem = message;
   }
 }

@@ -21,7 +21,6 @@ import {
   trackConnections,
 } from "../../host/filter/tracked-connections.ts";
 import { packetsGone } from "../../host/nftables/kernel.ts";
-import { coalesced } from "../../host/serialize.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import { connectionLabels, firstClientPort } from "./compiler/frame.ts";
@@ -29,17 +28,10 @@ import type { Judge } from "./judge.ts";
 import { isAmong, withFloating } from "./pod-interface.ts";
 
 /**
- * How long the policies must be unchanged before established connections are checked. The objects of one `weave policy
- * apply` arrive one by one, and so do the records that a returning host has missed. An intermediate state may forbid a
- * connection that the final state allows.
- */
-const pauseMs: Millis = 2_000;
-/**
  * When connection tracking starts, it may take the server of an existing UDP flow for the client. The router corrects
  * these flows after each of these delays.
  */
 const correctAfterMs: readonly Millis[] = [2_500, 12_000];
-const retryAfterMs: Millis = 30_000;
 
 export interface EstablishedDeps extends Pick<FeatureContext, "clock" | "event"> {
   /**
@@ -48,14 +40,12 @@ export interface EstablishedDeps extends Pick<FeatureContext, "clock" | "event">
    */
   inForce(): Promise<{ readonly subjects: ReadonlySet<string>; readonly judge: Judge }>;
   rows(): readonly EndpointRow[];
+  /** Called when the direction of tracked connections has been corrected, so that they must be checked again. */
+  reversed(): void;
 }
 
 export class EstablishedConnections {
-  /** The error of the last check of established connections. While it is set, forbidden connections may continue. */
-  problem: string | undefined;
   readonly #deps: EstablishedDeps;
-  readonly #judgeAgain = coalesced(() => this.#judge());
-  #cancelPause = () => {};
   #cancelCorrections: readonly (() => void)[] = [];
   #adoption: Promise<void> | undefined;
 
@@ -63,27 +53,21 @@ export class EstablishedConnections {
     this.#deps = deps;
   }
 
-  /** Schedules a check of all established connections for when the policies have not changed for `afterMs`. */
-  judgeSoon(afterMs = pauseMs): void {
-    this.#cancelPause();
-    this.#cancelPause = this.#deps.clock.after(afterMs, () => void this.judgeNow());
-  }
-
   /**
-   * Checks all established connections. Afterwards no packet of a forbidden connection passes this host, or `problem`
-   * is set.
+   * Checks all established connections. Afterwards no packet of a forbidden connection passes this host.
+   * @throws HOST_NETLINK_REFUSED, and the errors of `inForce`
    */
-  async judgeNow(): Promise<void> {
-    this.#cancelPause();
-    try {
-      await this.#judgeAgain();
-      this.problem = undefined;
-    } catch (error) {
-      const { message } = error as Error;
-      if (message !== this.problem) this.#deps.event(event("warn", "connections-not-judged", { reason: message }));
-      this.problem = message;
-      this.judgeSoon(retryAfterMs);
-    }
+  async endForbidden(): Promise<void> {
+    const { subjects, judge } = await this.#deps.inForce();
+    if (subjects.size === 0) return;
+    // Wait until no packet is traversing the previous rules, because it could still label its connection as allowed.
+    await packetsGone();
+    // Skip the connections to weave's DNS server, to which no policy applies.
+    const connections = (await listConnections(subjects)).filter(({ server }) => server.address !== linkLocalAddress);
+    // Reset the forbidden connections before relabelling them, because afterwards the rules would drop the resets too.
+    const rows = this.#deps.rows().filter((row) => isAmong(row, subjects));
+    await abort(forbiddenOf(connections, judge), rows);
+    await relabelConnections(connections, { set: connectionLabels.older, clear: connectionLabels.allowed });
   }
 
   /**
@@ -97,7 +81,7 @@ export class EstablishedConnections {
   }
 
   close(): void {
-    for (const cancel of [this.#cancelPause, ...this.#cancelCorrections]) cancel();
+    for (const cancel of this.#cancelCorrections) cancel();
   }
 
   async #adopt(): Promise<void> {
@@ -132,23 +116,10 @@ export class EstablishedConnections {
       const tracked = await listConnections(new Set(udpEnds.map(({ address }) => address)));
       const reversed = tracked.filter((connection) => isReversed(connection) && isEarlier(connection));
       await reverseConnections(reversed);
-      if (reversed.length > 0) this.judgeSoon();
+      if (reversed.length > 0) this.#deps.reversed();
     } catch (error) {
       this.#deps.event(event("warn", "connections-not-tracked", { reason: (error as Error).message }));
     }
-  }
-
-  async #judge(): Promise<void> {
-    const { subjects, judge } = await this.#deps.inForce();
-    if (subjects.size === 0) return;
-    // Wait until no packet is traversing the previous rules, because it could still label its connection as allowed.
-    await packetsGone();
-    // Skip the connections to weave's DNS server, to which no policy applies.
-    const connections = (await listConnections(subjects)).filter(({ server }) => server.address !== linkLocalAddress);
-    // Reset the forbidden connections before relabelling them, because afterwards the rules would drop the resets too.
-    const rows = this.#deps.rows().filter((row) => isAmong(row, subjects));
-    await abort(forbiddenOf(connections, judge), rows);
-    await relabelConnections(connections, { set: connectionLabels.older, clear: connectionLabels.allowed });
   }
 }
 

@@ -15,17 +15,19 @@ import type {
 } from "../../api/policy.ts";
 import { anonymousClient, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { formatIpv4 } from "../../base/address.ts";
-import type { PeerKey } from "../../base/host-id.ts";
+import { derived } from "../../base/input.ts";
+import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
-import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { allowlistOf } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { ineffectivePodLabelError } from "../containers/weave-labels.ts";
-import type { EndpointChange } from "../feature.ts";
+import { ResolvedRules } from "../dns/resolved-rules.ts";
+import { rowsOf } from "../feature.ts";
 import { ClusterDomain } from "./cluster-domain.ts";
+import { ConnectionCheck } from "./connection-check.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { DomainRules } from "./domain-rules.ts";
 import { type Judge, judgeOf } from "./judge.ts";
@@ -55,7 +57,8 @@ export interface PolicyOptions {
   readonly rest: () => void;
 }
 
-const retryEveryMs: Millis = 1_000;
+/** How often br_netfilter is checked. The kernel does not announce that another program has unloaded it. */
+const checkBridgesEveryMs: Millis = 1_000;
 /**
  * How often the router postpones the expiry of addresses from DNS responses to which containers are still connected.
  * This is well within the time for which the DNS server keeps an address that a later response has superseded.
@@ -66,92 +69,80 @@ export class HostPolicy {
   readonly name = "policy";
   readonly warningKind = "policy";
   readonly tasks: readonly Task[] = [
-    { everyMs: retryEveryMs, run: () => this.#inBoth((rules) => rules.retry()) },
-    { everyMs: retainEveryMs, run: () => this.#followExpiry() },
+    { everyMs: checkBridgesEveryMs, run: () => this.#inBoth((rules) => rules.checkBridges()) },
+    { everyMs: retainEveryMs, run: () => this.#mesh.resolved.retainConnected(this.#mesh.rows()) },
   ];
+  /** Keeps the rules with `domainNames` in step with the DNS responses. */
+  readonly resolvedRules: ResolvedRules;
   readonly #deps: PolicyDeps;
   readonly #cluster: ClusterDomain;
   readonly #mesh: MeshDomain;
   readonly #clusterRules: DomainRules;
   readonly #meshRules: DomainRules;
   readonly #memberAddresses: MemberAddresses;
-  readonly #addressesForCluster: MemberAddresses;
   readonly #established: ReturnType<PolicyDeps["platform"]["establishedOf"]>;
-  /** For each container interface, the revision of its resolved DNS addresses that the rules in force include. */
-  readonly #revisions = new WeakMap<Attachment, number>();
-  /**
-   * Updates the rules with `domainNames` for new DNS responses, which is O(addresses). Calls are coalesced, so that
-   * under a flood of queries all responses that arrive during one update share the next update.
-   */
-  readonly #enforceResolved = coalesced(async () => {
-    const { resolved, objects } = this.#mesh;
-    const rows = this.#mesh.rows();
-    const revisions = rows.map((row) => [row, this.#deps.responses.resolvedNames.of(row).revision] as const);
-    // A failure is retried, and must not keep containers from resolving names.
-    if (resolved.read(rows, objects.policies) !== this.#meshRules.resolved) await this.#meshRules.reconcileOrRetry();
-    for (const [row, revision] of revisions) this.#revisions.set(row, revision);
-  });
-  #hasBegun = false;
+  readonly #connectionCheck: ConnectionCheck;
+  /** The deletions of removed containers' conntrack entries that have not finished yet. */
+  readonly #forgetting = new Set<Promise<unknown>>();
 
   constructor({ isExpected, rest }: PolicyOptions, deps: PolicyDeps) {
     this.#deps = deps;
-    this.#mesh = new MeshDomain(deps, () => this.#cluster.hasAgent);
+    this.#memberAddresses = new MemberAddresses(deps);
+    this.#mesh = new MeshDomain(deps, this.#memberAddresses, () => this.#cluster.hasAgent);
     this.#cluster = new ClusterDomain(deps, isExpected, this.#mesh.objects);
-    const { clock, event: report, endpoints } = deps;
     this.#established = deps.platform.establishedOf({
-      clock,
-      event: report,
-      rows: () => endpoints.all(),
+      clock: deps.clock,
+      event: deps.event,
+      rows: () => deps.endpoints.all(),
       inForce: () => this.#meshInForce(),
+      reversed: () => this.#connectionCheck.schedule(),
+    });
+    this.#connectionCheck = new ConnectionCheck({
+      ...deps,
+      hasSubjects: () => this.#meshRules.isFiltering,
+      endForbidden: () => this.#established.endForbidden(),
     });
     const listener = {
       enforced: () => deps.enforced(this.#judge()),
       rest,
       beforeTracking: () => this.#established.adopt(),
     };
-    this.#clusterRules = new DomainRules(this.#cluster, deps, listener);
-    this.#meshRules = new DomainRules(this.#mesh, deps, listener);
-    this.#memberAddresses = new MemberAddresses(deps);
-    const isOwnNode = (host: PeerKey) => deps.hasNodeRole(host) && deps.clusterOf(host) === deps.clusterOf(deps.self);
-    this.#addressesForCluster = new MemberAddresses(deps, isOwnNode);
-    this.#mesh.objects.hosts = () => this.#memberAddresses.all();
-    this.#cluster.objects.hosts = () => this.#addressesForCluster.all();
+    const { pods, containers } = this.#placements();
+    this.#clusterRules = new DomainRules(this.#cluster, pods, deps, listener);
+    this.#meshRules = new DomainRules(this.#mesh, containers, deps, listener);
+    this.resolvedRules = this.#createResolvedRules();
+    deps.barrier.track({
+      name: "the connections of removed containers",
+      problem: undefined,
+      pending: () => (this.#forgetting.size > 0 ? Promise.all(this.#forgetting) : undefined),
+    });
   }
 
   async begin(): Promise<void> {
-    const { endpoints, directory, kernel } = this.#deps;
+    const { endpoints, directory, kernel, revisions, watchValues } = this.#deps;
+    // The objects are updated incrementally. Each domain advances its revision, which its controller follows.
     this.#mesh.readAll();
     this.#cluster.readStored();
+    watchValues((names) => this.#readValues(names));
+    revisions.members.watch(() => this.#cluster.readName());
     directory.watch((change) => {
-      const inMesh = this.#mesh.readDirectory(change);
-      const inCluster = this.#cluster.readDirectory(change);
-      if (this.#hasBegun && inMesh) void this.#meshRules.reconcileOrRetry();
-      if (this.#hasBegun && inCluster) void this.#clusterRules.reconcileOrRetry();
+      this.#mesh.readDirectory(change);
+      this.#cluster.readDirectory(change);
     });
     // Restore the labels of all pods before any rule or this host's record is written, so that a restart of the router
     // does not interrupt the pods' traffic.
     this.#cluster.place();
-    this.#hasBegun = true;
     kernel.watch((changed) => this.#inBoth((rules) => rules.restore(changed)));
-    endpoints.watch((change) => this.#rowsChanged(change));
-    await this.#inBoth((rules) => rules.reconcileOrRetry());
+    endpoints.watch(({ removed }) => this.#forgetConnections(removed));
+    await this.#inBoth((rules) => rules.controller.start());
+    await Promise.all([this.resolvedRules.controller.start(), this.#connectionCheck.controller.start()]);
     // Check the established connections, because the previous router may have exited after writing new rules but before
     // it applied them to these connections.
-    if (this.#mesh.shared.hasPolicies) this.#established.judgeSoon();
+    if (this.#mesh.shared.hasPolicies) this.#connectionCheck.schedule();
   }
 
   get hasDomainNames(): boolean {
     return this.#mesh.resolved.areNeededBy(this.#mesh.objects.policies);
-  }
-
-  /**
-   * Resolves when the rules with `domainNames` include all addresses that this container has received in DNS responses.
-   * Returns undefined if they do already.
-   */
-  enforceResponses(receiver: Attachment): Promise<void> | undefined {
-    if (!this.#hasBegun || !this.hasDomainNames) return undefined;
-    const revision = this.#deps.responses.resolvedNames.of(receiver).revision;
-    return revision === (this.#revisions.get(receiver) ?? 0) ? undefined : this.#enforceResolved();
   }
 
   /** Whether the container has resolved any address that a rule with `domainNames` can match. */
@@ -168,41 +159,12 @@ export class HostPolicy {
     await this.#deps.platform.filterBridgedFrames();
   }
 
-  /** Reads the shared values with these names, which have changed, and updates the rules if they concern policies. */
-  update(names: Iterable<string>): void {
-    const { namespaces } = this.#mesh.objects;
-    if (!this.#hasBegun || !this.#mesh.shared.read(names)) return;
-    void this.#meshRules.reconcileOrRetry();
-    this.#established.judgeSoon();
-    if (namespaces !== this.#mesh.objects.namespaces) this.#rereadPeersOfPods();
-  }
-
-  /**
-   * Updates the rules after a change of the mesh's members. This includes the name of this node's cluster, which the
-   * node learns when it is admitted or when its node role is approved.
-   */
-  membersChanged(): void {
-    this.#memberAddresses.membersChanged();
-    this.#addressesForCluster.membersChanged();
-    this.ownersChanged();
-    if (this.#hasBegun && this.#cluster.objects.setCluster(this.#deps.clusterOf(this.#deps.self)))
-      this.#rereadPeersOfPods();
-  }
-
-  ownersChanged(): void {
-    if (!this.#hasBegun) return;
-    if (this.#cluster.objects.deniesHosts) void this.#clusterRules.reconcileOrRetry();
-    if (this.#mesh.objects.deniesHosts) void this.#meshRules.reconcileOrRetry();
-  }
-
   warnings(): readonly string[] {
     const domains = this.#hasOnlyPods ? [this.#cluster] : [this.#cluster, this.#mesh];
-    const { problem } = this.#established;
     return [
       ...this.#mesh.warnings(this.#meshRules.compiled),
       ...this.#cluster.warnings(),
       ...this.#meshRules.warnings(),
-      ...(problem === undefined ? [] : [`established connections that policies forbid may continue: ${problem}`]),
       ...this.#clusterRules.warnings(),
       ...domains.flatMap(({ objects }) => this.#memberAddresses.unknownHostWarnings(objects.policies.values())),
     ];
@@ -238,7 +200,7 @@ export class HostPolicy {
    */
   async forgetCluster(): Promise<void> {
     this.#cluster.replace(readObjects({ namespaces: [], pods: [], policies: [] }));
-    await this.#clusterRules.reconcile();
+    await this.#clusterRules.controller.applied();
     this.#cluster.forget();
   }
 
@@ -249,8 +211,8 @@ export class HostPolicy {
    */
   async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView & { readonly changed: boolean }> {
     const { applied, changed } = await this.#mesh.shared.apply(manifests);
-    await this.#meshRules.reconcile();
-    await this.#established.judgeNow();
+    await this.#meshRules.controller.applied();
+    await this.#connectionCheck.run();
     return { ...policyAppliedView(this.#mesh.objects, applied), changed };
   }
 
@@ -265,8 +227,8 @@ export class HostPolicy {
    */
   async withdraw(policy: PolicyName): Promise<boolean> {
     if (await this.#mesh.shared.withdraw(policy)) {
-      await this.#meshRules.reconcile();
-      await this.#established.judgeNow();
+      await this.#meshRules.controller.applied();
+      await this.#connectionCheck.run();
       return true;
     }
     const id = policyIdOf(policy);
@@ -302,12 +264,15 @@ export class HostPolicy {
    * @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING
    */
   async prepare({ hostInterface }: Attachment): Promise<void> {
-    if (this.#cluster.hasAgent) await this.#clusterRules.reconcile();
+    if (this.#cluster.hasAgent) await this.#clusterRules.controller.applied();
     const isLabelled = this.#deps.endpoints.get(hostInterface)?.labelled !== undefined;
     // On a node that runs only pods, the mesh's policies select nothing, so the pod need not wait for their rules.
     const hasSubjects = !this.#hasOnlyPods || this.#meshRules.isFiltering;
-    if ((hasSubjects && (isLabelled || this.#mesh.shared.hasPolicies)) || this.#meshRules.problem !== undefined)
-      await this.#meshRules.reconcile();
+    if (
+      (hasSubjects && (isLabelled || this.#mesh.shared.hasPolicies)) ||
+      this.#meshRules.controller.problem !== undefined
+    )
+      await this.#meshRules.controller.applied();
   }
 
   async status(): Promise<PolicyStatusView> {
@@ -327,7 +292,7 @@ export class HostPolicy {
    * counters.
    */
   state(): PolicyStateView {
-    const problem = this.#clusterRules.problem ?? this.#meshRules.problem;
+    const problem = this.#clusterRules.controller.problem ?? this.#meshRules.controller.problem;
     if (problem !== undefined) return { state: "failing", problem };
     const isUsed = this.#cluster.isKnown || (this.#mesh.shared.isUsed && !this.#hasOnlyPods);
     return { state: isUsed && !this.#cluster.hasLostObjects ? "in-force" : "unused", problem: null };
@@ -376,19 +341,56 @@ export class HostPolicy {
     return allowlistOf(sender) === undefined ? view : { ...view, from: { ...view.from, hasEgressLabel: true } };
   }
 
-  async #followExpiry(): Promise<void> {
-    if (!this.hasDomainNames) return;
-    await this.#mesh.resolved.retainConnected(this.#mesh.rows());
-    await this.#enforceResolved();
+  /** Returns, for each policy domain, an input that changes when its interfaces or the host's role do. */
+  #placements() {
+    const rows = rowsOf(this.#deps.endpoints);
+    const role = derived(
+      { members: this.#deps.revisions.members, objects: this.#cluster.revision },
+      () => [this.#cluster.hasAgent, this.#cluster.alwaysFiltersBridge],
+      areSameItems,
+    );
+    // Without policies, only the labels of containers need to be placed.
+    const relevant = derived(
+      { rows, objects: this.#mesh.revision },
+      ({ rows }) => (this.#mesh.shared.hasPolicies ? rows : rows.filter(({ labelled }) => labelled)),
+      areSameItems,
+    );
+    return {
+      pods: derived({ rows, role }, (values) => this.#cluster.hasAgent && values),
+      containers: derived({ relevant, role }, (values) => values),
+    };
+  }
+
+  #createResolvedRules(): ResolvedRules {
+    const { resolvedNames } = this.#deps.responses;
+    const { resolved, objects, revision } = this.#mesh;
+    const inputs = { rows: rowsOf(this.#deps.endpoints), objects: revision };
+    return new ResolvedRules(this.#deps, {
+      name: "the addresses of the policies' domain names",
+      rows: derived(inputs, () => (this.hasDomainNames ? this.#mesh.rows() : []), areSameItems),
+      sources: { resolved: resolvedNames.revision },
+      // The revision 0 means that the container has received no address yet.
+      versionOf: (row) => (this.hasDomainNames && resolvedNames.of(row).revision) || undefined,
+      apply: async () => {
+        // Most responses have no name that a policy lists, and need no compilation.
+        if (!this.hasDomainNames || resolved.read(this.#mesh.rows(), objects.policies) === this.#meshRules.resolved)
+          return;
+        revision.advance();
+        // A failure must not keep containers from resolving names.
+        await this.#meshRules.attempted();
+      },
+    });
   }
 
   async #inBoth(run: (rules: DomainRules) => Promise<void>): Promise<void> {
     await Promise.all([run(this.#clusterRules), run(this.#meshRules)]);
   }
 
-  #rereadPeersOfPods(): void {
-    this.#cluster.readOthers();
-    void this.#clusterRules.reconcileOrRetry();
+  #readValues(names: Iterable<string>): void {
+    const { namespaces } = this.#mesh.objects;
+    if (!this.#mesh.readValues(names)) return;
+    this.#connectionCheck.schedule();
+    if (namespaces !== this.#mesh.objects.namespaces) this.#cluster.readOthers();
   }
 
   async #takeFromAgent(take: () => PolicyRefusalsView): Promise<PolicyRefusalsView> {
@@ -397,29 +399,17 @@ export class HostPolicy {
     const answer = take();
     if (answer.refused === undefined) return answer;
     try {
-      await this.#clusterRules.reconcile();
+      await this.#clusterRules.controller.applied();
     } finally {
       // When an unexpected Kubernetes agent sends its first objects, running pods move from the mesh's policy domain to
       // the cluster's, so the mesh's rules change too.
-      if (!hadAgent) await this.#meshRules.reconcileOrRetry();
+      if (!hadAgent) await this.#meshRules.attempted();
     }
     return answer;
   }
 
-  /**
-   * Updates the rules in the background after containers have changed. Nothing needs to wait for that, because a
-   * removed container's addresses are in quarantine, or go to a container with the same labels.
-   */
-  #rowsChanged({ put, removed }: EndpointChange<EndpointRow>): void {
-    if (this.#clusterRules.isFiltering || this.#meshRules.isFiltering)
-      this.#forgetConnections(removed.flatMap(judgedAddresses));
-    if (this.#cluster.hasAgent) void this.#clusterRules.reconcileOrRetry();
-    if (this.#mesh.shared.hasPolicies || [...put, ...removed].some(({ labelled }) => labelled))
-      void this.#meshRules.reconcileOrRetry();
-  }
-
   async #meshInForce() {
-    await this.#meshRules.reconcile();
+    await this.#meshRules.controller.applied();
     const { closed = [], restricted = [] } = this.#meshRules.compiled ?? {};
     return { subjects: new Set([...closed, ...restricted]), judge: this.#judge() };
   }
@@ -463,9 +453,15 @@ export class HostPolicy {
     });
   }
 
-  #forgetConnections(addresses: readonly string[]): void {
-    Promise.all(addresses.map(this.#deps.platform.forgetConnections)).catch((error: Error) =>
-      this.#deps.event(event("warn", "connections-not-forgotten", { reason: error.message })),
-    );
+  /** A failure is not retried, because another container may have the address by then. */
+  #forgetConnections(removed: readonly EndpointRow[]): void {
+    if (removed.length === 0 || !(this.#clusterRules.isFiltering || this.#meshRules.isFiltering)) return;
+    const { platform, event: report } = this.#deps;
+    const done: Promise<unknown> = Promise.all(
+      removed.flatMap(judgedAddresses).map((address) => platform.forgetConnections(address)),
+    )
+      .catch((error: Error) => report(event("warn", "connections-not-forgotten", { reason: error.message })))
+      .finally(() => this.#forgetting.delete(done));
+    this.#forgetting.add(done);
   }
 }

@@ -27,10 +27,10 @@ const policy = (name: string, spec: object = {}) =>
 /** Calls `work` as one router would, and returns the objects that the next router finds; undefined: none were ever sent. */
 function afterRestart(work: (router: KubernetesObjects) => void): PolicyObjects | undefined {
   const store = SqliteStore.open(file);
-  work(new KubernetesObjects(new Objects(), store, () => {}));
+  work(new KubernetesObjects(new Objects("kubernetes", () => []), store, () => {}));
   store.close();
   const next = SqliteStore.open(file);
-  const objects = new Objects();
+  const objects = new Objects("kubernetes", () => []);
   const isKnown = new KubernetesObjects(objects, next, () => {}).readStored();
   next.close();
   return isKnown ? objects.given() : undefined;
@@ -93,7 +93,7 @@ test("the next router has ClusterNetworkPolicies and nodes, as they were in forc
 });
 
 test("with ClusterNetworkPolicies a pod is known only when its namespace is", () => {
-  const objects = new Objects();
+  const objects = new Objects("kubernetes", () => []);
   const known = [[], [{ name: "shop", labels: {} }]].map((namespaces) => {
     objects.replace({ ...none, namespaces, pods: [pod("a")], clusterPolicies: [guard("a")] });
     return objects.has(recordTag("u-a"));

@@ -8,12 +8,12 @@ import { formatIpv6Prefix } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { printable } from "../../base/printable.ts";
 import type { AddressUsers } from "../../ipam-crdt/address-users.ts";
-import type { FeatureContext } from "../feature.ts";
+import type { FeatureContext, MeshRevisions } from "../feature.ts";
 import { listedHosts } from "./objects/owner-labels.ts";
 import type { Policy } from "./objects/policy.ts";
 import type { HostAddresses } from "./objects/read-cluster-policy.ts";
 
-type Deps = Pick<FeatureContext, "addressUsers" | "members">;
+type Deps = Pick<FeatureContext, "addressUsers" | "members"> & { readonly revisions: Pick<MeshRevisions, "members"> };
 
 /** The maximum length of a label's value, and so of a host name in a selector. */
 const nameLengthMax = 63;
@@ -21,7 +21,9 @@ const nameLengthMax = 63;
 export class MemberAddresses {
   readonly #deps: Deps;
   readonly #isOwnNode: (host: PeerKey) => boolean;
-  #known: { readonly users: AddressUsers | undefined; readonly hosts: readonly HostAddresses[] } | undefined;
+  #known:
+    | { readonly users: AddressUsers | undefined; readonly members: number; readonly hosts: readonly HostAddresses[] }
+    | undefined;
 
   /**
    * @param isOwnNode tells whether a host has the node role in the cluster that these policies belong to. Such a host
@@ -39,14 +41,15 @@ export class MemberAddresses {
    */
   all(): readonly HostAddresses[] {
     const users = this.#deps.addressUsers();
-    if (this.#known === undefined || this.#known.users !== users) {
+    const members = this.#deps.revisions.members.get();
+    if (this.#known?.members !== members || this.#known.users !== users) {
       const ranges = users === undefined ? undefined : rangesByHost(users);
       const hosts = this.#deps.members().hosts.map(({ peer, name, terms }) => ({
         name,
         isNode: terms.cluster !== undefined || this.#isOwnNode(peer),
         ranges: ranges?.get(peer) ?? [],
       }));
-      this.#known = { users, hosts };
+      this.#known = { users, members, hosts };
     }
     return this.#known.hosts;
   }
@@ -64,10 +67,6 @@ export class MemberAddresses {
           `the policy ${policy.id} denies the host ${printable(name, nameLengthMax)}, but no host has that name. If the host was renamed, apply the policy with its new name`,
       );
     });
-  }
-
-  membersChanged(): void {
-    this.#known = undefined;
   }
 }
 

@@ -3,6 +3,7 @@
  * directory's containers.
  */
 
+import { Revision } from "../../base/input.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import type { DirectoryChange } from "../containers/directory.ts";
@@ -12,6 +13,7 @@ import type { Compiled } from "./compiler/compile.ts";
 import { contestedBy, subjectsOf } from "./compiler/subjects.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { type Guarded, groupGuard } from "./group-guard.ts";
+import type { MemberAddresses } from "./member-addresses.ts";
 import { MeshObjects, uidOf } from "./mesh-objects.ts";
 import { Objects } from "./objects/objects.ts";
 import { OtherDomains } from "./other-domains.ts";
@@ -23,7 +25,8 @@ import { ResolvedAddresses } from "./resolved-addresses.ts";
 
 export class MeshDomain implements PolicyDomain {
   readonly source = "mesh";
-  readonly objects = new Objects(this.source);
+  readonly objects: Objects;
+  readonly revision = new Revision();
   readonly alwaysFiltersBridge = false;
   readonly shared: MeshObjects;
   readonly resolved: ResolvedAddresses;
@@ -34,7 +37,8 @@ export class MeshDomain implements PolicyDomain {
   /**
    * @param hasAgent tells whether this host has a Kubernetes agent, in which case its pods are in the cluster's domain
    */
-  constructor(deps: PolicyDeps, hasAgent: () => boolean) {
+  constructor(deps: PolicyDeps, hosts: MemberAddresses, hasAgent: () => boolean) {
+    this.objects = new Objects(this.source, () => hosts.all());
     this.#deps = deps;
     this.#hasAgent = hasAgent;
     this.resolved = new ResolvedAddresses(deps);
@@ -55,11 +59,17 @@ export class MeshDomain implements PolicyDomain {
     this.#others.readAll();
   }
 
-  /** Applies a change of the container directory. Returns false if the change cannot affect any rule. */
-  readDirectory(change: DirectoryChange): boolean {
+  /** Reads the changed shared values with these names. Returns false if none of them concerns policies. */
+  readValues(names: Iterable<string>): boolean {
+    if (!this.shared.read(names)) return false;
+    this.revision.advance();
+    return true;
+  }
+
+  readDirectory(change: DirectoryChange): void {
     const hasContainers = this.shared.readContainers(change);
     const hasPods = this.#others.read(change);
-    return hasContainers || (hasPods && this.shared.hasPolicies);
+    if (hasContainers || (hasPods && this.shared.hasPolicies)) this.revision.advance();
   }
 
   place(): void {

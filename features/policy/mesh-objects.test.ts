@@ -21,7 +21,7 @@ function twoHosts() {
   const logged: EventOutput["facts"][] = [];
   const hosts = [a, b].map((key) => {
     const { context, directory, features, put, table, record } = mesh.launch(key);
-    const objects = new Objects("mesh");
+    const objects = new Objects("mesh", () => []);
     const of = new MeshObjects(objects, { ...context, directory, event: ({ facts }) => logged.push(facts) });
     directory.watch((change) => of.readContainers(change));
     features.push({ update: (names) => of.read(names) });

@@ -156,8 +156,7 @@ export class MeshObjects {
    */
   preview(manifests: readonly unknown[]): { readonly applied: readonly PolicyName[]; readonly objects: Cluster } {
     const { policies, values } = sharedValuesOf(manifests);
-    const objects = new Objects("mesh");
-    objects.hosts = this.#objects.hosts;
+    const objects = new Objects("mesh", this.#objects.hosts);
     objects.setPodRanges(this.#objects.podRanges);
     objects.replace({ ...this.#objects.given(), pods: [] });
     objects.change({ set: objectsIn(values).objects, removed: none });

@@ -2,6 +2,7 @@
  * Decides whose policies apply to an interface of this host: those of its cluster or those of the mesh
  * (features/policy/README.md#policy-domains).
  */
+import type { Input } from "../../base/input.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Compiled } from "./compiler/compile.ts";
@@ -23,6 +24,8 @@ export function policyDomainOf({ isPod }: Pick<EndpointRow, "isPod">, hasAgent: 
 export interface PolicyDomain {
   readonly source: PodSource;
   readonly objects: Objects;
+  /** Advances when `objects` have changed in a way that can affect a rule. */
+  readonly revision: Input<number>;
   /**
    * Whether any rules that a previous router left in the kernel must stay, because the domain's objects are still
    * unknown.

@@ -23,7 +23,7 @@ const isolating: PolicyObject = {
   metadata: { namespace: "shop", name: "closed" },
   spec: { podSelector: {}, policyTypes: ["Ingress", "Egress"], ingress: [{ from: [{ podSelector: {} }] }] },
 };
-const objects = new Objects();
+const objects = new Objects("kubernetes", () => []);
 objects.replace({
   namespaces: [{ name: "shop", labels: {} }],
   pods: [
@@ -69,7 +69,7 @@ test.each([
 });
 
 test("a pod that comes back under its name is the new one, also while the old one is here", () => {
-  const twins = new Objects();
+  const twins = new Objects("kubernetes", () => []);
   const hand = (uid: string, address: string) =>
     twins.replace({ namespaces: [], pods: [pod("shop", "db-0", [address], uid)], policies: [] });
   hand("old", "10.32.0.1");

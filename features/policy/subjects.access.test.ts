@@ -188,7 +188,7 @@ function entryOf(facts: typeof entry): DirectoryEntry {
 
 /** Reads entries as the feature does: containers of its own policy domain, and endpoints of others. */
 function readers(cluster: string | undefined, entries: DirectoryEntry[]) {
-  const objects = new Objects(cluster === undefined ? "mesh" : "kubernetes");
+  const objects = new Objects(cluster === undefined ? "mesh" : "kubernetes", () => []);
   objects.setCluster(cluster);
   const directory = {
     all: () => entries,
@@ -304,7 +304,7 @@ test("an address that a node takes over from a host does not stay in the mesh's 
 });
 
 test("a pod of another host is not a subject here", () => {
-  const objects = new Objects();
+  const objects = new Objects("kubernetes", () => []);
   objects.replace({ namespaces: [], pods: [podObject], policies: [] });
   expect(objects.here.size).toBe(0);
 });
@@ -322,7 +322,7 @@ const podObject: PodObject = {
 testVariants(
   "a pod of this host is known by its interface's address, and by the cluster's signed name",
   ({ source, address }: typeof local) => {
-    const objects = new Objects(source);
+    const objects = new Objects(source, () => []);
     objects.setCluster("red");
     objects.replace({ namespaces: [], pods: [podObject], policies: [] });
     objects.place(new Map([[source === "mesh" ? "uid" : recordTag("uid"), [address]]]));
@@ -340,7 +340,7 @@ testVariants(
 testVariants(
   "a pod's port stays closed until the labels of its namespace are known, if a ClusterNetworkPolicy may read them",
   ({ namespace, hasGuard }: { namespace: string; hasGuard: boolean }) => {
-    const objects = new Objects();
+    const objects = new Objects("kubernetes", () => []);
     const guard = {
       metadata: { name: "guard" },
       spec: { tier: "Admin", priority: 1, subject: { namespaces: {} } },
@@ -362,7 +362,7 @@ testVariants(
 );
 
 test("the port of a pod without an object stays closed", () => {
-  expect(new Objects().has(recordTag("uid"))).toBe(false);
+  expect(new Objects("kubernetes", () => []).has(recordTag("uid"))).toBe(false);
 });
 
 testVariants(

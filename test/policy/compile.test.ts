@@ -72,7 +72,7 @@ test.each(cases(isFull ? 30 : 10))(
   "$kind, seed $seed: whatever was compiled before, the same cluster gives the same rules",
   ({ extend, seed }) => {
     const random = seededRandom(seed);
-    const [cluster, compiler] = [new Objects(), new Compiler()];
+    const [cluster, compiler] = [new Objects("kubernetes", () => []), new Compiler()];
     let objects: PolicyObjects = { namespaces: [], pods: [], policies: [] };
     for (let round = 0; round < 12; round++) {
       const changed =
@@ -114,7 +114,7 @@ test("an address that two pods have, as while one of them ends, is the last one'
     return { namespace: "n", name, uid: name, labels: { app }, addresses, ports: [] };
   };
   const from = [{ podSelector: { matchLabels: { app: "friend" } } }];
-  const cluster = new Objects();
+  const cluster = new Objects("kubernetes", () => []);
   const change = (...pods: PolicyObjects["pods"]) =>
     cluster.change({
       set: { namespaces: [], pods, policies: [] },
@@ -146,7 +146,7 @@ test.each(["kubernetes", "mesh"] as const)(
       return { namespace: "n", name, uid: name, labels: { app: name }, addresses, ports: [] };
     };
     const ofApp = (app: string) => ({ podSelector: { matchLabels: { app } } });
-    const cluster = new Objects(source);
+    const cluster = new Objects(source, () => []);
     cluster.replace({
       namespaces: [{ name: "n", labels: {} }],
       pods: [pod("web", "10.32.0.1", "fd00::1"), pod("db", "10.32.0.2", "fd00::2")],
@@ -190,7 +190,7 @@ test("replicas on both sides of a block are judged anew when rules change, thoug
   ) => {
     return { metadata: { namespace: "n", name }, spec: { podSelector: { matchLabels }, ingress } };
   };
-  const cluster = new Objects();
+  const cluster = new Objects("kubernetes", () => []);
   const replicas = [pod("x1", { app: "x" }, "10.32.1.1"), pod("x2", { app: "x" }, "10.32.1.9")];
   cluster.replace({
     namespaces: [{ name: "n", labels: {} }],
@@ -218,7 +218,7 @@ test("pods with too many rules are told, from the first rule beyond the bound an
     const ingress = Array.from({ length: rules }, () => ({ from: [{ podSelector: {} }] }));
     return { metadata: { namespace: "n", name }, spec: { podSelector: {}, ingress } };
   };
-  const cluster = new Objects();
+  const cluster = new Objects("kubernetes", () => []);
   cluster.replace({
     namespaces: [{ name: "n", labels: {} }],
     pods: [{ namespace: "n", name: "p", uid: "p", labels: {}, addresses: ["10.32.0.1"], ports: [] }],
@@ -243,7 +243,7 @@ test("pods that all may call are in one class, whatever other rules say about la
     { namespaceSelector: {} },
     { podSelector: { matchExpressions: [{ key: `l${bit}`, operator: "Exists" as const }] } },
   ];
-  const cluster = new Objects();
+  const cluster = new Objects("kubernetes", () => []);
   cluster.replace({
     namespaces: [{ name: "n", labels: {} }],
     pods: [{ namespace: "n", name: "here", uid: "here", labels: {}, addresses: [], ports: [] }, ...pods],

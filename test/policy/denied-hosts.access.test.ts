@@ -50,16 +50,16 @@ async function guardedDatabase(first: Facts) {
   let [facts, ring] = [first, ringOf(first)];
   const mesh = new MemoryMesh();
   const [here, there] = [mesh.launch(a), mesh.launch(b)];
-  const [objects, compiler] = [new Objects("mesh"), new Compiler()];
+  const [objects, compiler] = [new Objects("mesh", () => members.all()), new Compiler()];
   const hosts = () => [{ peer: b, name: facts.name, terms: { cluster: facts.isNode ? "shop" : undefined } }];
   const members = new MemberAddresses(
     {
+      revisions: mesh.revisions,
       addressUsers: () => ring,
       members: () => ({ hosts: hosts() }) as unknown as MembersStatus,
     },
     (host) => host === b && facts.hasNodeRole,
   );
-  objects.hosts = () => members.all();
   const reader = new MeshObjects(objects, { ...here.context, directory: here.directory, event: () => {} });
   here.directory.watch((change) => reader.readContainers(change));
   here.features.push({ update: (names) => reader.read(names) });
@@ -94,7 +94,7 @@ async function guardedDatabase(first: Facts) {
     change: (changed: Partial<Facts>) => {
       facts = { ...facts, ...changed };
       if (changed.name === undefined) ring = ringOf(facts);
-      else members.membersChanged();
+      else mesh.revisions.members.advance();
     },
   };
 }
@@ -165,6 +165,7 @@ test("the rule follows the ring and the names, and is compiled again only when i
 
 test("without a ring the members have no addresses, and their list stays the same object", () => {
   const members = new MemberAddresses({
+    revisions: new MemoryMesh().revisions,
     addressUsers: () => undefined,
     members: () => ({ hosts: [{ peer: b, name: "vps", terms: {} }] }) as unknown as MembersStatus,
   });

@@ -88,7 +88,6 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     kernel: { watch: () => {}, set: nothing },
   } as unknown as PolicyDeps;
   const policy = new HostPolicy({ isExpected: domain !== "home", rest: () => {} }, deps);
-  host.features.push(policy);
   await policy.begin();
   await host.record.begin();
 

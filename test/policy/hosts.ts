@@ -6,7 +6,11 @@ import { recordTag } from "../../host/containers/attachment.ts";
 import { podRanges } from "./judge-tiers.ts";
 
 /** As a router there knows it. */
-export function clusterOnHost(objects: PolicyObjects, host: number, cluster = new Objects()): Cluster {
+export function clusterOnHost(
+  objects: PolicyObjects,
+  host: number,
+  cluster = new Objects("kubernetes", () => []),
+): Cluster {
   const [refused] = cluster.replace(objects);
   if (refused !== undefined) throw new Error(`${refused.name}: ${refused.reason}`);
   place(cluster, objects, host);

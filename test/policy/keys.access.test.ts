@@ -83,7 +83,7 @@ function policiesOf(
 
 /** Sets the cluster to these pairs of pods, with the policies and namespaces of the last one. It keeps unchanged objects. */
 function host(direction: Direction) {
-  const [objects, compiler] = [new Objects(), new Compiler()];
+  const [objects, compiler] = [new Objects("kubernetes", () => []), new Compiler()];
   let policiesBefore = "";
   return (...pairs: readonly Facts[]) => {
     const last = pairs.at(-1) as Facts;
@@ -213,7 +213,7 @@ test.each([
   ["db", 0],
   ["cache", 1],
 ])("an address that the subjects db and %s share is contested %i times", (app, count) => {
-  const objects = new Objects("mesh");
+  const objects = new Objects("mesh", () => []);
   const pods = [allowed, { ...allowed, subjectLabels: { app } }].map((facts, at) => podsOf(facts, "ingress", at)[0]);
   objects.replace({ namespaces: [], pods, policies: policiesOf(allowed, "ingress") });
   objects.place(new Map(pods.map(({ uid }) => [uid, ["10.32.9.9"]])));
@@ -233,7 +233,7 @@ testVariants(
     isIsolated: boolean;
     otherDomain: Pod["otherDomain"];
   }) => {
-    const objects = new Objects();
+    const objects = new Objects("kubernetes", () => []);
     const subject = {
       pods: {
         namespaceSelector: {},
@@ -274,7 +274,7 @@ function ingressTo(rules: readonly (readonly [peers: readonly Labels[], port: nu
 }
 
 function mesh() {
-  const [objects, compiler] = [new Objects("mesh"), new Compiler()];
+  const [objects, compiler] = [new Objects("mesh", () => []), new Compiler()];
   const [subject, peer] = podsOf({ ...allowed, peerLabels: { app: "web", tier: "front" } }, "ingress", 1);
   objects.replace({ namespaces: [{ name: "shop", labels: {} }], pods: [subject, peer], policies: [] });
   const none = { namespaces: [], pods: [], policies: [] };
@@ -319,7 +319,7 @@ test("a group gives the addresses of one family to that family's rules", () => {
 
 /** Two subjects that may reach only their own domain name and these networks. Returns the servers that each reaches. */
 function serversReached(networks: readonly string[]) {
-  const objects = new Objects("mesh");
+  const objects = new Objects("mesh", () => []);
   const apps = ["db", "cache"];
   const pods = apps.map((app, at) => podsOf({ ...allowed, subjectLabels: { app } }, "egress", at + 1)[0]);
   const accepting = apps.map((app) => {

@@ -19,7 +19,7 @@ const [db4, db6] = ["10.32.0.1", "fd00::a20:1"];
 async function guardedDatabase() {
   const mesh = new MemoryMesh();
   const [here, there] = [mesh.launch(a), mesh.launch(b)];
-  const [objects, compiler] = [new Objects("mesh"), new Compiler()];
+  const [objects, compiler] = [new Objects("mesh", () => []), new Compiler()];
   const reader = new MeshObjects(objects, { ...here.context, directory: here.directory, event: () => {} });
   here.directory.watch((change) => reader.readContainers(change));
   here.features.push({ update: (names) => reader.read(names) });

@@ -64,7 +64,7 @@ function policiesIn(text: string): Pick<Required<PolicyObjects>, "policies" | "c
 }
 
 function inForce(objects: Partial<PolicyObjects>, meshRanges: readonly string[] = ranges): Objects {
-  const all = new Objects("mesh");
+  const all = new Objects("mesh", () => []);
   all.setPodRanges(meshRanges);
   expect(all.replace({ namespaces: [], policies: [], ...objects, pods: [] })).toEqual([]);
   return all;

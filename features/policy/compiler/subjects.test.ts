@@ -9,7 +9,7 @@ const selectors = (count: number): readonly PeerObject[] =>
   Array.from({ length: count }, (_, at) => ({ podSelector: { matchLabels: { at: String(at) } } }));
 
 test("rules beyond the bound allow nothing, and it is told", () => {
-  const cluster = new Objects();
+  const cluster = new Objects("kubernetes", () => []);
   cluster.replace({
     namespaces: [{ name: "n", labels: {} }],
     pods: [{ namespace: "n", name: "a", uid: "a", labels: {}, addresses: ["10.32.0.1"], ports: [] }],
@@ -25,7 +25,7 @@ test("rules beyond the bound allow nothing, and it is told", () => {
 });
 
 test("a tier of ClusterNetworkPolicies with too many rules ends by denying everything", () => {
-  const cluster = new Objects();
+  const cluster = new Objects("kubernetes", () => []);
   const ingress = Array.from({ length: 25 }, () => ({ action: "Pass" as const, from: [{ namespaces: {} }] }));
   cluster.replace({
     namespaces: [{ name: "n", labels: {} }],

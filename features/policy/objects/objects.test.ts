@@ -18,7 +18,7 @@ const shown = (objects: Objects) =>
   [...objects.pods.values()].map(({ id, addresses, isHere }) => [id, addresses.map(({ text }) => text).join(), isHere]);
 
 test("a pod of this host has the addresses of its interface, whatever its object says", () => {
-  const objects = new Objects();
+  const objects = new Objects("kubernetes", () => []);
   objects.place(new Map([[recordTag("1"), ["10.32.0.1", "FD00:0::1"]]]));
   objects.replace(of(pod("1")));
   expect(shown(objects)).toEqual([["shop/db-0", "10.32.0.1,fd00::1", true]]);
@@ -27,7 +27,7 @@ test("a pod of this host has the addresses of its interface, whatever its object
 });
 
 test("a pod whose object is gone stays what it was until its interface is gone, beside its successor of the same name", () => {
-  const objects = new Objects();
+  const objects = new Objects("kubernetes", () => []);
   objects.replace(of(pod("1")));
   objects.place(new Map([[recordTag("1"), ["10.32.0.1"]]]));
   objects.replace(of(pod("2", { addresses: ["10.32.0.2"] })));
@@ -43,7 +43,7 @@ test("a pod whose object is gone stays what it was until its interface is gone, 
 });
 
 test("what cannot be read of a policy allows nothing; what cannot be read at all leaves the policy as it was", () => {
-  const objects = new Objects();
+  const objects = new Objects("kubernetes", () => []);
   const policy = (spec: object) => ({
     ...of(),
     policies: [{ metadata: { namespace: "shop", name: "p" }, spec }],
@@ -63,7 +63,7 @@ test("what cannot be read of a policy allows nothing; what cannot be read at all
 
 test("two pods that share the tag of their uids are told apart by their addresses", () => {
   const [first, second] = uidsOfOneTag();
-  const objects = new Objects();
+  const objects = new Objects("kubernetes", () => []);
   objects.place(new Map([[recordTag(first), ["10.32.0.2"]]]));
   const [a, b] = [
     pod(first, { name: "a", addresses: ["10.32.0.1"] }),

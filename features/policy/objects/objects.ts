@@ -42,8 +42,6 @@ export type PodTag = string;
  */
 export type PodSource = "kubernetes" | "mesh";
 
-const noHosts: readonly HostAddresses[] = [];
-
 export class Objects implements Cluster {
   namespaces: ReadonlyMap<string, Labels> = new Map();
   /** All pods, keyed by uid. */
@@ -60,7 +58,7 @@ export class Objects implements Cluster {
    * Returns the mesh's members with their addresses, and must return the same array until they change. Call
    * `followHosts` whenever they may have changed.
    */
-  hosts = (): readonly HostAddresses[] => noHosts;
+  readonly hosts: () => readonly HostAddresses[];
   /** The result of `hosts` at the last call of `followHosts`. */
   #followedHosts: readonly HostAddresses[] | undefined;
   readonly #source: PodSource;
@@ -73,7 +71,8 @@ export class Objects implements Cluster {
   readonly #sharing = new Map<PodTag, readonly string[]>();
   #here: ReadonlyMap<PodTag, readonly string[]> = new Map();
 
-  constructor(source: PodSource = "kubernetes") {
+  constructor(source: PodSource, hosts: () => readonly HostAddresses[]) {
+    this.hosts = hosts;
     this.#source = source;
   }
 

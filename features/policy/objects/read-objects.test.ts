@@ -37,7 +37,7 @@ test("whatever is handed in, it is read", () => {
   const policies = fc.array(fc.oneof(fc.record({ metadata, spec: nearSpec }), fc.jsonValue()));
   fc.assert(
     fc.property(fc.record({ namespaces: fc.array(nearSaid), pods: fc.array(nearSaid), policies }), (value) => {
-      new Objects().replace(readObjects(value).objects);
+      new Objects("kubernetes", () => []).replace(readObjects(value).objects);
     }),
   );
 });

@@ -7,7 +7,8 @@ import { SharedValue } from "../../shared-value.ts";
 import { Objects } from "./objects.ts";
 import { type ObjectsRead, readObjects } from "./read-objects.ts";
 
-const check = (name: string, value: Uint8Array) => void new Objects("mesh").replace(objectsIn([[name, value]]).objects);
+const check = (name: string, value: Uint8Array) =>
+  void new Objects("mesh", () => []).replace(objectsIn([[name, value]]).objects);
 const schema = v.unknown();
 
 /** The shared values that hold the spec of each NetworkPolicy. A value's id is `NAMESPACE/NAME`. */

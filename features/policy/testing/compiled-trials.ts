@@ -104,7 +104,7 @@ function tableOf(isMesh: boolean): TableSpec {
   };
   const subject = { pods: { podSelector: is("restricted") } };
   const pods = [...local, "web" as const, "other" as const].map((name) => podOf(name, isMesh));
-  const objects = new Objects(isMesh ? "mesh" : "kubernetes");
+  const objects = new Objects(isMesh ? "mesh" : "kubernetes", () => []);
   const [refused] = objects.replace({
     namespaces: [{ name: "shop", labels: {} }],
     pods,

@@ -13,7 +13,7 @@ export function memoryPolicyPlatform(enforce: (table: PolicyTable, rules: RuleSe
       doubt: nothing,
       counts: async () => new Map(),
     }),
-    establishedOf: () => ({ problem: undefined, adopt: nothing, judgeNow: nothing, judgeSoon() {}, close() {} }),
+    establishedOf: () => ({ adopt: nothing, endForbidden: nothing, close() {} }),
     filterBridgedFrames: nothing,
     forgetConnections: nothing,
     listConnections: async () => [],
