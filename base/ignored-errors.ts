@@ -7,7 +7,7 @@ const counts = new Map<string, number>();
 
 /**
  * Counts an error that needs no handling.
- * @param reason names what failed, and why that is harmless: `dns-address-is-retried`. It becomes the label of a metric, so it must
+ * @param reason names what failed, and why that is harmless: `policy-is-retried`. It becomes the label of a metric, so it must
  * be a literal.
  */
 export function ignoreError(reason: string): void {

@@ -1,5 +1,6 @@
 /** DNS: the names of containers, and the address at which containers reach the DNS server. */
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { Revision } from "../../base/input.ts";
 import { withReading } from "../../base/metric.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
@@ -26,12 +27,9 @@ interface Parts {
 
 export function namesFeature(context: FeatureContext, options: NamesOptions, { own, ...parts }: Parts) {
   const names = new MeshNames(options, { ...context, ...parts });
-  parts.networks.watch(async () => names.networksChanged());
   return Object.assign(names, {
     handlers: namesHandlers({ ...context, names, own, platform: parts.platform }),
     metrics: async () => withReading(namesMetrics, { names: names.status() }),
-    presentChanged: () => names.hostsChanged(),
-    membersChanged: () => names.hostsChanged(),
     /** Registers a DNS name for `weave expose --name`. */
     addName: (owner: string, name: string, addresses: readonly string[]) =>
       addName({ names, own }, owner, { name }, addresses),
@@ -45,9 +43,6 @@ export function dnsAddressFeature(
   { networks, hostAddress }: { readonly networks: Networks; readonly hostAddress: HostAddress },
   platform: DnsPlatform,
 ): Feature {
-  // No routes are declared before `begin`: the list of subnets is still incomplete then, so the reconciler would remove
-  // routes that the previous router has installed.
-  let hasBegun = false;
   let hasZones = false;
   // Once a host has had a custom routing rule, all its route look-ups are slower until it reboots
   // (features/dns/README.md#how-queries-reach-the-server). So the rule is added only for containers to which the main
@@ -55,23 +50,35 @@ export function dnsAddressFeature(
   let needsRule = false;
   const isNeeded = listenAt.length > 0;
   const declare = async () => {
-    if (!hasBegun) return;
     const segments = [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()];
     const hasHostAddress = hostAddressIn(context.ipam()) !== undefined;
     needsRule ||= networks.usedHere().length > 0 || (!hasHostAddress && platform.hasAttachments());
     const tables = [dnsPortTable(isNeeded, hasZones)];
     await context.kernel.set("DNS address", { ...dnsAddressState(isNeeded ? segments : [], !needsRule), tables });
   };
+  /** Advances when this host begins or ceases to use a network, and before a container is attached. */
+  const uses = new Revision();
+  const controller = context.controllers.add({
+    name: "the routes to the DNS server",
+    warningKind: "names",
+    // A joining host learns the mesh's range together with the owners of addresses.
+    inputs: { owners: context.revisions.owners, uses },
+    apply: declare,
+  });
+  // No routes are declared before `begin`: the list of subnets is still incomplete then, so the reconciler would remove
+  // routes that the previous router has installed.
+  const update = async () => {
+    uses.advance();
+    if (controller.isStarted) await controller.applied();
+  };
+  networks.watch(update);
   const forgetQueries = () => platform.forgetUntranslatedQueries().catch(() => ignoreError("dns-flow-expires"));
-  networks.watch(declare);
-  // The state is declared again in `ownersChanged`, because a joining host learns the mesh's range together with the
-  // owners of addresses. The reconciler reports a failure.
   return {
     name: "DNS address",
     async begin() {
       hasZones = await platform.hasZones();
-      hasBegun = true;
-      await declare();
+      await controller.start();
+      await controller.applied();
       if (!isNeeded) return;
       if (hasZones) await context.spoofing.countDnsShares();
       await forgetQueries();
@@ -80,9 +87,8 @@ export function dnsAddressFeature(
     prepare() {
       // Add the routing rule if the host has no mesh address yet. The container must not wait for that address, which
       // may have to be requested from another host.
-      needsRule ||= hasBegun && !hostAddress.isInUse;
-      return declare();
+      needsRule ||= controller.isStarted && !hostAddress.isInUse;
+      return update();
     },
-    ownersChanged: () => void declare().catch(() => ignoreError("dns-address-is-retried")),
   };
 }

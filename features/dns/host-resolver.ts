@@ -2,11 +2,13 @@
  * Lets the host's own programs find the mesh's names, where systemd-resolved runs
  * (features/containers/README.md#the-hosts-address).
  */
+
+import { isDeepStrictEqual } from "node:util";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { derived, Revision } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { coalesced } from "../../host/serialize.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { SystemdResolved } from "./platform.ts";
 
@@ -19,7 +21,7 @@ const pauseMaxMs: Millis = 3_600_000;
  *   while the host has no DNS server, or no address from which to reach containers
  */
 export function hostResolverFeature(
-  context: Pick<FeatureContext, "clock" | "event">,
+  context: Pick<FeatureContext, "clock" | "event" | "controllers">,
   resolved: SystemdResolved,
   domainsOf: () => { readonly domain: string; readonly zones: readonly string[] } | undefined,
 ): Feature {
@@ -31,8 +33,18 @@ export function hostResolverFeature(
   let attempts = 0;
   let nextAttemptAt: Millis = 0;
 
-  const reconcile = coalesced(async () => {
-    const { domain, zones = [] } = domainsOf() ?? {};
+  const checks = new Revision();
+  // The domains are read afresh each time, so the barrier sees a change that the next check has not noticed yet.
+  const read = { get: domainsOf, watch: (changed: () => void) => checks.watch(changed) };
+  const controller = context.controllers.add({
+    name: "the settings of systemd-resolved",
+    warningKind: "names",
+    inputs: { checks, wanted: derived({ read }, (values) => values.read, isDeepStrictEqual) },
+    apply: ({ wanted }) => reconcile(wanted?.domain, wanted?.zones ?? []),
+  });
+
+  /** A failure is only logged: weave works without these settings, and on some hosts they can never be made. */
+  async function reconcile(domain: string | undefined, zones: readonly string[]): Promise<void> {
     if (domain === undefined) return withdraw();
     if (!areSameItems(zones, routedZones)) {
       routedZones = zones;
@@ -58,7 +70,7 @@ export function hostResolverFeature(
     } catch (error) {
       context.event(event("warn", "resolved-not-configured", { reason: (error as Error).message }));
     }
-  });
+  }
 
   /** Removes the setting from systemd-resolved. Otherwise each short name would wait for a server that is gone. */
   async function withdraw(): Promise<void> {
@@ -69,8 +81,8 @@ export function hostResolverFeature(
 
   return {
     name: "host's resolver",
-    tasks: [{ everyMs: checkEveryMs, run: reconcile }],
-    begin: () => void reconcile().catch(() => ignoreError("resolved-setup-is-retried")),
+    tasks: [{ everyMs: checkEveryMs, run: async () => checks.advance() }],
+    begin: () => void controller.start(),
     // The setting stays when the router only restarts, because queries then wait for the next router.
     close: (isFinal) => void (isFinal && withdraw()),
   };

@@ -16,12 +16,11 @@ function twoHosts() {
   const mesh = new MemoryMesh();
   const launch = (key: PeerKey, stored?: Map<string, Uint8Array>) => {
     const host = mesh.launch(key, undefined, stored);
-    const networks = { usedHere: () => [], find: () => undefined };
+    const networks = { usedHere: () => [], find: () => undefined, watch() {} };
     const dns = new MeshNames(
       { domain, ttl: 1, listenAt: [] },
       { ...host.context, ...withoutSockets, networks, directory: host.directory },
     );
-    host.features.push({ update: (names) => dns.update(names), membersChanged: () => dns.hostsChanged() });
     const add = (name: string, address: string) =>
       host.names.add(externOwner, { name, source: "user", given: { network: 0, addresses: [address] } });
     return { ...host, dns, add, find: (name: string) => dns.lookUp(name, ["weave"]) };
@@ -237,7 +236,7 @@ test("a confined host's name counts only if the client's other networks do not h
 });
 
 test("after each change of a host's role or reachability its names count as they do after a restart", async () => {
-  const { home, office } = twoHosts();
+  const { mesh, home, office } = twoHosts();
   await office.add(`*.apps.${domain}`, "10.40.0.1");
   await office.put(rowOf("web", "10.40.0.3"));
   await office.put(rowOf("db", "10.40.0.2", { network: 7, names: [{ name: "db.example.com", source: "user" }] }));
@@ -247,7 +246,7 @@ test("after each change of a host's role or reachability its names count as they
     ...home.context,
     ...withoutSockets,
     directory: home.directory,
-    networks: { usedHere: () => [], find: () => undefined },
+    networks: { usedHere: () => [], find: () => undefined, watch() {} },
     isAdmin: () => state.includes("admin"),
     mayUseNetwork: () => !state.includes("confined"),
     host: (key: PeerKey) => ({ ...home.context.host(key)!, isAway: state.includes("away") }),
@@ -255,7 +254,7 @@ test("after each change of a host's role or reachability its names count as they
   const open = () => new MeshNames({ domain, ttl: 1, listenAt: [] }, deps);
   const [running, seen] = [open(), new Set<string>()];
   for (state of states.flatMap((from) => states.flatMap((to) => [from, to]))) {
-    running.hostsChanged();
+    mesh.revisions[state.includes("away") ? "present" : "members"].advance();
     expect(running.status().names, state).toEqual(open().status().names);
     seen.add(JSON.stringify(running.status().names));
   }

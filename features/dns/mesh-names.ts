@@ -8,7 +8,7 @@ import { apiError } from "../../api/error.ts";
 import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { formatCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { derived, type Input } from "../../base/input.ts";
+import { derived, type Input, Revision } from "../../base/input.ts";
 import { type Ip, type Prefix, prefixContains } from "../../base/ip.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
@@ -22,7 +22,7 @@ import type { Task } from "../../host/system/periodic.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { routeOwner } from "../containers/owners.ts";
-import type { FeatureContext } from "../feature.ts";
+import { type FeatureContext, rowsOf } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import {
@@ -74,7 +74,7 @@ export interface NamesDeps
   > {
   readonly mayUseNetwork: FeatureContext["mayUseNetwork"];
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "range" | "ipv6Prefix" | "addressOwners">;
-  readonly networks: Pick<Networks, "usedHere" | "find">;
+  readonly networks: Pick<Networks, "usedHere" | "find" | "watch">;
   readonly directory: DirectoryView;
   readonly queryHooks: QueryHooks;
   readonly paths: DnsPaths;
@@ -109,8 +109,7 @@ export class MeshNames {
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
   /** The records in the index that reserve approved names, by host and name. */
   #reservations = new Map<string, NameRecord>();
-  /** The cached table of DNS clients, with the endpoint rows from which it was computed. */
-  #clients: { readonly rows: readonly Attachment[]; readonly clients: Clients } | undefined;
+  readonly #clients: Input<Clients>;
   readonly #networkName = (number: number) =>
     number === defaultNetwork ? defaultNetworkName : this.#deps.networks.find(number)?.name;
   #ownAddresses: { readonly readAt: Millis; readonly all: ReadonlySet<string> } | undefined;
@@ -124,6 +123,10 @@ export class MeshNames {
     this.#deps = deps;
     this.#approvals = nameApprovals.on(deps);
     this.#ranges = derived({ owners: deps.revisions.owners }, () => rangesIn(deps.ipam()));
+    const networks = new Revision();
+    deps.networks.watch(() => networks.advance());
+    const inputs = { rows: rowsOf(deps.endpoints), networks, owners: deps.revisions.owners };
+    this.#clients = derived(inputs, ({ rows }) => this.#clientsAmong(rows));
     this.server = new DnsServer(options, {
       clock: deps.clock,
       random: deps.random,
@@ -132,7 +135,7 @@ export class MeshNames {
       resolvedNames: new ResolvedNames(deps.platform.openJournals(deps.paths), deps.clock),
       isOfMesh: (address) => this.#ranges.get().some((range) => prefixContains(range, address)),
       onUse: (hosts) => deps.check(hosts),
-      clients: () => this.#currentClients(),
+      clients: () => this.#clients.get(),
       networkName: this.#networkName,
     });
     this.routeNames = new RouteNames({
@@ -144,6 +147,12 @@ export class MeshNames {
     for (const host of new Set(deps.directory.all().map((entry) => entry.host))) this.#readHost(host);
     this.#reserveNames();
     deps.directory.watch((change) => this.#take(change));
+    this.#approvals.watch((approvals) => {
+      for (const { host } of approvals) this.#readHost(host);
+      this.#reserveNames();
+    });
+    deps.revisions.members.watch(() => this.#checkHosts());
+    deps.revisions.present.watch(() => this.#checkHosts());
   }
 
   /** Starts serving, including the queries that were queued during a restart. The directory must be complete by now. */
@@ -174,30 +183,8 @@ export class MeshNames {
     return `no DNS server answers at ${address}: ${failures[address] ?? "it has not started"}`;
   }
 
-  update(changed: Iterable<string>): void {
-    const names = [...changed];
-    const approvals = this.#approvals.update(names);
-    for (const { host } of approvals) this.#readHost(host);
-    if (approvals.length > 0) this.#reserveNames();
-    this.routeNames.update(names);
-  }
-
-  /**
-   * Updates the address ranges for which the server answers reverse look-ups. They are unknown until this host has
-   * received the ring, the mesh's record of which host owns which addresses.
-   */
-  ownersChanged(): void {
-    this.networksChanged();
-    this.#listen();
-  }
-
-  networksChanged(): void {
-    this.#clients = undefined;
-  }
-
   /** Reads a host's names again if its reachability, its admin role or its confinement to networks has changed. */
-  hostsChanged(): void {
-    this.routeNames.membersChanged();
+  #checkHosts(): void {
     this.#reserveNames();
     // Iterate over a copy, because `#readHost` deletes the host from the map and adds it again.
     for (const [host, { isAway, isAdmin, isConfined }] of new Map(this.#hosts))
@@ -211,7 +198,7 @@ export class MeshNames {
 
   /** The network that an address is on. Addresses outside the mesh count as the default network's. */
   networkAt(address: string): number {
-    return networkAt(this.#currentClients(), address);
+    return networkAt(this.#clients.get(), address);
   }
 
   /**
@@ -225,7 +212,7 @@ export class MeshNames {
       client?.kind === "container"
         ? directory.of(client.host).filter(({ kind, id }) => kind === "container" && id === client.id)
         : networks.map((networkName) => ({ network: numberOf(networkName) }));
-    const sandbox = sandboxOf(this.#currentClients().addresses.get(from) ?? {});
+    const sandbox = sandboxOf(this.#clients.get().addresses.get(from) ?? {});
     return this.server.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.#networkName), sandbox);
   }
 
@@ -499,9 +486,7 @@ export class MeshNames {
     };
   }
 
-  #currentClients(): Clients {
-    const rows = this.#deps.endpoints.all();
-    if (this.#clients?.rows === rows) return this.#clients.clients;
+  #clientsAmong(rows: readonly Attachment[]): Clients {
     const { ipv6Prefix } = this.#deps.ipam();
     const subnets = this.#deps.networks
       .usedHere()
@@ -509,8 +494,7 @@ export class MeshNames {
         { network: number, range: formatCidr(subnet) },
         ...(ipv6Prefix === undefined ? [] : [{ network: number, range: ipv6Of(ipv6Prefix, subnet) }]),
       ]);
-    this.#clients = { rows, clients: clientsOf(rows, subnets, this.#networkName) };
-    return this.#clients.clients;
+    return clientsOf(rows, subnets, this.#networkName);
   }
 
   /** Makes the server listen on the configured addresses, retries those that failed, and logs new failures. */

@@ -41,19 +41,22 @@ function server(first: Published, more = {}) {
   let facts = first;
   const mesh = new MemoryMesh();
   mesh.members.set(b, facts.hostName);
-  const { context, directory, features, table } = mesh.launch(a);
+  const { context, directory, table } = mesh.launch(a);
   const deps = {
     ...context,
     ...withoutSockets,
     directory,
-    networks: { usedHere: () => [{ number: 7, subnet: parseCidr("10.36.0.0/24") as Cidr }], find: () => undefined },
+    networks: {
+      usedHere: () => [{ number: 7, subnet: parseCidr("10.36.0.0/24") as Cidr }],
+      find: () => undefined,
+      watch() {},
+    },
     isAdmin: (host: string) => host === b && facts.isAdmin,
     mayUseNetwork: (host: string, network: number) => host !== b || network !== 0 || !facts.isConfined,
     host: () => ({ isAway: facts.isAway }),
     ...more,
   };
   const dns = new MeshNames({ domain, ttl: 1, listenAt: [] }, deps as unknown as NamesDeps);
-  features.push({ update: (names) => dns.update(names) });
   const { kind, id, name, network, addresses, isExposed, approved, approvedFor } = facts;
   mesh.set(
     recordPages.nameOf({ host: b, id: "0" }),
@@ -62,7 +65,7 @@ function server(first: Published, more = {}) {
   if (approved) mesh.set(nameApprovals.nameOf(approvalKey(approvedFor, approved)), nameApprovals.write({}));
   const change = (next: Published) => {
     facts = next;
-    dns.hostsChanged();
+    mesh.revisions.members.advance();
   };
   /** Each name that counts: its level and its addresses. */
   const counted = () =>
@@ -156,9 +159,9 @@ test("a host learns how to release a name that is reserved for another", async (
 
 test("a reservation ends with its approval, and with its host's membership", async () => {
   let isMember = true;
-  const { dns } = server(reserved, { mayUseNetwork: (host: string) => host !== a || isMember });
+  const { dns, change } = server(reserved, { mayUseNetwork: (host: string) => host !== a || isMember });
   for (isMember of [false, true]) {
-    dns.hostsChanged();
+    change(reserved);
     expect(addressesIn(dns, 0)).toEqual(isMember ? [] : [inside]);
   }
   await dns.revoke(a, published.name);

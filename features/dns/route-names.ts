@@ -6,11 +6,12 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { nameOf } from "../containers/dns-name.ts";
 import { routeOwner } from "../containers/owners.ts";
+import type { FeatureContext } from "../feature.ts";
 import type { SharingDeps } from "../shared-value.ts";
 import { routeApprovals } from "../subnet-routes/approval.ts";
 import type { NameIndex, NameRecord } from "./name-index.ts";
 
-interface Deps extends SharingDeps {
+interface Deps extends SharingDeps, Pick<FeatureContext, "revisions"> {
   readonly index: Pick<NameIndex, "add" | "delete">;
   readonly domain: string;
   /** False on a host that may not use the default network, and so must not learn its names. */
@@ -27,20 +28,15 @@ export class RouteNames {
     this.#deps = deps;
     this.#approvals = routeApprovals.on(deps);
     this.#read();
+    this.#approvals.watch(() => this.#read());
+    deps.revisions.members.watch(() => {
+      if (this.#isVisible !== deps.isVisible()) this.#read();
+    });
   }
 
   /** Returns the routes' name records that are in the index. The `host` of each record is the route's gateway. */
   all(): readonly NameRecord[] {
     return this.#records;
-  }
-
-  /** Reads the records again if a route's approval has changed. `names` lists the shared values that have changed. */
-  update(names: Iterable<string>): void {
-    if (this.#approvals.update(names).length > 0) this.#read();
-  }
-
-  membersChanged(): void {
-    if (this.#isVisible !== this.#deps.isVisible()) this.#read();
   }
 
   #read(): void {

@@ -166,7 +166,7 @@ export const areas: Readonly<Record<string, Area>> = {
       "features/dns/clients.ts": all,
       "features/dns/name-index.ts": ["seenFrom", "mayHidePublicName", "keyOf"],
       "features/dns/responder.ts": ["respond", "#find"],
-      "features/dns/mesh-names.ts": ["hostsChanged", "#publisher", "#currentClients"],
+      "features/dns/mesh-names.ts": ["#checkHosts", "#publisher", "#clientsAmong"],
     },
     tests: ["features/dns/names.access.test.ts", "features/dns/clients.test.ts", "features/dns/responder.test.ts"],
   },
