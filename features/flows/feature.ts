@@ -10,8 +10,10 @@ import type { Handlers } from "../../api/routes.ts";
 import { cidrContains, formatCidr, parseIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { cached } from "../../base/cached.ts";
+import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { Revision } from "../../base/input.ts";
 import { parseIp } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -19,7 +21,7 @@ import type { FlowOutput, SettingsOutput } from "../../gossip/survey/survey-type
 import type { AnnouncedProbe, PageQuestion } from "../../gossip/survey/wire.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
-import { coalesced, oneAtATime } from "../../host/serialize.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -52,7 +54,9 @@ const shownMax = 1_000;
 /** The maximum number of DNS names recorded for one connection. Thousands of names can resolve to the same address. */
 const namesMax = 8;
 
-interface Deps extends HoldersDeps, Pick<FeatureContext, "kernel" | "event" | "present" | "settings" | "survey"> {
+interface Deps
+  extends HoldersDeps,
+    Pick<FeatureContext, "kernel" | "event" | "present" | "settings" | "survey" | "controllers"> {
   /** All hosts of the mesh, also those that are down. */
   hosts(): readonly NamedHost[];
   /** The names for which a container got an address from the DNS server, the latest first. */
@@ -92,10 +96,9 @@ export class HostFlows {
     () => this.#deps.clock.now(),
     () => this.#reader.read(),
   );
-  readonly #readForChange = coalesced(async () => {
-    if (this.#reader.problem === "") await this.#reader.read().catch(() => ignoreError("flows-are-read-again"));
-    await this.#deps.clock.sleep(pauseMs + pausePerCounterMs * this.#reader.counters);
-  });
+  /** Advances when an address changes hands, and when new policy rules are in force. */
+  readonly #changes = new Revision();
+  readonly #readAfterChange: Controller;
   readonly #serializeWrites = oneAtATime();
   /** A verdict function for each version of the policies that was in force since the last reading, oldest first. */
   #judges: readonly { readonly since: Millis; readonly judge: Judge }[] = [{ since: 0, judge: () => unjudged }];
@@ -110,7 +113,7 @@ export class HostFlows {
   constructor(deps: Deps, isCounting: boolean) {
     this.#deps = deps;
     this.#isCounting = isCounting;
-    this.#holders = new Holders(deps, () => void this.#readForChange());
+    this.#holders = new Holders(deps, () => this.#changes.advance());
     const range = () => formatCidr(deps.settings().range);
     this.#reader = new FlowReader({ ...deps, range, take: (reading) => this.#take(reading) });
     this.#others = new OtherRecords({
@@ -118,10 +121,22 @@ export class HostFlows {
       ask: (host, after) => this.#deps.survey.send({ kind: "ask-flow-page", host, after }),
     });
     deps.survey.watch((output) => this.#surveyed(output));
+    const reader = this.#reader;
+    this.#readAfterChange = deps.controllers.add({
+      name: "the record of flows",
+      warningKind: "policy",
+      inputs: { changes: this.#changes },
+      // A failed reading loses nothing, because the kernel keeps counting until the next one.
+      apply: () => reader.problem === "" && reader.read().catch(() => ignoreError("flows-are-read-again")),
+      get pauseMs() {
+        return pauseMs + pausePerCounterMs * reader.counters;
+      },
+    });
   }
 
   async begin(): Promise<void> {
     const { file } = this.#deps;
+    await this.#readAfterChange.start();
     if (!this.#isCounting) {
       await this.#useFile("delete", () => this.#deps.platform.removeRecordFile(file));
       return endCountingFlows(this.#deps.kernel);
@@ -150,7 +165,7 @@ export class HostFlows {
   /** Notes that new policy rules are in force. `judge` gives the verdicts for flows from now on. */
   enforced(judge: Judge): void {
     this.#judges = [...(this.#reader.problem === "" ? this.#judges : []), { since: this.#deps.clock.now(), judge }];
-    void this.#readForChange();
+    this.#changes.advance();
   }
 
   /** Records a denied flow for a container's DNS query that its label `weave.egress` has refused. */
