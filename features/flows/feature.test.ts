@@ -1,0 +1,148 @@
+/**
+ * Tests the recording of flows with the real endpoint table and directory, in histories where things happen twice. The
+ * kernel's counters and the disk are models.
+ */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { type Cidr, parseCidr } from "../../base/address.ts";
+import type { KernelState } from "../../host/kernel/state.ts";
+import { a, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
+import { HostFlows } from "./feature.ts";
+import type { CountedFlow } from "./flow-counters.ts";
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance", "Date"] }));
+afterEach(() => void vi.useRealTimers());
+
+const [client, server] = ["10.32.0.1", "10.32.0.2"];
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+
+/** @param disk pass the previous router's to model a restart */
+async function launch(disk = { text: undefined as string | undefined, isFull: false }, refusesRules = false) {
+  const host = new MemoryMesh().launch(a);
+  const kernel = { refusesRules, isCounting: false, counter: undefined as CountedFlow | undefined };
+  const set = async (_owner: string, { tables = [] }: KernelState) => {
+    const hasRules = tables.some(({ chains }) => chains.length > 0);
+    if (hasRules && kernel.refusesRules) throw new Error("no memory");
+    kernel.isCounting = hasRules;
+    if (!hasRules) kernel.counter = undefined;
+  };
+  const flows = new HostFlows(
+    {
+      ...host.context,
+      mac: "02:00:00:00:00:0a" as typeof host.context.mac,
+      kernel: { ...host.context.kernel, set },
+      survey: { send() {}, watch() {} },
+      settings: () => ({ range: parseCidr("10.32.0.0/12") as Cidr }) as ReturnType<typeof host.context.settings>,
+      directory: host.directory,
+      hosts: () => [],
+      routes: () => [],
+      resolvedNames: () => [],
+      gatewayProbePort: 1,
+      file: "flows",
+      platform: {
+        countFlows: async () =>
+          kernel.isCounting
+            ? { flows: kernel.counter ? [kernel.counter] : [], missed: 0, lost: 0, excessive: [] }
+            : undefined,
+        countAttachedPackets: () => 0,
+        areBridgedFramesFiltered: async () => true,
+        ownAddresses: () => [],
+        unixMs: () => Date.now(),
+        readRecordFile: async () => disk.text,
+        removeRecordFile: async () => {},
+        async writeRecordFile(_path, text) {
+          if (disk.isFull) throw new Error("no space");
+          disk.text = text;
+        },
+      },
+    },
+    true,
+  );
+  host.table.put(rowOf("db", server));
+  await flows.begin();
+  return {
+    ...{ flows, kernel, disk },
+    /** Runs a container at the address `client`, which sends packets to `db` and stops. All have one counter. */
+    async run(name: string, packets: number) {
+      const row = rowOf(name, client);
+      host.table.put(row);
+      await pass(200);
+      const total = (kernel.counter?.packets ?? 0) + packets;
+      const key = { client, server, protocol: 6, port: 5432, kind: "opening", family: "inet" } as const;
+      kernel.counter = { ...key, packets: total, bytes: 60 * total, lastAt: performance.now() };
+      await pass(200);
+      host.table.remove([row.hostInterface]);
+      await pass(200);
+    },
+    async lastHour() {
+      // Let the cached reading expire.
+      await pass(1_100);
+      return (await flows.busiest(10)).flows.map(
+        ({ from, packetsOut, verdict }) => `${from.name} ${packetsOut} ${verdict}`,
+      );
+    },
+    lastWeek: async () =>
+      (await flows.week("self")).hosts.flatMap((own) => own.flows.map(({ from }) => from.name)).sort(),
+    async runTasks(afterMs: number) {
+      await pass(afterMs);
+      for (const task of flows.tasks) await task.run(undefined as never);
+    },
+  };
+}
+
+test("each user of an address gets its own packets, although the kernel has one counter for them", async () => {
+  const host = await launch();
+  await host.run("old", 5);
+  await host.run("next", 3);
+  await host.run("old", 2);
+  expect(await host.lastHour()).toEqual(["old 7 unjudged", "next 3 unjudged"]);
+  expect(await host.lastWeek()).toEqual(["next", "old"]);
+});
+
+test("a repeated request counts no packet twice", async () => {
+  const host = await launch();
+  await host.run("web", 5);
+  for (const _request of [1, 2])
+    expect([await host.lastHour(), await host.lastWeek()]).toEqual([["web 5 unjudged"], ["web"]]);
+});
+
+test("packets keep the verdict of the rules that were in force, when a policy is applied, removed and applied again", async () => {
+  const host = await launch();
+  for (const [verdict, packets] of [
+    ["denied", 4],
+    ["allowed", 2],
+    ["denied", 1],
+  ] as const) {
+    host.flows.enforced(() => ({ verdict, policies: ["shop/db"] }));
+    await host.run("web", packets);
+  }
+  expect(await host.lastHour()).toEqual(["web 5 denied", "web 2 allowed"]);
+});
+
+test("counting begins once the kernel accepts the rules, and resumes after each flush", async () => {
+  const host = await launch(undefined, true);
+  await expect(host.lastHour()).rejects.toThrow("this host counts no flows: no memory");
+  host.kernel.refusesRules = false;
+  for (const name of ["first", "second"]) {
+    host.kernel.isCounting = false;
+    await host.runTasks(60_000);
+    expect(host.kernel.isCounting).toBe(true);
+    await host.run(name, name.length);
+  }
+  expect(await host.lastWeek()).toEqual(["first", "second"]);
+});
+
+test("a failed write of the record is a warning until a later write succeeds, and restarts add no copies", async () => {
+  const host = await launch({ text: undefined, isFull: true });
+  await host.run("web", 5);
+  await host.runTasks(600_000);
+  expect(host.flows.warnings()).toEqual([expect.stringContaining("no space")]);
+  host.disk.isFull = false;
+  await host.runTasks(3_600_000);
+  expect(host.flows.warnings()).toEqual([]);
+  for (const _restart of [1, 2]) {
+    const restarted = await launch(host.disk);
+    expect(await restarted.lastWeek()).toEqual(["web"]);
+    await restarted.run("web", 1);
+    await restarted.flows.end();
+  }
+});
