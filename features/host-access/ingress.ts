@@ -3,10 +3,11 @@
  * `weave expose --from`.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import { Revision } from "../../base/input.ts";
+import { Revision, Variable } from "../../base/input.ts";
 import { ipFamilies } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { jsonIn } from "../../base/json/values.ts";
@@ -74,7 +75,10 @@ export class Ingress {
    * The host's gateway roles as of the last `apply`. `isExit` is true if the host has a public address and the route
    * `default`. `bridges` lists the bridges on which the host is its own containers' gateway.
    */
-  gatewayFor: { readonly isExit: boolean; readonly bridges: readonly string[] } = { isExit: false, bridges: [] };
+  readonly gatewayFor = new Variable<{ readonly isExit: boolean; readonly bridges: readonly string[] }>(
+    { isExit: false, bridges: [] },
+    isDeepStrictEqual,
+  );
   readonly #servesDns: boolean;
   /**
    * Whether the host forwards for the mesh. The rules then depend on its other interfaces, and are rewritten when those
@@ -183,13 +187,12 @@ export class Ingress {
         await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
       },
     );
-    this.gatewayFor = { isExit: guard.exitAddresses.length > 0, bridges: guard.gateways.map(({ bridge }) => bridge) };
+    const isExit = guard.exitAddresses.length > 0;
+    this.gatewayFor.set({ isExit, bridges: guard.gateways.map(({ bridge }) => bridge) });
     // Switch hairpin mode on the TAP device, except on a dedicated Kubernetes node, where it is always on
     // (router/network/network.ts).
     if (!this.isNode)
-      await this.#deps.platform.allowUTurns(
-        guard.hasNodeRole || (this.gatewayFor.isExit && guard.published.IPv4.length > 0),
-      );
+      await this.#deps.platform.allowUTurns(guard.hasNodeRole || (isExit && guard.published.IPv4.length > 0));
   }
 
   warnings(): readonly string[] {

@@ -1,6 +1,7 @@
 /** How far the approval of a published port reaches. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
+import { Revision } from "../../base/input.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { type RecordEntry, recordPages } from "../containers/record-entry.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
@@ -47,7 +48,15 @@ async function forwards(facts: typeof published) {
   mesh.set(publishApprovals.nameOf({ host: approvedFor, id: approved }), publishApprovals.write({}));
   const names = new NameIndex({ isOwn: () => true, networkName: () => "weave" });
   names.add({ ...entry, network: 0, name: `web.${domain}`, host, owner: "web", level: "container", isAway: false });
-  const publisher = new Publisher({ ...own.context, ...own, names, domain, ingress: {} } as unknown as PublishDeps);
+  const kernel = { changes: () => new Revision() };
+  const publisher = new Publisher({
+    ...own.context,
+    ...own,
+    names,
+    domain,
+    kernel,
+    ingress: {},
+  } as unknown as PublishDeps);
   publisher.replace([publication]);
   return { hasTarget: publisher.all[0]?.target === address, granted: publisher.granted().length };
 }

@@ -4,17 +4,23 @@
  * server's log, and could make the server ban this host.
  */
 import { isDeepStrictEqual } from "node:util";
+import type { Controller } from "../../base/controller.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { Revision } from "../../base/input.ts";
 import type { Millis } from "../../base/time.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import { type Ports, portsText, type Service } from "./ports.ts";
+import { rowsOf } from "../feature.ts";
+import { type Ports, portsText } from "./ports.ts";
+import type { Publisher } from "./publisher.ts";
 import { type ReturnRoutesDeps, serves } from "./return-routes.ts";
 
 /**
  * The pause between two checks of a container. A server opens its ports soon after it starts, so the pause begins
  * short, and doubles while the result stays the same.
  */
-export const pauseMs = { least: 1_000, most: 30_000 };
+const pauseMs = { least: 1_000, most: 30_000 };
+/** The shortest delay of the timer, so that containers that become due in quick succession are checked together. */
+const batchMs = 250;
 
 interface Check {
   /** The ports that were checked, each as `portsText` formats it. */
@@ -26,27 +32,31 @@ interface Check {
 }
 
 export class ClosedPorts {
+  readonly controller: Controller;
   readonly #deps: ReturnRoutesDeps;
+  readonly #publisher: Publisher;
+  /** Advances when the pause of a container has elapsed. */
+  readonly #due = new Revision();
+  #cancelTimer: (() => void) | undefined;
   /** The last check of each container, by the name of the container's interface on the host. */
   #checks = new Map<string, Check>();
 
-  constructor(deps: ReturnRoutesDeps) {
+  constructor(deps: ReturnRoutesDeps, publisher: Publisher) {
     this.#deps = deps;
+    this.#publisher = publisher;
+    this.controller = deps.controllers.add({
+      name: "the list of published ports at which no program listens",
+      warningKind: "networks",
+      inputs: { services: publisher.revision, rows: rowsOf(deps.table), due: this.#due },
+      apply: () => this.#check(),
+    });
   }
 
-  /** Whether the pause of any container has elapsed, so that `check` should run again. */
-  get isDue(): boolean {
-    const now = this.#deps.clock.now();
-    return [...this.#checks.values()].some((check) => now >= check.at + check.pauseMs);
-  }
-
-  /**
-   * Checks the containers that are new or whose pause has elapsed. `services` lists everything that this host or
-   * another host may publish. Calls must not overlap.
-   */
-  async check(services: readonly Service[]): Promise<void> {
+  /** Checks the containers that are new or whose pause has elapsed. */
+  async #check(): Promise<void> {
+    const services = [...this.#publisher.all, ...this.#publisher.granted()];
     if (services.length + this.#checks.size === 0) return;
-    const { table, domain, record } = this.#deps;
+    const { table, domain, record, clock } = this.#deps;
     const checks = new Map<string, Check>();
     for (const row of table.all()) {
       const ports = services.filter((service) => serves(row, service, domain)).map((service) => service.ports);
@@ -54,6 +64,10 @@ export class ClosedPorts {
       else if (this.#checks.has(row.hostInterface)) record.annotate(row.hostInterface, { closedPorts: undefined });
     }
     this.#checks = checks;
+    this.#cancelTimer?.();
+    if (checks.size === 0) return;
+    const dueAt = [...checks.values()].reduce((first, { at, pauseMs }) => Math.min(first, at + pauseMs), Infinity);
+    this.#cancelTimer = clock.after(Math.max(dueAt - clock.now(), batchMs), () => this.#due.advance());
   }
 
   async #checkIfDue(row: EndpointRow, ports: readonly Ports[]): Promise<Check> {

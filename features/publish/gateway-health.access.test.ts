@@ -31,7 +31,7 @@ function hasFailed({ host, isWatched, direct, isRelaySilent, rounds, answersAt, 
     return () => {};
   };
   const deps = { self: a, clock: { now: () => now, after }, datapath: { status: () => ({ peers: peers() }) } };
-  const health = new GatewayHealth(deps as never, () => {});
+  const health = new GatewayHealth(deps as never);
   now += runsForMs;
   health.watch(isWatched ? [host] : []);
   for (; round < rounds; round++) next();

@@ -4,6 +4,7 @@
  * path to it. The datapath's heartbeats are authenticated from end to end, and need no router.
  */
 import type { PeerKey } from "../../base/host-id.ts";
+import { type Input, Revision } from "../../base/input.ts";
 import type { Millis } from "../../base/time.ts";
 import type { DatapathPeerStatus } from "../../datapath/datapath-types.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -25,17 +26,17 @@ const silentRoundsMax = 5;
 const startMs: Millis = 30_000;
 
 export class GatewayHealth {
+  readonly #revision = new Revision();
+  /** Advances when a watched host has failed or has recovered. */
+  readonly revision: Input<number> = this.#revision;
   readonly #deps: HealthDeps;
-  readonly #changed: () => void;
   readonly #startedAt: Millis;
   /** For each watched host, the consecutive rounds without a path. */
   #silentRounds = new Map<PeerKey, number>();
   #cancelRound: (() => void) | undefined;
 
-  /** `changed` is called when a watched host has failed or has recovered. */
-  constructor(deps: HealthDeps, changed: () => void) {
+  constructor(deps: HealthDeps) {
     this.#deps = deps;
-    this.#changed = changed;
     this.#startedAt = deps.clock.now();
   }
 
@@ -67,7 +68,7 @@ export class GatewayHealth {
       this.#silentRounds.set(host, isSilent ? rounds + 1 : 0);
       hasChanged ||= hadFailed !== this.hasFailed(host);
     }
-    if (hasChanged) this.#changed();
+    if (hasChanged) this.#revision.advance();
   }
 }
 

@@ -1,6 +1,7 @@
 /** The choice of a target, from the store and from the entries of other hosts; and the reach of an approval. */
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
+import { Revision } from "../../base/input.ts";
 import { type RecordEntry, recordPages } from "../containers/record-entry.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
 import { NameIndex } from "../dns/name-index.ts";
@@ -27,7 +28,16 @@ async function publisherWith(stored: unknown, addresses: readonly string[] = [],
   const names = new NameIndex({ isOwn: () => true, networkName: () => "weave" });
   names.add({ name, network: 0, addresses, host: b, owner: "web", level: "container", isAway: false });
   const platform = { listeningPorts: () => ({ tcp: [], udp: [] }) };
-  return new Publisher({ ...host.context, ...host, platform, names, domain, ingress: {} } as unknown as PublishDeps);
+  const kernel = { changes: () => new Revision() };
+  return new Publisher({
+    ...host.context,
+    ...host,
+    platform,
+    names,
+    domain,
+    kernel,
+    ingress: {},
+  } as unknown as PublishDeps);
 }
 
 test("an invalid publication in the store costs no other", async () => {

@@ -4,7 +4,9 @@ import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
+import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { derived, type Input, Variable } from "../../base/input.ts";
 import { isSameJson, jsonIn } from "../../base/json/values.ts";
 import { nonPublicIpv4 } from "../../base/public-address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
@@ -16,7 +18,7 @@ import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn } from "../containers/endpoint-row.ts";
 import type { Rows } from "../containers/endpoint-table.ts";
 import type { NameIndex } from "../dns/name-index.ts";
-import type { FeatureContext } from "../feature.ts";
+import { type FeatureContext, rowsOf } from "../feature.ts";
 import type { Ingress } from "../host-access/ingress.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
@@ -24,7 +26,7 @@ import { validItems } from "../shared-value.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
 import { isDefault } from "../subnet-routes/destinations.ts";
 import { hasName, hostNameOf } from "./binding.ts";
-import { type Clients, forwardingTable, publishedConnections } from "./forwarding-rules.ts";
+import { type Clients, forwardingTable, publishedConnections, publishTable } from "./forwarding-rules.ts";
 import { ipv6Beside, ipv6NextHops } from "./ipv6.ts";
 import type { PublishPlatform } from "./platform.ts";
 import {
@@ -81,6 +83,11 @@ export function notClients({ values, settings }: PublishDeps): readonly string[]
   return [...nonPublicIpv4, settings().range, ...routes.filter((network) => !isDefault(network))].map(formatCidr);
 }
 
+/** Returns the inputs on which the result of `notClients` depends. */
+export function notClientsInputs(deps: PublishDeps) {
+  return { owners: deps.revisions.owners, routes: routeApprovals.on(deps).entries };
+}
+
 /**
  * Returns the directory entry with a host's own address on a network. The entries are sorted, because all hosts must
  * choose the same entry although they list them in different orders. An address that serves as containers' gateway
@@ -96,15 +103,20 @@ export function hostEntryIn(directory: DirectoryView, host: PeerKey, network: nu
 
 export class Publisher {
   readonly approved: ReturnType<typeof publishApprovals.on>;
-  all: readonly Publication[];
+  /** Changes whenever `all` or the result of `granted` may have. */
+  readonly revision: Input<unknown>;
   readonly #deps: PublishDeps;
+  readonly #stored: Variable<readonly Publication[]>;
+  readonly #controller: Controller;
+  /** The publications for which all steps of `#apply` have succeeded. Undefined until this router has done them. */
+  #applied: readonly Publication[] | undefined;
   /**
-   * The publications whose rules are in the kernel. It starts as a copy of `all`, not the same array, so that the first
-   * `reconcile` sees a change and does all its steps.
+   * The publications whose flows conntrack may still translate. Besides the present ones, these are former targets on
+   * which TCP connections may finish, and those of a run that failed halfway.
    */
-  #applied: readonly Publication[];
+  #served: readonly Publication[];
   /**
-   * Why this host cannot forward IPv6 clients, or undefined if it can. `reconcile` updates it while a port is
+   * Why this host cannot forward IPv6 clients, or undefined if it can. `#apply` updates it while a port is
    * published.
    */
   #ipv6Obstacle: string | undefined = "this host has not checked its IPv6 settings yet";
@@ -112,11 +124,49 @@ export class Publisher {
   constructor(deps: PublishDeps) {
     this.#deps = deps;
     this.approved = publishApprovals.on(deps);
-    this.all = v.parse(StoredSchema, jsonIn(deps.store.get(storeKey)));
-    this.#applied = [...this.all];
+    this.#stored = new Variable(v.parse(StoredSchema, jsonIn(deps.store.get(storeKey))));
+    this.#served = this.all;
+    this.revision = derived({ stored: this.#stored, approvals: this.approved.entries }, (values) => values);
+    this.#controller = deps.controllers.add({
+      name: "the ports of weave publish",
+      warningKind: "networks",
+      inputs: {
+        publications: this.revision,
+        // These choose the targets.
+        directory: deps.directory.revision,
+        names: deps.names.revision,
+        // These decide which clients a port serves.
+        ...notClientsInputs(deps),
+        rows: rowsOf(deps.table),
+        gatewayFor: deps.ingress.gatewayFor,
+        ipv6: deps.kernel.changes(({ host, settings }) => host || settings),
+      },
+      apply: () => this.#apply(),
+    });
     // Register the bridges before the host's ingress firewall starts. Otherwise a restart of the router would turn
     // forwarding off for a moment.
     deps.ingress.published = bridgesOf(this.all);
+  }
+
+  get all(): readonly Publication[] {
+    return this.#stored.get();
+  }
+
+  begin(): Promise<void> {
+    // This watcher runs after the reconciler has restored the table. UDP flows that began without it are not translated.
+    this.#deps.kernel.watch((changed) => (changed.table(publishTable.name) ? this.#forgetFlows([]) : undefined));
+    return this.#controller.start();
+  }
+
+  /** Resolves when each port has its best target, and its rules. @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED */
+  applied(): Promise<void> {
+    return this.#controller.applied();
+  }
+
+  /** Asks for a liveness check of the targets' hosts. */
+  checkHosts(): void {
+    const hosts = this.all.flatMap(({ target = "" }) => this.#deps.directory.at(target)?.host ?? []);
+    if (hosts.length > 0) this.#deps.check(hosts);
   }
 
   /**
@@ -133,41 +183,50 @@ export class Publisher {
       .toSorted((a, b) => orderOf(a) - orderOf(b));
     if (isSameJson(all, this.all)) return false;
     this.#deps.store.write([{ key: storeKey, value: utf8Encode(JSON.stringify(all)) }]);
-    this.all = all;
+    this.#stored.set(all);
     return true;
   }
 
-  /** Chooses the containers again, and updates the kernel. @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED */
-  async reconcile(): Promise<void> {
-    const { ingress, kernel, directory, networks, mtu } = this.#deps;
-    if (this.all.length > 0) this.#ipv6Obstacle = await this.#deps.platform.ipv6Obstacle(mtu);
+  /** Chooses the containers again, and updates the kernel. */
+  async #apply(): Promise<void> {
+    const { ingress, kernel, networks, platform, mtu } = this.#deps;
+    // Most hosts publish nothing, and every change of a container causes a run.
+    if (this.#applied === this.all && this.all.length === 0) return;
+    if (this.all.length > 0) this.#ipv6Obstacle = await platform.ipv6Obstacle(mtu);
     this.replace(this.all);
     const all = this.all;
-    const before = this.#applied;
-    this.#deps.check(all.flatMap(({ target = "" }) => directory.at(target)?.host ?? []));
+    const served = [...all, ...this.#served.filter((old) => !all.some((now) => isSameJson(old, now)))];
+    this.#served = served;
     const clients = all.length > 0 ? this.#clients() : { excluded: [], ofGateway: [] };
     await kernel.set("published ports", { tables: [forwardingTable(all, clients)] });
     await networks.allowBetween(publishedConnections(all, clients));
-    if (all === before || all.length + before.length === 0) return;
-    ingress.published = bridgesOf(all);
-    await ingress.apply();
-    await kernel.set("next hops of published ports", this.#nextHops(all));
-    await this.#deps.assureForwarding();
-    // Existing flows are kept if the target is unchanged. TCP connections may also finish on a replica that is no
-    // longer the target.
-    const mayStay = (old: Publication, now: Publication) =>
-      isDeepStrictEqual(forwardingOf(old), forwardingOf(now)) &&
-      ((old.target === now.target && [undefined, now.targetIpv6].includes(old.targetIpv6)) ||
-        (old.ports.protocol === "tcp" && now.target !== undefined && this.#mayGet({ ...now, target: old.target })));
-    await this.forgetFlows(before.filter((old) => !all.some((now) => mayStay(old, now))));
+    const ended = served.filter((old) => !all.some((now) => this.#mayStay(old, now)));
+    if (served.length > 0 && (all !== this.#applied || ended.length > 0)) {
+      ingress.published = bridgesOf(all);
+      await ingress.apply();
+      await kernel.set("next hops of published ports", this.#nextHops(all));
+      await this.#deps.assureForwarding();
+      await this.#forgetFlows(ended);
+    }
+    this.#served = served.filter((publication) => !ended.includes(publication));
     this.#applied = all;
+  }
+
+  /**
+   * Whether the flows of `old` are kept now that its port is `now`. They are if the target is unchanged. TCP
+   * connections may also finish on a replica that is no longer the target.
+   */
+  #mayStay(old: Publication, now: Publication): boolean {
+    if (!isDeepStrictEqual(forwardingOf(old), forwardingOf(now))) return false;
+    if (old.target === now.target && [undefined, now.targetIpv6].includes(old.targetIpv6)) return true;
+    return old.ports.protocol === "tcp" && now.target !== undefined && this.#mayGet({ ...now, target: old.target });
   }
 
   /**
    * Deletes the conntrack entries of the `ended` publications, and of UDP flows that began before their port had a
    * rule. This is needed because the kernel applies NAT rules only to a flow's first packet.
    */
-  async forgetFlows(ended: readonly Publication[]): Promise<void> {
+  async #forgetFlows(ended: readonly Publication[]): Promise<void> {
     const udp = this.all.filter(({ ports }) => ports.protocol === "udp");
     if (ended.length + udp.length === 0) return;
     const own = await this.#deps.platform.ownAddresses();
@@ -357,7 +416,7 @@ export class Publisher {
    */
   #clients(): Clients {
     const { ingress, table, settings } = this.#deps;
-    const { isExit, bridges } = ingress.gatewayFor;
+    const { isExit, bridges } = ingress.gatewayFor.get();
     const own = table.all().flatMap(({ network, addresses }) => {
       const isServed = bridges.includes(bridgeOf(network)) && !(isExit && network === defaultNetwork);
       return isServed ? addresses.map(({ address }) => [bridgeOf(network), formatIpv4(address)] as const) : [];

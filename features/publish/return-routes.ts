@@ -5,8 +5,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { formatIpv4, parseIpv4 } from "../../base/address.ts";
+import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { Revision } from "../../base/input.ts";
 import { familyOf } from "../../base/ip.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
@@ -20,11 +20,12 @@ import {
   type Namespaces,
   type WriteResult,
 } from "../containers/namespaces.ts";
+import { rowsOf } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
-import type { GatewayHealth } from "./gateway-health.ts";
+import { GatewayHealth } from "./gateway-health.ts";
 import { ipv6Beside } from "./ipv6.ts";
 import { type Approval, returnRouteId, type Service } from "./ports.ts";
-import { hostEntryIn, notClients, type PublishDeps } from "./publisher.ts";
+import { hostEntryIn, notClients, notClientsInputs, type PublishDeps, type Publisher } from "./publisher.ts";
 import { type ReturnRoute, returnRoutesState } from "./return-route-rules.ts";
 
 /** Whether the container has the service's name on the service's network. */
@@ -72,10 +73,12 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
   /** Advances when the result of `inForce` has changed for a container's bridge port. */
   readonly revision = new Revision();
   readonly #deps: ReturnRoutesDeps;
-  readonly #granted: () => readonly Approval[];
+  readonly #publisher: Publisher;
+  readonly #closedPorts: Controller;
+  readonly #controller: Controller;
   readonly #health: GatewayHealth;
   readonly #plansChanged: () => Promise<unknown>;
-  /** The approvals as `refresh` last read them. Undefined until `refresh` has succeeded. */
+  /** The approvals as `#refresh` last read them. Undefined until `#refresh` has succeeded. */
   #approvals: readonly Approval[] | undefined;
   #isAssuming = false;
   /** The networks that return routes leave out. Undefined while no container of this host is published. */
@@ -93,10 +96,25 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
    */
   readonly #withoutIpv6 = new WeakMap<Plan, ReadonlyMap<string, string>>();
 
-  constructor(deps: ReturnRoutesDeps, granted: () => readonly Approval[], health: GatewayHealth) {
+  constructor(deps: ReturnRoutesDeps, publisher: Publisher, closedPorts: Controller) {
     this.#deps = deps;
-    this.#granted = granted;
-    this.#health = health;
+    this.#publisher = publisher;
+    this.#closedPorts = closedPorts;
+    this.#health = new GatewayHealth(deps);
+    this.#controller = deps.controllers.add({
+      name: "the return routes of published ports",
+      warningKind: this.warningKind,
+      inputs: {
+        granted: publisher.revision,
+        rows: rowsOf(deps.table),
+        // The directory has the publishing hosts' addresses.
+        directory: deps.directory.revision,
+        health: this.#health.revision,
+        ...notClientsInputs(deps),
+        localNetworks: deps.kernel.changes(({ host }) => host),
+      },
+      apply: () => this.#refresh(),
+    });
     this.#inherited = new Set(deps.table.all().map(({ hostInterface }) => hostInterface));
     this.#plansChanged = deps.namespaces.declare(this);
     deps.table.watch(({ removed }) => {
@@ -113,7 +131,11 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     // Return routes through this host need its own addresses, which enter the directory only after this method has run,
     // when the feature for the host's record begins.
     this.#deps.directory.watch(() => this.#assumeInherited());
-    await this.refresh().catch(() => ignoreError("return-routes-are-retried"));
+    await this.#controller.start();
+  }
+
+  close(): void {
+    this.#health.watch([]);
   }
 
   /**
@@ -125,12 +147,15 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
   }
 
   /** Reads the approvals and the host's networks again. Changes are written into the containers in the background. */
-  async refresh(): Promise<void> {
+  async #refresh(): Promise<void> {
     const { table, domain } = this.#deps;
-    const approvals = this.#granted();
+    const approvals = this.#publisher.granted();
     // Return early if there is nothing to do. Most hosts publish nothing, and every change of a container calls this
     // method.
     if (approvals.length === 0 && this.#approvals?.length === 0) return;
+    // `weave publish add` waits for the return routes. If the ports are checked first, it also knows by then whether a
+    // program listens.
+    if (this.#closedPorts.isStarted) await this.#closedPorts.applied();
     const isPublished = table.all().some((row) => approvals.some((approval) => serves(row, approval, domain)));
     this.#exclusions = isPublished ? await exclusionsOf(this.#deps) : undefined;
     this.#approvals = approvals;
@@ -140,8 +165,9 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
   }
 
   /** Resolves when the router has tried to write the routes of each container whose routes have changed. */
-  tried(): Promise<unknown> {
-    return this.#plansChanged();
+  async tried(): Promise<void> {
+    await this.#controller.applied();
+    await this.#plansChanged();
   }
 
   isReady(): boolean {
