@@ -2,7 +2,7 @@
  * Histories in which things happen twice. The host `a` is an admin and publishes ports of containers on `b`. Both run
  * the real feature, record, directory and namespace writer. Only their kernels are models.
  */
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { Revision, Variable } from "../../base/input.ts";
@@ -217,6 +217,8 @@ test("records that are merged again keep the flows, and rewrite no container", a
 });
 
 test("the flows of a target that was written only by a failed run end too", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
   const { home, start, stop, add } = await twoHosts();
   await add("80/udp");
   home.machine.connect("udp", first);
@@ -228,7 +230,8 @@ test("the flows of a target that was written only by a failed run end too", asyn
   await Promise.all([stop("web2"), start("web3", third)]);
   home.machine.refused.clear();
   // No input changes now, so only the retry can end the flows.
-  await expect.poll(() => home.context.barrier.failures(), { timeout: 20_000 }).toEqual([]);
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(home.context.barrier.failures()).toEqual([]);
   expect([home.machine.targets(), home.machine.servers()]).toEqual([[third], []]);
 });
 
