@@ -20,7 +20,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "weave-cni-"));
   placePlugins({ binDir: folder, confDir: folder });
   host = await scratchNamespace("host");
-  await ensureBridge({ name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 }, host.path);
+  await ensureBridge(host.kernel, { name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 });
   await host.spoofing.restorePorts(new Map());
 });
 afterAll(async () => {

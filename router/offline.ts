@@ -52,13 +52,14 @@ async function main(what: string | undefined): Promise<void> {
     // Except for `stop`, go on: a removal must not end halfway. The command reports a surviving process afterwards.
     if (what === "stop") throw error;
   });
-  await removeFloodFilter(new Reconciler());
+  const kernel = new Reconciler();
+  await removeFloodFilter(kernel);
   if (resolvedInstance() !== undefined)
     await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));
   try {
     // Turn IP forwarding off now. A purge of the package deletes the rules that limit forwarding to the mesh, and the
     // host would then forward any packet.
-    if (what === "uninstall") await forwardFrom(noInterfaces, paths.forwarding, async () => {});
+    if (what === "uninstall") await forwardFrom(kernel, noInterfaces, paths.forwarding, async () => {});
   } finally {
     if (what === "uninstall" || what === "reset") await leaveDockerOffline(paths.socket);
   }

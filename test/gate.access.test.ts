@@ -13,7 +13,6 @@ import { parsePorts } from "../features/publish/ports.ts";
 import { isClosed, namePrefix, phases } from "../host/containers/attachment.ts";
 import { acceptedMark, linkLocalAddress } from "../host/devices/bridge.ts";
 import { bridgeOf, clientDevice, egressBridge } from "../host/devices/network-devices.ts";
-import { writeTable } from "../host/kernel/tables.ts";
 import { frameMaker } from "../host/testing/frame-maker.ts";
 import { type ScratchNamespace, scratchNamespace } from "../host/testing/scratch-namespace.ts";
 import { judgedAddresses } from "../router/network/gate.ts";
@@ -82,7 +81,7 @@ test("a closed port passes only the reports of multicast groups, in both directi
         phase: hostInterface === "closed" ? "plugged" : "open",
       }) as EndpointRow,
   );
-  for (const table of closedPortsState(rows).tables ?? []) await writeTable(table, undefined, host.path);
+  for (const table of closedPortsState(rows).tables ?? []) await host.kernel.tables.write(table, undefined);
 
   const v4 = (target: string, protocol: number) =>
     `ipv4("${everyone}", "10.32.0.2", "${target}", ${protocol}, bytes(8))`;
@@ -164,7 +163,7 @@ test.each([true, false])(
     const clients = { excluded: ["10.0.0.0/22"], ofGateway: [["weave", "10.0.0.2"] as const] };
     const publicPort = publishedConnections([{ ...publication, target: "10.0.0.3" }], clients);
     for (const table of isolationState([0, 7], hasDocker, publicPort).tables ?? [])
-      await writeTable(table, undefined, host.path);
+      await host.kernel.tables.write(table, undefined);
 
     const datagram = (from: number, target: string, port = 9, source = `10.0.${from}.2`) =>
       [from, `ipv4("${hostMac}", "${source}", "${target}", 17, udp(999, ${port}))`] as const;

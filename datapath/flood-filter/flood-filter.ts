@@ -179,10 +179,14 @@ export class FloodFilter {
     };
   }
 
-  /** Stops updates and the XDP program. The nftables rules keep protecting the datapath process for up to `leaseMs`. */
-  close(): void {
+  /**
+   * Stops updates and the XDP program. If another router takes over, the nftables rules keep protecting the datapath
+   * process for up to `leaseMs`. Otherwise they are removed, which closing the reconciler waits for.
+   */
+  close(isFinal: boolean): void {
     this.#isClosed = true;
     this.#closeXdp();
+    if (isFinal) void removeFloodFilter(this.#kernel);
   }
 
   async #detectFlood(): Promise<void> {

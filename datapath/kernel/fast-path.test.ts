@@ -33,7 +33,7 @@ const settings = { mode: "plain", port: 6784, controlPort: 6783, mtu: 1400 } as 
 
 async function ground(label: string): Promise<ScratchNamespace> {
   const host = await scratchNamespace(label);
-  await ensureBridge({ name: "weave", mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 65_536 }, host.path);
+  await ensureBridge(host.kernel, { name: "weave", mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 65_536 });
   await ensureTap("weave-tap", 1400, host.path);
   await addBridgePort("weave", "weave-tap", { isolated: true, learning: true }, host.path);
   return host;

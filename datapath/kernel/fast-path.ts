@@ -222,10 +222,10 @@ export async function ensureNetworkDevices(
   network: number,
   settings: FastPathSettings,
 ): Promise<FastPathDevices> {
-  await ensureDevice(network, "IPv4", settings, kernel.netns);
+  await ensureDevice(kernel, network, "IPv4", settings);
   // A failure of the IPv6 device is tolerated, because the fast path still works over IPv4.
   if (hasIpv6)
-    await ensureDevice(network, "IPv6", settings, kernel.netns).catch(() =>
+    await ensureDevice(kernel, network, "IPv6", settings).catch(() =>
       deleteLinkOfKind(vxlanDevicesOf(network).IPv6, "vxlan", kernel.netns),
     );
   const {
@@ -254,11 +254,12 @@ async function steer(kernel: Kernel, except: number | undefined): Promise<readon
 }
 
 async function ensureDevice(
+  kernel: Kernel,
   network: number,
   family: IpFamily,
   settings: FastPathSettings,
-  netns?: string,
 ): Promise<void> {
+  const { netns } = kernel;
   const { mode, port, mtu } = settings;
   const name = vxlanDevicesOf(network)[family];
   const found = await getLinkOfKind(name, "vxlan", "a VXLAN device", netns);
@@ -267,7 +268,7 @@ async function ensureDevice(
   if (found === undefined) await addLink(name, { kind: "vxlan", options }, netns);
   await setLink(name, { mtu, alias: aliasOf(mode) }, netns);
   await switchOffIpv6([name], netns);
-  await gateDevice(name, "receivingPort", netns);
+  await gateDevice(kernel, name, "receivingPort");
   await setLink(name, { master: bridgeOf(network) }, netns);
   await setLink(name, { port: receivingPort, isUp: true }, netns);
 }

@@ -51,7 +51,7 @@ export class HostTunnels {
     for (const tunnel of tunnels) {
       if (lacking.has(tunnel)) continue;
       try {
-        await ensureTunnel(tunnel, this.#settings, local);
+        await ensureTunnel(this.#kernel, tunnel, this.#settings, local);
       } catch (error) {
         const { message } = error as Error;
         const lasting = this.#lastingReason(errnoOf(error));

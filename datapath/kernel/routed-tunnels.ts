@@ -10,7 +10,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { tunnelDevices } from "../../host/devices/network-devices.ts";
-import { switchOffIpv6, writeSysctls } from "../../host/devices/sysctl.ts";
+import { switchOffIpv6 } from "../../host/devices/sysctl.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { type ChainSpec, stageChains } from "../../host/kernel/state.ts";
 import { addLink, deleteLink, getLink, getLinkOfKind, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
@@ -99,7 +100,12 @@ export async function findIpipDevices(): Promise<IpipDevices> {
  * needs a local address, because the kernel allows only one IPIP device without addresses, and that is its own `tunl0`.
  * @throws HOST_INTERFACE_TAKEN; HOST_NETLINK_REFUSED if the kernel lacks the device or the UDP port is taken
  */
-export async function ensureTunnel(tunnel: Tunnel, settings: KernelSettings, local: string | undefined): Promise<void> {
+export async function ensureTunnel(
+  kernel: Kernel,
+  tunnel: Tunnel,
+  settings: KernelSettings,
+  local: string | undefined,
+): Promise<void> {
   const { mac, mtu, tunnelPort } = settings;
   const name = tunnelDevices[tunnel];
   const options: LinkOptions =
@@ -115,7 +121,7 @@ export async function ensureTunnel(tunnel: Tunnel, settings: KernelSettings, loc
     await addLink(name, { kind: tunnel, mtu, options, ...(tunnel === "vxlan" && { mac }) });
   }
   await switchOffIpv6([name]);
-  await writeSysctls(forwardingOn(name));
+  await kernel.sysctls.write(forwardingOn(name));
   if (!isRight || !found.isUp) await setLink(name, { isUp: true });
 }
 

@@ -16,7 +16,7 @@ const peer = "02:00:00:00:00:02" as HostId;
 /** With bridge and TAP device as a mesh of one segment has them. */
 async function ground(label: string): Promise<ScratchNamespace> {
   const host = await scratchNamespace(label);
-  await ensureBridge({ name: "weave", mac: settings.mac, mtu: 1376, gsoMaxSize: 65_536 }, host.path);
+  await ensureBridge(host.kernel, { name: "weave", mac: settings.mac, mtu: 1376, gsoMaxSize: 65_536 });
   await ensureTap("weave-tap", 1376, host.path);
   await addBridgePort("weave", "weave-tap", { isolated: true, learning: true }, host.path);
   return host;

@@ -133,7 +133,7 @@ export async function ensureRouted(kernel: Kernel, { mac, consent, range }: Rout
     { master: "", hasArp: true, alias: aliasPrefix + consent, ...(found?.mac !== mac && { mac }) },
     kernel.netns,
   );
-  await gateDevice(overlayTap, "none", kernel.netns);
+  await gateDevice(kernel, overlayTap, "none");
   const to = formatCidr(range);
   await kernel.set("routed network", {
     claims: { ruleTables: [mainTable, routeTable] },

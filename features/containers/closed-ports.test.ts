@@ -1,6 +1,5 @@
 /** A closed port, with real packets. Needs root. */
 import { expect, test } from "vitest";
-import { writeTable } from "../../host/kernel/tables.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { closedPortsState } from "./closed-ports.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
@@ -11,7 +10,7 @@ test("the bridge learns the groups that a container joins behind a closed port, 
   const { tables = [] } = closedPortsState([
     { hostInterface: "port", phase: "plugged", runtime: { kind: "podman" } } as EndpointRow,
   ]);
-  for (const table of tables) await writeTable(table, undefined, host.path);
+  for (const table of tables) await host.kernel.tables.write(table, undefined);
   const ofHost = `ip link add weave up type bridge mcast_snooping 1; ip addr add 10.32.0.1/12 dev weave
     sysctl -qw net.ipv4.icmp_echo_ignore_broadcasts=0
     ip link add port master weave up type veth peer eth0 netns ${container.name}`;

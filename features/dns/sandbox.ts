@@ -12,7 +12,7 @@ import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../../host/addon.ts";
 import { dnsPort, dockersResolver } from "../../host/filter/dns-ports.ts";
 import { chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
-import { writeTable } from "../../host/kernel/tables.ts";
+import { TableWriter } from "../../host/kernel/tables.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
 import { openOwner } from "../../host/nftables/kernel.ts";
@@ -127,7 +127,9 @@ export class Sandbox {
     const removal = { family: "ip", name: tableName, chains: [], ownerSocket: this.#descriptors.nftables } as const;
     // Remove the table explicitly. Otherwise it would last until the datapath process has closed its copy of the owning
     // socket, and the container might rejoin the network before that.
-    await writeTable(removal, undefined).catch(() => ignoreError("dns-table-ends-with-its-socket"));
+    await new TableWriter(undefined)
+      .write(removal, undefined)
+      .catch(() => ignoreError("dns-table-ends-with-its-socket"));
     this.close();
   }
 

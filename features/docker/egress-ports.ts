@@ -174,7 +174,7 @@ export class EgressPorts {
     const isAnyStarting = () => this.#awaited.size > started.length;
     const { bridge, ports } = await this.#portsOfBridge();
     if (bridge !== undefined && bridge !== this.#gatedBridge)
-      await this.#kernel.gateDevice(egressBridge, "sharedBridge");
+      await this.#kernel.gateDevice(this.#deps.kernel, egressBridge, "sharedBridge");
     this.#gatedBridge = bridge;
     await this.#reportGone(ports);
     const taken = this.#portsOfRows();
@@ -265,7 +265,7 @@ export class EgressPorts {
   }
 
   async #shutPort(port: string): Promise<void> {
-    if (!this.#shut.has(port)) await this.#kernel.gateDevice(port, "container");
+    if (!this.#shut.has(port)) await this.#kernel.gateDevice(this.#deps.kernel, port, "container");
     this.#shut.add(port);
   }
 
@@ -283,7 +283,8 @@ export class EgressPorts {
     this.#areRulesCurrent = false;
     const fresh = ours.filter((egress) => !isDeepStrictEqual(egress, this.#guarded.get(egress.port)));
     for (const { port } of fresh) await this.#shutPort(port);
-    for (const port of foreign) if (!this.#isForeign(port)) await kernel.gateDevice(port, "foreignPort");
+    for (const port of foreign)
+      if (!this.#isForeign(port)) await kernel.gateDevice(this.#deps.kernel, port, "foreignPort");
     for (const port of this.#shut) if (guarded.get(port) === undefined) this.#shut.delete(port);
     const opened = fresh.filter(({ addresses }) => addresses.length > 0);
     await Promise.all([this.#deps.spoofing.guardEgressPorts({ ours, foreign }), kernel.pinForwardingEntries(opened)]);

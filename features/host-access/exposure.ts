@@ -142,7 +142,8 @@ export class Exposure {
       const addresses = new Set(hidden.map(({ cidr }) => cidr.address));
       await bridges.declare(bridges.held().filter(({ cidr }) => !addresses.has(cidr.address)));
       for (const { owner, network, cidr } of hidden) {
-        if (networks.here().includes(network)) await this.#deps.platform.closeWithoutAddress(owner.interface);
+        if (networks.here().includes(network))
+          await this.#deps.platform.closeWithoutAddress(this.#deps.kernel, owner.interface);
         if (isOwn({ owner })) store.write([{ key: exposedKey, value: undefined }]);
         else await request({ kind: "release", owner, address: cidr.address });
         if (!this.#isExposedIn(network)) ingress.setOrigins(owner.interface, []);

@@ -12,9 +12,10 @@ import { rmSync } from "node:fs";
 import { familyOf, type IpFamily, ipFamilies, ipOf, linkLocalIpv6, prefixContains } from "../../base/ip.ts";
 import { jsonIn } from "../../base/json/values.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
-import { readSysctl, releaseSysctls, writeSysctls } from "../../host/devices/sysctl.ts";
+import { readSysctl } from "../../host/devices/sysctl.ts";
 import { placeFile } from "../../host/files/place-file.ts";
 import { readText } from "../../host/files/text-file.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 
@@ -53,6 +54,7 @@ export async function outsideInterfaces(family: IpFamily): Promise<readonly stri
  * @throws the errors of `guard`, and the system's error for the file
  */
 export async function forwardFrom(
+  { sysctls }: Kernel,
   wanted: Interfaces,
   file: string,
   guard: (opened: Interfaces) => Promise<void>,
@@ -64,7 +66,7 @@ export async function forwardFrom(
     const before = links
       .filter(({ index }) => Array.isArray(indexes) && indexes.includes(index))
       .map(({ name }) => name);
-    return closeAllBut(wanted[family], before, family);
+    return closeAllBut(sysctls, wanted[family], before, family);
   };
   const opened = { IPv4: await close("IPv4"), IPv6: await close("IPv6") };
   const indexesOf = (names: readonly string[]) =>
@@ -73,7 +75,7 @@ export async function forwardFrom(
   else placeFile(file, 0o600, JSON.stringify({ IPv4: indexesOf(opened.IPv4), IPv6: indexesOf(opened.IPv6) }));
   await guard(opened);
   const settings = ipFamilies.flatMap((family) => opened[family].map((name) => [forwardingOf(name, family), "1"]));
-  await writeSysctls(Object.fromEntries(settings));
+  await sysctls.write(Object.fromEntries(settings));
 }
 
 /**
@@ -81,6 +83,7 @@ export async function forwardFrom(
  * weave.
  */
 async function closeAllBut(
+  sysctls: Kernel["sysctls"],
   wanted: readonly string[],
   before: readonly string[],
   family: IpFamily,
@@ -93,12 +96,12 @@ async function closeAllBut(
   }
   for (const name of before.filter((earlier) => !opened.includes(earlier))) {
     const setting = forwardingOf(name, family);
-    releaseSysctls([setting]);
+    sysctls.release([setting]);
     // Leave the setting on if the host forwards IPv4 globally, because `ip_forward` works through the interfaces'
     // settings.
     const isNeeded = isRouter && family === "IPv4";
-    if (!isNeeded && (await readSysctl(setting)) === "1") await writeSysctls({ [setting]: "0" });
-    releaseSysctls([setting]);
+    if (!isNeeded && (await readSysctl(setting)) === "1") await sysctls.write({ [setting]: "0" });
+    sysctls.release([setting]);
   }
   return opened;
 }

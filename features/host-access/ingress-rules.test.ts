@@ -1,6 +1,5 @@
 /** The guard of a host with an address on the mesh, with real packets. Needs root. */
 import { expect, test } from "vitest";
-import { writeTable } from "../../host/kernel/tables.ts";
 import { droppedFor } from "../../host/testing/dropped.ts";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
@@ -40,7 +39,7 @@ test("a neighbour reaches the host, but not at its addresses on the mesh, and no
     ip route add default via 192.0.2.1; sysctl -qw net.ipv4.conf.eth0.arp_announce=2`;
   expect((await host.run("sh", "-ec", ofHost)).stderr).toBe("");
   expect((await other.run("sh", "-ec", ofOther)).stderr).toBe("");
-  for (const table of ingressRules(guard)) await writeTable(table, undefined, host.path);
+  for (const table of ingressRules(guard)) await host.kernel.tables.write(table, undefined);
   const drops = () => Promise.all([droppedFor("not_exposed", host.path), droppedFor("forged_source", host.path)]);
 
   expect((await other.run("ping", "-c1", "-W10", "-I", "192.0.2.2", "192.0.2.1")).status).toBe(0);
@@ -94,7 +93,7 @@ test("origins, routes and the host's addresses each belong to one network", asyn
     announced: [site],
     twoWay: [site],
   });
-  for (const table of tables) await writeTable(table, undefined, host.path);
+  for (const table of tables) await host.kernel.tables.write(table, undefined);
 
   const pairs = Object.entries(machines).flatMap(([from, source]) =>
     Object.entries(targets).flatMap(([to, target]) => (from === to ? [] : { name: `${from} > ${to}`, source, target })),
@@ -131,7 +130,7 @@ test.each(spoofSetUps)("a gateway's marks hide no forgery from anti-spoofing: $n
   await using bench = await open();
   const tables = ingressRules({ ...guard, gateways: [{ bridge: "weave", address: "10.32.255.1" }] });
   for (const table of tables)
-    if (table.family === markingTable.family) await writeTable(table, undefined, bench.host.path);
+    if (table.family === markingTable.family) await bench.host.kernel.tables.write(table, undefined);
   const flooded = trials.filter(({ packets }) => packets.at(-1)?.nextHop === "all");
   expect(flooded).not.toEqual([]);
   expect(await bench.failures(flooded)).toEqual([]);

@@ -177,6 +177,7 @@ export class Ingress {
       ipFamilies.flatMap((family) => forwarding[family].map((bridge) => [forwardingOf(bridge, family), "1"])),
     );
     await this.#deps.platform.forwardFrom(
+      this.#deps.kernel,
       { ...wanted, IPv4: wanted.IPv4.filter((origin) => !isNetwork(origin)) },
       this.#deps.forwardingFile,
       async (opened) => {
@@ -229,7 +230,7 @@ export class Ingress {
     const networks = (await this.#deps.platform.hasIngressGuard()) ? this.#deps.networks.here() : [];
     for (const network of networks) if ((await this.#deps.platform.listAddresses(bridgeOf(network))).length > 0) return;
     const tables = [ingressTable, markingTable].map((table) => ({ ...table, chains: [] }));
-    await this.#deps.platform.forwardFrom(noInterfaces, this.#deps.forwardingFile, () =>
+    await this.#deps.platform.forwardFrom(this.#deps.kernel, noInterfaces, this.#deps.forwardingFile, () =>
       this.#deps.kernel.set(this.name, { tables }),
     );
   }

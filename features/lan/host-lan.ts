@@ -280,7 +280,7 @@ export class HostLan {
       // devices could use containers' addresses.
       return (error as Error).message;
     }
-    await this.#parts.platform.takeInterface(link);
+    await this.#parts.platform.takeInterface(this.#parts.kernel, link);
     const working = this.#working.get(port);
     if (working !== undefined) {
       if (link.master === undefined) working.rejoin();

@@ -7,7 +7,7 @@
 import { readFile } from "node:fs/promises";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { ipFamilies } from "../../base/ip.ts";
-import { readSysctl, releaseSysctls, writeSysctls } from "../../host/devices/sysctl.ts";
+import { readSysctl } from "../../host/devices/sysctl.ts";
 import { gateDevice } from "../../host/filter/gate.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
@@ -83,14 +83,14 @@ const ipv6Setting = (name: string) => `net/ipv6/conf/${name}/disable_ipv6`;
  * Records the interface's settings in its alias, disables IPv6 on it, and brings it up. The port's nftables rules must
  * exist already.
  */
-export async function takeInterface(link: Link): Promise<void> {
+export async function takeInterface(kernel: Kernel, link: Link): Promise<void> {
   const { name, isUp, alias: former = "" } = link;
   const ipv6 = await readSysctl(ipv6Setting(name));
   if (!isLanPort(link)) {
     const alias = `weave-lan:${isUp ? "up" : "down"}:${ipv6 === "0" ? 0 : 1}:${former}`;
     await setLink(name, { alias });
   }
-  if (ipv6 !== undefined) await writeSysctls({ [ipv6Setting(name)]: "1" });
+  if (ipv6 !== undefined) await kernel.sysctls.write({ [ipv6Setting(name)]: "1" });
   if (!isUp) await setLink(name, { isUp: true });
 }
 
@@ -103,7 +103,7 @@ export async function joinBridge(kernel: Kernel, port: string, bridge: string, t
     for (const bytes of [mtu + 1, mtu]) await setLink(bridge, { mtu: bytes });
     await setLink(tap, { mtu: lanMtu });
   }
-  await gateDevice(port, "port");
+  await gateDevice(kernel, port, "port");
   await setLink(port, { master: bridge });
   await kernel.gate.update();
 }
@@ -121,15 +121,15 @@ export async function leaveBridge(port: string): Promise<void> {
  */
 export async function releaseInterface(kernel: Kernel, name: string): Promise<void> {
   const link = await getLink(name);
-  if (link === undefined) releaseSysctls([ipv6Setting(name)]);
+  if (link === undefined) kernel.sysctls.release([ipv6Setting(name)]);
   const [, state, ipv6 = "1", alias = ""] = aliasPattern.exec(link?.alias ?? "") ?? [];
   if (link !== undefined && state !== undefined) {
     if (ourNames.test(link.master ?? "")) await leaveBridge(name);
-    await gateDevice(name, "none");
+    await gateDevice(kernel, name, "none");
     // An interface that was down is set down again, unless the host has begun to use it in the meantime.
     const isUnused = state === "down" && (await refusalOf(link)) === undefined;
-    if ((await readSysctl(ipv6Setting(name))) !== undefined) await writeSysctls({ [ipv6Setting(name)]: ipv6 });
-    releaseSysctls([ipv6Setting(name)]);
+    if ((await readSysctl(ipv6Setting(name))) !== undefined) await kernel.sysctls.write({ [ipv6Setting(name)]: ipv6 });
+    kernel.sysctls.release([ipv6Setting(name)]);
     await setLink(name, { alias, ...(isUnused && { isUp: false }) });
   }
   await kernel.set(`LAN port ${name}`, { tables: [{ ...lanTableOf(name), chains: [] }] });

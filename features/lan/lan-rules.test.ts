@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "../../host/devices/bridge.ts";
-import { writeTable } from "../../host/kernel/tables.ts";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
@@ -12,8 +11,8 @@ import { lanSetUps } from "./testing/port-trials.ts";
 /** A host with the LAN port `lan0`. Its interface `ethwe` is a device of the LAN, and `mesh` is on the other side of the bridge. */
 async function hostWithPort(sharesDhcp: boolean): Promise<ScratchNamespace> {
   const host = await scratchNamespace("h");
-  await ensureBridge({ name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 }, host.path);
-  await closeWithoutAddress(overlayBridge, host.path);
+  await ensureBridge(host.kernel, { name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 });
+  await closeWithoutAddress(host.kernel, overlayBridge);
   await host.run("sysctl", "-w", "net.ipv6.conf.default.disable_ipv6=1");
   const cable = (port: string, end: string) => [
     `link add name ${port} up master ${overlayBridge} type veth peer name ${end}`,
@@ -21,7 +20,7 @@ async function hostWithPort(sharesDhcp: boolean): Promise<ScratchNamespace> {
   ];
   const asTap = "link set dev tap type bridge_slave mcast_router 2";
   await ipBatch([...cable("lan0", "ethwe"), ...cable("tap", "mesh"), asTap], host.path);
-  await writeTable(
+  await host.kernel.tables.write(
     lanRules("lan0", 0, {
       range: { address: 0x0a200000, prefixLength: 12 },
       ipv6Prefix: Buffer.from("fd0000770000000000000000", "hex"),
@@ -30,7 +29,6 @@ async function hostWithPort(sharesDhcp: boolean): Promise<ScratchNamespace> {
       tunnelEnds: ["192.168.5.2", "2001:db8::2"].map((host) => ({ host, port: 443 })),
     }),
     undefined,
-    host.path,
   );
   await host.run("nft", "add element netdev weave_lan_lan0 open { lan0 }");
   // These two represent other machines, so only packet sockets get their frames.

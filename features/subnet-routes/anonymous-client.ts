@@ -52,7 +52,7 @@ export async function setAnonymousClient(deps: ClientDeps, services: readonly Ci
   if (services.length === 0) return removeClient(deps);
   const { range, defaultSubnet: subnet } = deps.settings();
   const client = clientAddress(deps) ?? (await deps.request({ kind: "allocate", owner, subnet })).addresses[0];
-  await ensurePair(macFor(deps.ipam(), [client as Cidr]) ?? randomMac(), deps.mtu);
+  await ensurePair(deps.kernel, macFor(deps.ipam(), [client as Cidr]) ?? randomMac(), deps.mtu);
   await deps.kernel.set(name, stateOf(formatIpv4((client as Cidr).address), formatCidr(range), services));
 }
 
@@ -63,14 +63,14 @@ async function removeClient(deps: ClientDeps): Promise<void> {
   await deps.request({ kind: "release", owner, address: undefined });
 }
 
-async function ensurePair(mac: string, mtu: number): Promise<void> {
+async function ensurePair(kernel: ClientDeps["kernel"], mac: string, mtu: number): Promise<void> {
   const inner = await getLink(clientDevice);
   const outer = await getLink(port);
   if (inner?.isUp && inner.mac === mac && inner.mtu === mtu && outer?.isUp && outer.master === overlayBridge) return;
   await deleteLink(clientDevice);
   await addLink(clientDevice, { kind: "veth", mac, mtu, peer: port });
   await setLink(port, { mtu });
-  await gateDevice(port, "port");
+  await gateDevice(kernel, port, "port");
   await addBridgePort(overlayBridge, port, { isolated: false, learning: true });
   await switchOffIpv6([clientDevice]);
   await setLink(clientDevice, { isUp: true });

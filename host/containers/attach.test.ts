@@ -18,7 +18,7 @@ const bridgeMac = "02:00:00:00:00:01";
 async function hostWithBridge(): Promise<ScratchNamespace> {
   const host = await scratchNamespace("h");
   try {
-    await ensureBridge({ name: overlayBridge, mac: bridgeMac, mtu: 1400, gsoMaxSize: 62_400 }, host.path);
+    await ensureBridge(host.kernel, { name: overlayBridge, mac: bridgeMac, mtu: 1400, gsoMaxSize: 62_400 });
     await host.spoofing.restorePorts(new Map());
     await host.kernel.gate.open();
     return host;

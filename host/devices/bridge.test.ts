@@ -9,7 +9,7 @@ const options = { name: "weave", mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize
 
 test("the bridge is made once, made right again, and keeps its MAC and MTU whatever joins", async () => {
   await using host = await scratchNamespace("h");
-  const first = await ensureBridge(options, host.path);
+  const first = await ensureBridge(host.kernel, options);
   expect(first).toMatchObject({
     mac: options.mac,
     mtu: 1400,
@@ -20,7 +20,7 @@ test("the bridge is made once, made right again, and keeps its MAC and MTU whate
   await host.run("ip", "link", "add", "small", "mtu", "1000", "type", "bridge");
   await host.run("ip", "link", "set", "weave", "address", "02:00:00:00:00:77", "mtu", "900");
   await host.run("ip", "link", "set", "weave", "type", "bridge", "mcast_snooping", "0");
-  const again = await ensureBridge(options, host.path);
+  const again = await ensureBridge(host.kernel, options);
   expect(again).toMatchObject({ index: first.index, mac: options.mac, mtu: 1400 });
   expect(again.options.IFLA_BR_MCAST_SNOOPING).toBe(1);
   expect((await getLink("weave-tap", host.path))?.port).toMatchObject({
@@ -28,14 +28,14 @@ test("the bridge is made once, made right again, and keeps its MAC and MTU whate
     IFLA_BRPORT_LEARNING: 0,
   });
   expect((await host.run("ip", "-6", "addr", "show")).stdout).not.toContain("fe80");
-  await removeBridge("weave", host.path);
-  await removeBridge("weave", host.path);
+  await removeBridge(host.kernel, "weave");
+  await removeBridge(host.kernel, "weave");
   expect(await getLink("weave", host.path)).toBeUndefined();
 });
 
 test("a name that is something else's is refused", async () => {
   await using host = await scratchNamespace("h");
   for (const name of ["weave", "weave-tap"]) await host.run("ip", "link", "add", name, "type", "ifb");
-  await expect(ensureBridge(options, host.path)).rejects.toMatchObject({ code: "HOST_INTERFACE_TAKEN" });
+  await expect(ensureBridge(host.kernel, options)).rejects.toMatchObject({ code: "HOST_INTERFACE_TAKEN" });
   await expect(ensureTap("weave-tap", 1400, host.path)).rejects.toMatchObject({ code: "HOST_INTERFACE_TAKEN" });
 });

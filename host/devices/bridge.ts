@@ -9,13 +9,13 @@
  */
 import { familyOf } from "../../base/ip.ts";
 import { gateDevice } from "../filter/gate.ts";
-import { sectionOf } from "../kernel/state.ts";
+import { type Kernel, sectionOf } from "../kernel/state.ts";
 import { listAddresses } from "../netlink/address.ts";
 import { addLink, deleteLink, getLink, getLinkOfKind, type Link, setLink } from "../netlink/link.ts";
 import { replaceMacEntries } from "../netlink/neighbour.ts";
 import { localTable, type Route } from "../netlink/route.ts";
 import { hasChain } from "../nftables/listing.ts";
-import { carriesIpv6, releaseSysctlsOf, switchOffIpv6, writeSysctls } from "./sysctl.ts";
+import { carriesIpv6, switchOffIpv6 } from "./sysctl.ts";
 
 export const overlayBridge = "weave";
 
@@ -98,7 +98,8 @@ const bridgeOptions = {
  * Creates the bridge, or corrects an existing one.
  * @throws HOST_INTERFACE_TAKEN if another kind of interface has the name
  */
-export async function ensureBridge(options: BridgeOptions, netns?: string): Promise<Link> {
+export async function ensureBridge(kernel: Kernel, options: BridgeOptions): Promise<Link> {
+  const { netns } = kernel;
   const { name, mac, mtu, gsoMaxSize } = options;
   const found = await getLinkOfKind(name, "bridge", "a bridge", netns);
   const bridge = { kind: "bridge", options: bridgeOptions };
@@ -109,8 +110,8 @@ export async function ensureBridge(options: BridgeOptions, netns?: string): Prom
   await setLink(name, { ...bridge, mac, mtu, gsoMaxSize }, netns);
   if (carriesIpv6(mtu)) await setLink(name, { withoutLinkLocal: true }, netns);
   // Make the bridge ignore router advertisements from containers before it comes up.
-  if (carriesIpv6(mtu)) await writeSysctls({ [`net/ipv6/conf/${name}/accept_ra`]: "0" }, netns);
-  await gateDevice(name, "bridge", netns);
+  if (carriesIpv6(mtu)) await kernel.sysctls.write({ [`net/ipv6/conf/${name}/accept_ra`]: "0" });
+  await gateDevice(kernel, name, "bridge");
   await setLink(name, { isUp: true }, netns);
   return (await getLink(name, netns)) as Link;
 }
@@ -128,12 +129,13 @@ export const hasIpv6Guard = (netns?: string): Promise<boolean> => hasChain(ipv6G
  * path filtering drops their packets, because no route leads back through the bridge. IPv6 has no such filter, so it is
  * disabled on the bridge. A routed mesh has its own rules for this, and needs a loose filter (routed.ts).
  */
-export async function closeWithoutAddress(name: string, netns?: string): Promise<void> {
-  await writeSysctls({ [`net/ipv4/conf/${name}/rp_filter`]: "1" }, netns);
+export async function closeWithoutAddress(kernel: Kernel, name: string): Promise<void> {
+  const { netns } = kernel;
+  await kernel.sysctls.write({ [`net/ipv4/conf/${name}/rp_filter`]: "1" });
   if (await hasIpv6Guard(netns)) return;
   const { mtu } = (await getLink(name, netns)) as Link;
   const hasIpv6Address = (await listAddresses(name, netns)).some(({ address }) => familyOf(address) === "IPv6");
-  if (carriesIpv6(mtu) && !hasIpv6Address) await writeSysctls({ [`net/ipv6/conf/${name}/disable_ipv6`]: "1" }, netns);
+  if (carriesIpv6(mtu) && !hasIpv6Address) await kernel.sysctls.write({ [`net/ipv6/conf/${name}/disable_ipv6`]: "1" });
 }
 
 export interface BridgePortOptions {
@@ -166,9 +168,9 @@ export async function addBridgePort(
 }
 
 /** Removes the bridge; its ports stay, outside any bridge. */
-export async function removeBridge(name: string, netns?: string): Promise<void> {
-  await deleteLink(name, netns);
-  if (netns === undefined) releaseSysctlsOf(name);
+export async function removeBridge(kernel: Kernel, name: string): Promise<void> {
+  await deleteLink(name, kernel.netns);
+  kernel.sysctls.releaseDevice(name);
 }
 
 export interface ForwardingEntry {

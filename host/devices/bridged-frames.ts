@@ -18,7 +18,7 @@ import { run } from "../run.ts";
 import { oneAtATime } from "../serialize.ts";
 import { isInUserNamespace } from "../system/user-namespace.ts";
 import { bridgeOf, defaultNetwork, networkOfBridge } from "./network-devices.ts";
-import { readSysctl, releaseSysctls, writeSysctls } from "./sysctl.ts";
+import { readSysctl, writeSysctls } from "./sysctl.ts";
 
 const module = "br_netfilter";
 /** The host-wide sysctls of br_netfilter. Loading the module sets each of them to 1. */
@@ -140,12 +140,8 @@ async function undoHostSettings(): Promise<void> {
   const isConfigured = (name: string) =>
     lines.some((line) => new RegExp(`^\\s*-?net[./]bridge[./]${name}\\s*=\\s*1`).test(line));
   const paths = hostSettings.filter((name) => !isConfigured(name)).map((name) => `net/bridge/${name}`);
-  try {
-    await writeSysctls(Object.fromEntries(paths.map((path) => [path, "0"])));
-  } finally {
-    // The router does not keep these sysctls at 0, because other programs may need to enable them.
-    releaseSysctls(paths);
-  }
+  // The router does not keep these sysctls at 0, because other programs may need to enable them.
+  await writeSysctls(Object.fromEntries(paths.map((path) => [path, "0"])));
 }
 
 /**

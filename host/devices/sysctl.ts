@@ -18,13 +18,6 @@ import { oneAtATime } from "../serialize.ts";
 
 const root = "/proc/sys";
 
-/** The values that this process has set in its own namespace, by name. */
-const kept = new Map<string, string>();
-/** The values that other programs wrote to sysctls in `kept`. They are stored until `restoreSysctls` reports them. */
-let resets = new Map<string, string>();
-/** Writes and restores must not overlap: a restore would mistake a new value for another program's, and revert it. */
-const serialize = oneAtATime();
-
 /** False when the kernel was started without IPv6. */
 export const hasIpv6: boolean = existsSync(`${root}/net/ipv6`);
 
@@ -52,7 +45,7 @@ export async function readSysctl(name: string): Promise<string | undefined> {
 /**
  * Disables IPv6 on bridge ports and on interfaces to other hosts, which also removes the addresses and routes that a
  * router advertisement gave them. It skips interfaces that are gone or whose MTU is too small for IPv6.
- * `restoreSysctls` does not restore these settings, because there may be thousands. If another program resets one of
+ * These settings are not kept, because there may be thousands. If another program resets one of
  * them, the rules of spoof.ts still protect the host.
  */
 export async function switchOffIpv6(interfaces: readonly string[], netns?: string): Promise<void> {
@@ -68,56 +61,77 @@ export async function switchOffIpv6(interfaces: readonly string[], netns?: strin
 }
 
 /**
- * Writes sysctls. In the process's own namespace it skips unchanged values, and records all for `restoreSysctls`.
+ * Writes sysctls once. In the process's own namespace it skips unchanged values.
  * @throws the system's error, which names the file; with `netns`, HOST_NAMESPACE_INVALID or HOST_COMMAND_FAILED
  */
 export async function writeSysctls(settings: Readonly<Record<string, string>>, netns?: string): Promise<void> {
   if (netns !== undefined) return writeInNamespace(settings, netns);
-  await serialize(async () => {
-    for (const [name, value] of Object.entries(settings)) {
-      const found = await readSysctl(name);
-      if (found !== value) await writeFile(`${root}/${name}`, value);
-      if (found !== undefined && found !== value && kept.get(name) === value) resets.set(name, found);
-      kept.set(name, value);
-    }
-  });
+  for (const [name, value] of Object.entries(settings))
+    if ((await readSysctl(name)) !== value) await writeFile(`${root}/${name}`, value);
 }
 
-/**
- * Restores the settings that other programs changed. Returns the values that those programs have set since the last
- * call, by name. Settings of a deleted interface are skipped, because the function that recreates the interface sets
- * them. If a setting cannot be written, `refused` is called, and the next call tries the setting again.
- */
-export function restoreSysctls(refused: (name: string, error: Error) => void): Promise<ReadonlyMap<string, string>> {
-  return serialize(async () => {
-    for (const [name, value] of kept) {
-      const found = await readSysctl(name);
-      // Check `kept` again, because `releaseSysctls` may have been called while the file was being read.
-      if (found === undefined || found === value || kept.get(name) !== value) continue;
-      try {
-        await writeFile(`${root}/${name}`, value);
-        resets.set(name, found);
-      } catch (error) {
-        refused(name, error as Error);
+/** The sysctls that a router has set. They are restored only in the process's own namespace. */
+export class KeptSysctls {
+  readonly #netns: string | undefined;
+  readonly #values = new Map<string, string>();
+  /** The values that other programs wrote to kept sysctls. They are stored until `restore` reports them. */
+  #resets = new Map<string, string>();
+  /** Writes and restores must not overlap: a restore would mistake a new value for another program's, and revert it. */
+  readonly #serialize = oneAtATime();
+
+  constructor(netns: string | undefined) {
+    this.#netns = netns;
+  }
+
+  /** Writes sysctls, and records them for `restore`. @throws as `writeSysctls` */
+  write(settings: Readonly<Record<string, string>>): Promise<void> {
+    if (this.#netns !== undefined) return writeSysctls(settings, this.#netns);
+    return this.#serialize(async () => {
+      for (const [name, value] of Object.entries(settings)) {
+        const found = await readSysctl(name);
+        if (found !== value) await writeFile(`${root}/${name}`, value);
+        if (found !== undefined && found !== value && this.#values.get(name) === value) this.#resets.set(name, found);
+        this.#values.set(name, value);
       }
-    }
-    const found = resets;
-    resets = new Map();
-    return found;
-  });
-}
+    });
+  }
 
-/** Stops restoring these sysctls. They keep their current values. */
-export function releaseSysctls(names: readonly string[]): void {
-  for (const name of names) kept.delete(name);
-}
+  /**
+   * Restores the settings that other programs changed. Returns the values that those programs have set since the last
+   * call, by name. Settings of a deleted interface are skipped, because the function that recreates the interface sets
+   * them. If a setting cannot be written, `refused` is called, and the next call tries the setting again.
+   */
+  restore(refused: (name: string, error: Error) => void): Promise<ReadonlyMap<string, string>> {
+    return this.#serialize(async () => {
+      for (const [name, value] of this.#values) {
+        const found = await readSysctl(name);
+        // Check the value again, because `release` may have been called while the file was being read.
+        if (found === undefined || found === value || this.#values.get(name) !== value) continue;
+        try {
+          await writeFile(`${root}/${name}`, value);
+          this.#resets.set(name, found);
+        } catch (error) {
+          refused(name, error as Error);
+        }
+      }
+      const found = this.#resets;
+      this.#resets = new Map();
+      return found;
+    });
+  }
 
-/**
- * Stops restoring a deleted interface's sysctls. Otherwise the defaults of a new interface with the same name would
- * count as another program's changes.
- */
-export function releaseSysctlsOf(device: string): void {
-  releaseSysctls([...kept.keys()].filter((name) => name.includes(`/conf/${device}/`)));
+  /** Stops restoring these sysctls. They keep their current values. */
+  release(names: readonly string[]): void {
+    for (const name of names) this.#values.delete(name);
+  }
+
+  /**
+   * Stops restoring a deleted interface's sysctls. Otherwise the defaults of a new interface with the same name would
+   * count as another program's changes.
+   */
+  releaseDevice(device: string): void {
+    this.release([...this.#values.keys()].filter((name) => name.includes(`/conf/${device}/`)));
+  }
 }
 
 /** @throws HOST_NAMESPACE_INVALID, HOST_COMMAND_FAILED */

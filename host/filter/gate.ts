@@ -4,7 +4,9 @@
  * the programs, and `kernel/gate-keeper.ts` the rules. If the kernel refuses those programs, the classic BPF in
  * `native/classic_gate.h` replaces all of them except the program named `exit`.
  */
+
 import { carryOutAttach } from "../containers/attach-program.ts";
+import type { Kernel } from "../kernel/state.ts";
 import { linkSummaries } from "../kernel/watch.ts";
 
 /** For each role of a device, its programs at tc ingress and tc egress, by their names in `native/attach.cc`. */
@@ -27,37 +29,40 @@ const roles = {
   none: ["none", "none"],
 } as const;
 
-/** The devices in this process's namespace on which the kernel refused a gate program, or the checksum guard. */
-const lacking = { ungated: new Set<string>(), unchecked: new Set<string>() };
-
 /**
  * Attaches the BPF programs of a role to a device, and replaces earlier ones. A missing device is not an error.
  * @throws HOST_COMMAND_FAILED
  */
-export async function gateDevice(name: string, role: keyof typeof roles, netns?: string): Promise<void> {
+export async function gateDevice(kernel: Kernel, name: string, role: keyof typeof roles): Promise<void> {
   const [ingress, egress] = roles[role];
-  const answer = await carryOutAttach(["gate", `outside ${name}`, `ingress ${ingress}`, `egress ${egress}`], netns);
-  for (const [lack, devices] of Object.entries(lacking)) {
-    if (answer.split(" ").includes(lack) && netns === undefined) devices.add(name);
-    else devices.delete(name);
+  const request = ["gate", `outside ${name}`, `ingress ${ingress}`, `egress ${egress}`];
+  kernel.refusedPrograms.record(name, (await carryOutAttach(request, kernel.netns)).split(" "));
+}
+
+/** The devices on which the kernel refused a gate program (`ungated`), or the checksum guard (`unchecked`). */
+export class RefusedPrograms {
+  readonly #devices = { ungated: new Set<string>(), unchecked: new Set<string>() };
+
+  /** @param answer the words of `weave-attach`'s reply */
+  record(device: string, answer: readonly string[]): void {
+    for (const [lack, devices] of Object.entries(this.#devices)) {
+      if (answer.includes(lack)) devices.add(device);
+      else devices.delete(device);
+    }
   }
-}
 
-/** Removes deleted devices from the lists of devices that lack a BPF program. @throws HOST_NETLINK_REFUSED */
-export async function forgetDeletedDevices(): Promise<void> {
-  for (const devices of Object.values(lacking)) {
-    if (devices.size === 0) continue;
-    // Take a snapshot first, because a device that is added during the listing may be missing from the listing.
-    const earlier = new Set(devices);
-    const present = new Set(Array.from((await linkSummaries()).values(), ({ name }) => name));
-    for (const name of earlier.difference(present)) devices.delete(name);
+  devices(lack: "ungated" | "unchecked"): readonly string[] {
+    return [...this.#devices[lack]];
   }
-}
 
-export function ungatedDevices(): readonly string[] {
-  return [...lacking.ungated];
-}
-
-export function devicesWithoutChecksumGuard(): readonly string[] {
-  return [...lacking.unchecked];
+  /** Forgets the devices that no longer exist in the process's own namespace. @throws HOST_NETLINK_REFUSED */
+  async forgetDeleted(): Promise<void> {
+    for (const devices of Object.values(this.#devices)) {
+      if (devices.size === 0) continue;
+      // Take a snapshot first, because a device that is added during the listing may be missing from the listing.
+      const earlier = new Set(devices);
+      const present = new Set(Array.from((await linkSummaries()).values(), ({ name }) => name));
+      for (const name of earlier.difference(present)) devices.delete(name);
+    }
+  }
 }

@@ -15,6 +15,8 @@ import type { Input } from "../../base/input.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
+import { KeptSysctls } from "../devices/sysctl.ts";
+import { RefusedPrograms } from "../filter/gate.ts";
 import { Protections } from "../filter/protections.ts";
 import { gateTableName } from "../nftables/transaction.ts";
 import { coalesced } from "../serialize.ts";
@@ -23,7 +25,7 @@ import { type GateDeps, GateKeeper } from "./gate-keeper.ts";
 import { Routing } from "./routing.ts";
 import type { Kernel, KernelState, TableSpec } from "./state.ts";
 import { sysctlRestorer } from "./sysctls.ts";
-import { tableId, writeTable } from "./tables.ts";
+import { TableWriter, tableId } from "./tables.ts";
 import { announceUnknownChanges, everythingChanged, type KernelChanges, kernelRevision, watchKernel } from "./watch.ts";
 
 /**
@@ -45,6 +47,9 @@ export class Reconciler implements Kernel, Activity {
   readonly name = "the kernel's state";
   readonly netns: string | undefined;
   readonly protections = new Protections();
+  readonly refusedPrograms = new RefusedPrograms();
+  readonly sysctls: KeptSysctls;
+  readonly tables: TableWriter;
   readonly gate: GateKeeper;
   readonly #owners = new Map<string, Owner>();
   #report: (event: EventOutput) => void = () => {};
@@ -65,6 +70,8 @@ export class Reconciler implements Kernel, Activity {
 
   constructor(netns?: string) {
     this.netns = netns;
+    this.sysctls = new KeptSysctls(netns);
+    this.tables = new TableWriter(netns);
     this.gate = new GateKeeper(netns, this.protections);
   }
 
@@ -77,7 +84,7 @@ export class Reconciler implements Kernel, Activity {
     this.#report = report;
     const watch = watchKernel();
     this.#restore = coalesced(() => this.restore(watch.take()));
-    const restoreSysctls = sysctlRestorer(this.protections, report);
+    const restoreSysctls = sysctlRestorer(this.sysctls, this.protections, report);
     this.watch(async ({ settings, routes, rules }) => {
       if (!(settings || routes || rules)) return;
       if (!(await restoreSysctls())) throw new Error("the kernel refuses a setting");
@@ -136,7 +143,7 @@ export class Reconciler implements Kernel, Activity {
 
   async set(name: string, wanted: KernelState): Promise<void> {
     if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
-    const owner = getOrCreate(this.#owners, name, () => new Owner(this.netns, this.protections));
+    const owner = getOrCreate(this.#owners, name, () => new Owner(this));
     owner.want(wanted);
     await this.#reconcile(name, owner);
     if (!owner.hasRemovedAddress) return;
@@ -253,7 +260,7 @@ class Owner {
   hasRemovedAddress = false;
   readonly routing: Routing;
   readonly reconcile = coalesced(() => this.#write());
-  readonly #netns: string | undefined;
+  readonly #tables: TableWriter;
   readonly #protections: Protections;
   #protection: string | undefined;
   #isProtecting = false;
@@ -265,10 +272,10 @@ class Owner {
   readonly #written = new Map<string, TableSpec>();
   readonly #doubted = new Set<string>();
 
-  constructor(netns: string | undefined, protections: Protections) {
-    this.#netns = netns;
+  constructor({ netns, tables, sysctls, protections }: Reconciler) {
+    this.#tables = tables;
     this.#protections = protections;
-    this.routing = new Routing(netns);
+    this.routing = new Routing(netns, sysctls);
   }
 
   want({ protection, tables = [], ...routing }: KernelState): void {
@@ -310,7 +317,7 @@ class Owner {
       const known = this.#written.get(id);
       this.#written.delete(id);
       try {
-        await writeTable(table, known, this.#netns);
+        await this.#tables.write(table, known);
         this.#written.set(id, table);
       } catch (error) {
         failure ??= error as Error;

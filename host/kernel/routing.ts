@@ -5,7 +5,7 @@
  */
 import { familyOf, ipFamilies } from "../../base/ip.ts";
 import { pushAll } from "../../base/lists.ts";
-import { readSysctl, releaseSysctls, writeSysctls } from "../devices/sysctl.ts";
+import { KeptSysctls, readSysctl } from "../devices/sysctl.ts";
 import { type Address, addAddresses, listAddresses } from "../netlink/address.ts";
 import { getLink } from "../netlink/link.ts";
 import { type MacEntry, replaceMacEntries } from "../netlink/neighbour.ts";
@@ -27,6 +27,7 @@ export type RoutingOutcome = "unchanged" | "changed" | "removed-address";
 
 export class Routing {
   readonly #netns: string | undefined;
+  readonly #sysctls: KeptSysctls;
   #wanted: RoutingState = {};
   /** The wanted state as JSON. */
   #text = "{}";
@@ -43,15 +44,16 @@ export class Routing {
   /** The MAC entries that were written to the kernel, as JSON. They are never read back. */
   #macEntries: ReadonlySet<string> = new Set();
 
-  constructor(netns: string | undefined) {
+  constructor(netns: string | undefined, sysctls: KeptSysctls) {
     this.#netns = netns;
+    this.#sysctls = sysctls;
   }
 
   want({ claims, sysctls, addresses, macEntries, routes, routingRules, sharedRoutes }: RoutingState): void {
     const wanted = { claims, sysctls, addresses, macEntries, routes, routingRules, sharedRoutes };
     const text = JSON.stringify(wanted);
     if (text === this.#text) return;
-    releaseSysctls(Object.keys(this.#wanted.sysctls ?? {}).filter((name) => sysctls?.[name] === undefined));
+    this.#sysctls.release(Object.keys(this.#wanted.sysctls ?? {}).filter((name) => sysctls?.[name] === undefined));
     for (const number of claims?.routingNumbers ?? []) this.#numbers.add(number);
     for (const table of claims?.ruleTables ?? claims?.routingNumbers ?? []) this.#ruleTables.add(table);
     for (const label of claims?.addressLabels ?? []) this.#labels.add(label);
@@ -117,7 +119,7 @@ export class Routing {
   async #writeSysctls(sysctls: Readonly<Record<string, string>>): Promise<void> {
     for (const [name, value] of Object.entries(sysctls))
       if (this.#netns !== undefined || (await readSysctl(name)) !== undefined)
-        await writeSysctls({ [name]: value }, this.#netns);
+        await this.#sysctls.write({ [name]: value });
   }
 
   async #addressChanges(wanted: readonly Address[]) {
@@ -186,7 +188,7 @@ export class Routing {
  * disappear with its interfaces.
  */
 export async function removeAllRouting(netns?: string): Promise<void> {
-  const routing = new Routing(netns);
+  const routing = new Routing(netns, new KeptSysctls(netns));
   routing.want({ claims: { routingNumbers, ruleTables: [mainTable, ...routingNumbers] } });
   await routing.write();
 }

@@ -6,7 +6,7 @@ import { accept, counterNamed, drop, goto, jump, match, type Rule, set } from ".
 import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
 import { scratchProgram } from "../testing/scratch-program.ts";
 import { sectionOf, setOf, stageChains, type TableSpec } from "./state.ts";
-import { removeAllTables, writeTable } from "./tables.ts";
+import { removeAllTables, TableWriter } from "./tables.ts";
 
 const toPort = (port: number) => match("th dport", "==", port);
 
@@ -54,8 +54,8 @@ const routerWith = (sections: readonly TableSpec[]) => `
 test("a section that accepts a packet does not hide it from the later sections", async () => {
   await using host = await loopbackHost();
   const chains = [{ name: "all", rules: [[accept]] }, ...stageChains({ output_tunnels: [[toPort(2), goto("all")]] })];
-  await writeTable({ ...sectionOf("inet", "early"), chains }, undefined, host.path);
-  await writeTable(blocking("late", [2]), undefined, host.path);
+  await host.kernel.tables.write({ ...sectionOf("inet", "early"), chains }, undefined);
+  await host.kernel.tables.write(blocking("late", [2]), undefined);
   expect(await blockedPorts(host)).toEqual([2]);
 });
 
@@ -65,7 +65,7 @@ test("an accept that could not end its section is a programming error", async ()
     { name: "second", rules: [[accept]] },
   ];
   const chains = [...called, ...stageChains({ output_access: [[jump("first")]] })];
-  await expect(writeTable({ ...sectionOf("inet", "wrong"), chains }, undefined)).rejects.toThrow(
+  await expect(new TableWriter(undefined).write({ ...sectionOf("inet", "wrong"), chains }, undefined)).rejects.toThrow(
     "wrong.second accepts",
   );
 });
@@ -159,7 +159,7 @@ test("any sequence of declarations leaves what the last ones alone would leave",
       await walked.kernel.set(section.section as string, { tables: [section] });
       latest.set(section.section as string, section);
       await removeAllTables(direct.path);
-      for (const own of latest.values()) await writeTable(own, undefined, direct.path);
+      for (const own of latest.values()) await direct.kernel.tables.write(own, undefined);
       expect(await listing(walked)).toBe(await listing(direct));
     }),
     { numRuns: 40 },
@@ -174,7 +174,7 @@ test("nft prints an exit that loads a name once for several tests, and can load 
     sets: [setOf({ name: "ports", key: "ifname" }, ["eth7"])],
     chains: stageChains({ output_access: [toPort2(set("ports")), toPort2("weave*"), toPort2("lo")] }),
   };
-  await writeTable(section, undefined, host.path);
+  await host.kernel.tables.write(section, undefined);
   const written = await listing(host);
   expect(written).toContain('oifname != "weave*" oifname != "lo" oifname != @a.ports accept');
   expect(await blockedPorts(host)).toEqual([2]);
@@ -191,7 +191,7 @@ test("the early exit holds a hundred ranges of ports, also overlapping ones", as
   ];
   const rules = ranges.map((range) => [match("th dport", "==", range), drop("local_only")]);
   const section = { ...sectionOf("inet", "ranges"), chains: stageChains({ output_access: rules }) };
-  await writeTable(section, undefined, host.path);
+  await host.kernel.tables.write(section, undefined);
   expect(await blockedPorts(host)).toEqual([2, 3, 4, 5]);
 });
 
@@ -213,7 +213,7 @@ test("the base chains follow a section that keeps its name: its rules, its commo
       [drop("local_only")],
     ];
     await removeAllTables(host.path);
-    await writeTable(section(rules, { sets, ...more }), undefined, host.path);
+    await host.kernel.tables.write(section(rules, { sets, ...more }), undefined);
     return (await listing(host)).includes('oifname "common"');
   };
   const common = { commonPackets: { output_access: [[match("oifname", "==", "common")]] } };

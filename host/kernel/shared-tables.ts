@@ -29,21 +29,8 @@ import { addTableChanges, isSame, type Names, succeeds, textOf } from "./table-c
  */
 type Entries = ReadonlyMap<string, TableSpec | undefined>;
 
-const sharedTables = new Map<string, SharedTable>();
-
-/**
- * Writes a section, or removes it if it has no chains.
- * @param known the section's current contents in the kernel, or undefined if they are unknown
- * @throws HOST_NFTABLES_REFUSED, in which case no rule has changed
- */
-export function writeSection(wanted: TableSpec, known: TableSpec | undefined, netns?: string): Promise<void> {
-  const family = wanted.family as SharedFamily;
-  const table = getOrCreate(sharedTables, `${family} ${netns ?? ""}`, () => new SharedTable(family, netns));
-  const asRegular = (section: TableSpec) => getOrCreate(regularSections, section, () => asRegularChains(section));
-  return table.write(asRegular(wanted), known && asRegular(known));
-}
-
-class SharedTable {
+/** One family's shared table in one network namespace. */
+export class SharedTable {
   readonly #table: Table;
   readonly #baseChains: readonly BaseChain[];
   readonly #netns: string | undefined;
@@ -56,7 +43,15 @@ class SharedTable {
     this.#netns = netns;
   }
 
-  write(wanted: TableSpec, known: TableSpec | undefined): Promise<void> {
+  /**
+   * Writes a section, or removes it if it has no chains.
+   * @param present the section's current contents in the kernel, or undefined if they are unknown
+   * @throws HOST_NFTABLES_REFUSED, in which case no rule has changed
+   */
+  write(section: TableSpec, present: TableSpec | undefined): Promise<void> {
+    const asRegular = (spec: TableSpec) => getOrCreate(regularSections, spec, () => asRegularChains(spec));
+    const wanted = asRegular(section);
+    const known = present && asRegular(present);
     return this.#serialize(async () => {
       if (known?.chains.length === 0 && wanted.chains.length === 0) return;
       const isRenewal = known?.revision !== wanted.revision && known?.chains.length !== 0 && wanted.chains.length > 0;

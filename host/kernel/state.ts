@@ -6,6 +6,8 @@
 import type { Input } from "../../base/input.ts";
 import type { Prefix } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
+import type { KeptSysctls } from "../devices/sysctl.ts";
+import type { RefusedPrograms } from "../filter/gate.ts";
 import type { Protections } from "../filter/protections.ts";
 import type { Address } from "../netlink/address.ts";
 import type { MacEntry } from "../netlink/neighbour.ts";
@@ -21,6 +23,9 @@ export interface Kernel {
   readonly netns: string | undefined;
   /** The security-critical state that the kernel currently refuses. */
   readonly protections: Pick<Protections, "missing" | "hasFailure" | "assertInForce">;
+  /** For sysctls that are written in a fixed order with other changes. Declare all others with `set`. */
+  readonly sysctls: KeptSysctls;
+  readonly refusedPrograms: RefusedPrograms;
   readonly gate: {
     /**
      * Updates the set of ports whose frames the gate's rules mark (gate-keeper.ts). Call it after a LAN port has joined

@@ -4,25 +4,42 @@
  * transaction, which keeps counters and the sets that packets fill.
  */
 
+import { getOrCreate } from "../../base/maps.ts";
 import { commit, commitBy } from "../nftables/kernel.ts";
 import { hasTable, listChains, listSets, listTables } from "../nftables/listing.ts";
 import { type Table, Transaction } from "../nftables/transaction.ts";
-import { writeSection } from "./shared-tables.ts";
+import { SharedTable } from "./shared-tables.ts";
+import type { SharedFamily } from "./stages.ts";
 import type { TableSpec } from "./state.ts";
 import { addTableChanges, type Names, succeeds } from "./table-changes.ts";
 import { isOwnTable } from "./watch.ts";
 
 export const tableId = ({ family, name, section = "" }: Table): string => `${family} ${name} ${section}`;
 
-/**
- * Writes a table or a section, or removes it if it has no chains.
- * @param known the table's current contents in the kernel, or undefined if they are unknown
- * @throws HOST_NFTABLES_REFUSED, in which case nothing has changed
- */
-export async function writeTable(wanted: TableSpec, known: TableSpec | undefined, netns?: string): Promise<void> {
-  if (wanted === known) return;
-  if (wanted.ownerSocket !== undefined) return commitBy(wanted.ownerSocket, ownedTable(wanted));
-  if (wanted.section !== undefined) return writeSection(wanted, known, netns);
+/** Writes the tables of one network namespace. It remembers the sections, because base chains are derived from them. */
+export class TableWriter {
+  readonly #netns: string | undefined;
+  readonly #shared = new Map<SharedFamily, SharedTable>();
+
+  constructor(netns: string | undefined) {
+    this.#netns = netns;
+  }
+
+  /**
+   * Writes a table or a section, or removes it if it has no chains.
+   * @param known the table's current contents in the kernel, or undefined if they are unknown
+   * @throws HOST_NFTABLES_REFUSED, in which case nothing has changed
+   */
+  async write(wanted: TableSpec, known: TableSpec | undefined): Promise<void> {
+    if (wanted === known) return;
+    if (wanted.ownerSocket !== undefined) return commitBy(wanted.ownerSocket, ownedTable(wanted));
+    if (wanted.section === undefined) return writeWholeTable(wanted, known, this.#netns);
+    const family = wanted.family as SharedFamily;
+    return getOrCreate(this.#shared, family, () => new SharedTable(family, this.#netns)).write(wanted, known);
+  }
+}
+
+async function writeWholeTable(wanted: TableSpec, known: TableSpec | undefined, netns?: string): Promise<void> {
   if (wanted.chains.length === 0) {
     if (known?.chains.length !== 0) await removeTable(wanted, netns);
     return;

@@ -76,7 +76,12 @@ test("the removal of an address is reported although no route goes with it", asy
 test("a container that comes or goes changes no device, and each watch reports it", async () => {
   await using namespace = await scratchNamespace("watch");
   await using container = await scratchNamespace("container");
-  await ensureBridge({ name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 }, namespace.path);
+  await ensureBridge(namespace.kernel, {
+    name: overlayBridge,
+    mac: "02:00:00:00:00:01",
+    mtu: 1400,
+    gsoMaxSize: 62_400,
+  });
   const named = (name: string) => ({ containerId: container.name, interface: name });
   const attach = (name: string) =>
     attachContainer(

@@ -5,7 +5,6 @@
 
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { floodRules } from "../../datapath/flood-filter/flood-filter-rules.ts";
-import { writeTable } from "../kernel/tables.ts";
 import { run } from "../run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
 import { commit } from "./kernel.ts";
@@ -550,7 +549,7 @@ test("addresses at a place that has no name are compared with a set of addresses
 
 test("nft lists the flood filter, whose set of sessions has a type without a name", async () => {
   const known = { sessions: new Set([0xfedcba98]), peers: new Set(["10.0.0.1", "fd00::1"]) };
-  await writeTable(floodRules({ control: 6783, vxlan: 6784 }, known, true), undefined, ours!.path);
+  await ours!.kernel.tables.write(floodRules({ control: 6783, vxlan: 6784 }, known, true), undefined);
   for (const nft of versions)
     for (const words of [["list"], ["-j", "list"]]) {
       const { status, stdout } = await ours!.run(nft, ...words, "table", "inet", "weave");

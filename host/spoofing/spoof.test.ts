@@ -19,8 +19,8 @@ import { readRefusedSenders } from "./spoof.ts";
 
 async function hostWithBridge(): Promise<ScratchNamespace> {
   const host = await scratchNamespace("h");
-  await ensureBridge({ name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 }, host.path);
-  await closeWithoutAddress(overlayBridge, host.path);
+  await ensureBridge(host.kernel, { name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 });
+  await closeWithoutAddress(host.kernel, overlayBridge);
   await host.spoofing.restorePorts(new Map());
   await host.kernel.gate.open();
   return host;
@@ -223,7 +223,7 @@ test("a host takes packets from containers only where it has an address among th
   await host.kernel.set("gateway", gatewayState(own, ["weave"]));
   expect(await arrived()).toEqual([1, 1, 0]);
   await host.kernel.set("gateway", {});
-  await closeWithoutAddress(overlayBridge, host.path);
+  await closeWithoutAddress(host.kernel, overlayBridge);
   expect(await arrived()).toEqual([1, 1, 0]);
 });
 

@@ -8,7 +8,6 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { setOf, type TableSpec } from "../kernel/state.ts";
-import { writeTable } from "../kernel/tables.ts";
 import type { Element, Rule } from "../nftables/rules.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 
@@ -185,7 +184,7 @@ export async function packetBench(layout: Layout, tables: readonly TableSpec[] =
   };
   await world.run("sysctl", "-qw", "net.ipv6.conf.default.disable_ipv6=1");
   await sh(setUpScript(layout, world.name, macOf));
-  for (const table of tables) await writeTable(table, undefined, host.path);
+  for (const table of tables) await host.kernel.tables.write(table, undefined);
 
   const macs = JSON.stringify(Object.fromEntries(names.map((link) => [link, macOf(link)])));
   const words = [`--net=${world.path}`, "python3", program, host.path, macs];

@@ -3,7 +3,6 @@
  * or with one statement of a rule left out. It is written into the kernel, and *survives* if every trial still has its
  * fate. Then a trial is missing, or the statement is not needed.
  */
-import { writeTable } from "../kernel/tables.ts";
 import type { Rule, Statement } from "../nftables/rules.ts";
 import type { PacketBench, SetUp, Trial } from "./packet-bench.ts";
 
@@ -27,7 +26,7 @@ export class RuleMutants {
             ...table,
             chains: table.chains.map((own) => (own.name === chain ? { ...own, rules: changed } : own)),
           };
-          await writeTable(written, known, bench.host.path);
+          await bench.host.kernel.tables.write(written, known);
         };
         const mutants = rules.flatMap((rule, at) => (isJudged(rule) ? mutantsAt(rules, at) : []));
         for (const mutant of mutants) {

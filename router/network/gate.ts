@@ -7,7 +7,6 @@ import { abridged } from "../../base/lists.ts";
 import { addressesOn } from "../../features/containers/endpoint-row.ts";
 import type { Feature, FeatureContext } from "../../features/feature.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
-import { devicesWithoutChecksumGuard, forgetDeletedDevices, ungatedDevices } from "../../host/filter/gate.ts";
 import type { Reconciler } from "../../host/kernel/reconciler.ts";
 import { isAllowed } from "../../host/spoofing/allowed-address.ts";
 import { isInUserNamespace, privilegeRemedy } from "../../host/system/user-namespace.ts";
@@ -39,7 +38,7 @@ export function gateFeature(
     name: "the list of devices that lack a BPF program",
     warningKind: "protection",
     inputs: { interfaces: kernel.changes(({ interfaces }) => interfaces) },
-    apply: forgetDeletedDevices,
+    apply: () => kernel.refusedPrograms.forgetDeleted(),
   });
   return {
     name: "gate",
@@ -50,12 +49,12 @@ export function gateFeature(
     warningKind: "protection",
     warnings() {
       const ports = endpoints.all().flatMap(({ isUngated, hostInterface }) => (isUngated ? hostInterface : []));
-      const devices = [...ungatedDevices(), ...ports];
+      const devices = [...kernel.refusedPrograms.devices("ungated"), ...ports];
       const unchecked = [
         ...endpoints
           .all()
           .flatMap(({ lacksChecksumGuard, hostInterface }) => (lacksChecksumGuard ? hostInterface : [])),
-        ...devicesWithoutChecksumGuard(),
+        ...kernel.refusedPrograms.devices("unchecked"),
       ];
       const flush = "if another program deletes weave's rules";
       const warnings: string[] = [];

@@ -157,13 +157,13 @@ export class NetworkPorts {
    * peer that learns a MAC of this host may answer by VXLAN at once.
    */
   async #ensureDevices(network: number): Promise<void> {
-    await ensureSeparateDevices(network, this.#parts.bridge, this.#parts.endpoints.all());
+    await ensureSeparateDevices(this.#parts.kernel, network, this.#parts.bridge, this.#parts.endpoints.all());
     await this.#parts.kernelPath.vxlan.addNetwork(network);
   }
 
   async #removeDevices(network: number): Promise<void> {
     await this.#parts.kernelPath.vxlan.removeNetwork(network);
-    await removeSeparateDevices(network);
+    await removeSeparateDevices(this.#parts.kernel, network);
     // Forget the old TAP device, or the next `ensure` would assume that the process already has the new one.
     if (this.#process !== "down") this.#process.delete(network);
   }

@@ -84,8 +84,8 @@ export async function bringUpNetwork(
   const unguarded = isRouted ? undefined : await guardFastPath(kernel, settings);
   const gsoMaxSize = settings.mode === "plain" && !isRouted ? gsoMaxSizes.kernel : gsoMaxSizes.sleeve;
   const bridge = { mac: settings.mac, mtu: settings.mtu, gsoMaxSize };
-  await ensureBridge({ name: overlayBridge, ...bridge });
-  if (!isRouted) await closeWithoutAddress(overlayBridge);
+  await ensureBridge(kernel, { name: overlayBridge, ...bridge });
+  if (!isRouted) await closeWithoutAddress(kernel, overlayBridge);
   const endedPorts = (await reconcileAttachments(spoofing, recorded)).map(({ hostInterface }) => hostInterface);
   await ensureTap(overlayTap, await tapMtu(overlayTap, settings.mtu));
   if (isRouted) {
@@ -93,7 +93,7 @@ export async function bringUpNetwork(
     await allowForwarding();
     return { bridge, fastPath: undefined, isRouted: true, endedPorts };
   }
-  await joinBridge(defaultNetwork, isNode);
+  await joinBridge(kernel, defaultNetwork, isNode);
   const fastPath = unguarded ?? (await ensureFastPathDevices(kernel, settings));
   await allowForwarding();
   return { bridge, fastPath, isRouted: false, endedPorts };
@@ -107,32 +107,33 @@ export async function bringUpNetwork(
  * port is then in hairpin mode instead of isolated, and a rule of host/spoofing/spoof-rules.ts keeps the two ports
  * apart.
  */
-async function joinBridge(network: number, hasUTurns = false): Promise<void> {
-  await gateDevice(tapOf(network), "tap");
+async function joinBridge(kernel: Kernel, network: number, hasUTurns = false): Promise<void> {
+  await gateDevice(kernel, tapOf(network), "tap");
   await addBridgePort(bridgeOf(network), tapOf(network), { isolated: !hasUTurns, hairpin: hasUTurns, learning: true });
 }
 
 /** Creates the bridge and the TAP device of a separate network, if they are missing (see network-ports.ts). */
 export async function ensureSeparateDevices(
+  kernel: Kernel,
   network: number,
   bridge: BridgeSettings,
   attached: readonly Attachment[],
 ): Promise<void> {
   const isNew = (await getLink(bridgeOf(network))) === undefined;
-  await ensureBridge({ name: bridgeOf(network), ...bridge });
+  await ensureBridge(kernel, { name: bridgeOf(network), ...bridge });
   await filterNewBridge(bridgeOf(network));
-  await closeWithoutAddress(bridgeOf(network));
+  await closeWithoutAddress(kernel, bridgeOf(network));
   await ensureTap(tapOf(network), await tapMtu(tapOf(network), bridge.mtu));
-  await joinBridge(network);
+  await joinBridge(kernel, network);
   if (isNew) await rejoinNetwork(attached.filter((attachment) => attachment.network === network));
 }
 
 /**
  * Removes a separate network's TAP device and bridge. An interface with the same name but another type is left alone.
  */
-export async function removeSeparateDevices(network: number): Promise<void> {
+export async function removeSeparateDevices(kernel: Kernel, network: number): Promise<void> {
   await deleteLinkOfKind(tapOf(network), "tun");
-  if ((await getLink(bridgeOf(network)))?.kind === "bridge") await removeBridge(bridgeOf(network));
+  if ((await getLink(bridgeOf(network)))?.kind === "bridge") await removeBridge(kernel, bridgeOf(network));
 }
 
 interface HostNetworkParts {
@@ -234,7 +235,7 @@ export class HostNetwork {
     const isTapRight = isRoutedTap(tap.alias) || (tap.isUp && tap.master === overlayBridge);
     if (isTapRight && bridge.isUp && bridge.mac === mac) return;
     await setLink(overlayBridge, { mac, isUp: true });
-    if (!isTapRight) await joinBridge(defaultNetwork, this.#parts.isNode);
+    if (!isTapRight) await joinBridge(this.#parts.kernel, defaultNetwork, this.#parts.isNode);
     this.#parts.log.logger.warn("bridge-restored");
   }
 
@@ -258,15 +259,16 @@ export class HostNetwork {
 
 /** Removes containers' interfaces, the bridges, TAP devices and all rules. Stop the datapath process first. */
 export async function takeDownNetwork({ endpoints, values, role, forwarding }: RunPaths): Promise<void> {
-  await releaseLanPorts(new Reconciler());
+  const kernel = new Reconciler();
+  await releaseLanPorts(kernel);
   await removeAttachments();
   for (const { name, master } of await listLinks())
-    if ([name, master].includes(egressBridge)) await gateDevice(name, "none");
+    if ([name, master].includes(egressBridge)) await gateDevice(kernel, name, "none");
   for (const path of [endpoints, values, role]) rmSync(path, { recursive: true, force: true });
   await removeAllRouting();
   await removeAllLinks();
   // Turn forwarding off on the other interfaces before the rules that restrict it are removed.
-  await forwardFrom(noInterfaces, forwarding, () => removeAllTables());
+  await forwardFrom(kernel, noInterfaces, forwarding, () => removeAllTables());
   // Do this last, because it may have to wait for another program that holds the iptables lock.
   await withdrawForwarding();
 }

@@ -1,7 +1,6 @@
 /** Which datagrams of the host enter which device. Needs root. */
 import { expect, test } from "vitest";
 import { bridgeOf, tunnelDevices } from "../../host/devices/network-devices.ts";
-import { writeTable } from "../../host/kernel/tables.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ownTrafficRules } from "./own-traffic.ts";
 
@@ -21,6 +20,6 @@ test.each([
   await using host = await scratchNamespace("own");
   await host.run("ip", "link", "add", device, "up", "type", "bridge");
   await host.run("ip", "address", "add", "192.0.2.1/24", "dev", device);
-  await writeTable(ownTrafficRules(6783), undefined, host.path);
+  await host.kernel.tables.write(ownTrafficRules(6783), undefined);
   expect((await host.run("python3", "-c", sender)).stdout.trim().split("\n")).toEqual(passing);
 });

@@ -10,9 +10,7 @@
 
 import type { RunPaths } from "../../api/paths.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { removeFloodFilter } from "../../datapath/flood-filter/flood-filter.ts";
 import { stopProcess } from "../../datapath/process-client.ts";
-import { Reconciler } from "../../host/kernel/reconciler.ts";
 import type { Drive } from "../drive.ts";
 import type { DatapathSupervision } from "../network/datapath-supervision.ts";
 import { takeDownNetwork } from "../network/network.ts";
@@ -96,7 +94,6 @@ export function endsOf(running: Running, exit: () => void): Ends {
         // Close the fast path, because the datapath process, which monitors it, is about to end.
         await running.closeFastPath();
         await close(stopProcess);
-        await removeFloodFilter(new Reconciler());
       }),
     async leave(force) {
       if (ending !== undefined) return ending;

@@ -52,7 +52,7 @@ export class Lan {
       getLink: (name) => inKernel(() => linkOf(machine, name)),
       ownAddresses: () => [],
       refusalOf: async () => undefined,
-      takeInterface: ({ name }) => change(name, { isTaken: true }),
+      takeInterface: (_kernel, { name }) => change(name, { isTaken: true }),
       releaseInterface: (_kernel, name) => releaseInterface(name),
       async releaseLanPorts(_kernel, kept = []) {
         for (const { name } of machine.ports) if (!kept.includes(name)) await releaseInterface(name);

@@ -30,7 +30,9 @@ import { memoryPolicyPlatform } from "../../../features/policy/testing/memory-pl
 import { AcceptedRoutes } from "../../../features/subnet-routes/accepted-routes.ts";
 import { routesFeature } from "../../../features/subnet-routes/feature.ts";
 import type { RoutesPlatform } from "../../../features/subnet-routes/platform.ts";
+import { KeptSysctls } from "../../../host/devices/sysctl.ts";
 import { hostError } from "../../../host/error.ts";
+import { RefusedPrograms } from "../../../host/filter/gate.ts";
 import { Protections } from "../../../host/filter/protections.ts";
 import type { Kernel } from "../../../host/kernel/state.ts";
 import type { KernelChanges } from "../../../host/kernel/watch.ts";
@@ -345,6 +347,8 @@ export class FeatureRouter {
     return {
       netns: undefined,
       protections: new Protections(),
+      sysctls: new KeptSysctls(undefined),
+      refusedPrograms: new RefusedPrograms(),
       gate: { update: async () => {} },
       set: (owner, wanted) => this.inKernel(() => void this.#machine.declared.set(owner, wanted)),
       watch: (reconcile, everyMs = 500) =>

@@ -181,7 +181,7 @@ export class Veths {
           const waiting = [...this.pairs.values()].find(({ device, netns }) => device === name && netns === undefined);
           return waiting && { name, mac: waiting.mac, parent: { index: waiting.index, netns: undefined } };
         }),
-      gateDevice: (name, role) =>
+      gateDevice: (_kernel, name, role) =>
         inKernel(() => void Object.assign(this.pairs.get(name) ?? {}, { isGated: role === "container" }), mayFail),
       pinForwardingEntries: nothing,
       resolveNeighbours: nothing,
