@@ -8,6 +8,7 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
+import { MessageRates } from "./message-rates.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import {
   boxKeyBytes,
@@ -18,16 +19,13 @@ import {
   type PageQuestion,
 } from "./wire.ts";
 
-const windowMs: Millis = 1_000;
-/** How many messages one host may send in `windowMs`. An admin needs about 70 to read all pages of a flow record. */
-const perWindowMax = { admin: 100, other: 20 };
+/** How many messages one host may send per second. An admin needs about 70 to read all pages of a flow record. */
+const perSecondMax = { admin: 100, other: 20 };
 
 export class FlowMessages {
   readonly #deps: SurveyDeps;
   readonly #open = new Map<PeerKey, { readonly nonce: Uint8Array; readonly secret: Uint8Array }>();
-  /** The number of each host's questions and announcements since `#windowAt`. */
-  readonly #heard = new Map<PeerKey, number>();
-  #windowAt: Millis = Number.NEGATIVE_INFINITY;
+  readonly #rates = new MessageRates();
 
   constructor(deps: SurveyDeps) {
     this.#deps = deps;
@@ -71,13 +69,7 @@ export class FlowMessages {
   }
 
   #admits(now: Millis, host: PeerKey): boolean {
-    if (now >= this.#windowAt + windowMs) {
-      this.#windowAt = now;
-      this.#heard.clear();
-    }
-    const count = (this.#heard.get(host) ?? 0) + 1;
-    this.#heard.set(host, count);
-    return count <= (this.#deps.isAdmin(host) ? perWindowMax.admin : perWindowMax.other);
+    return this.#rates.admits(now, host, this.#deps.isAdmin(host) ? perSecondMax.admin : perSecondMax.other);
   }
 }
 

@@ -7,19 +7,17 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
+import { MessageRates } from "./message-rates.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import { boxKeyBytes, encodeMessage, nonceBytes, type SettingsAnswer, type SettingsQuestion } from "./wire.ts";
 
-const windowMs: Millis = 1_000;
-/** How many questions of one admin are answered in `windowMs`. A command asks once or twice. */
-const perWindowMax = 50;
+/** How many questions of one admin are answered per second. A command asks once or twice. */
+const perSecondMax = 50;
 
 export class SettingsMessages {
   readonly #deps: SurveyDeps;
   readonly #open = new Map<PeerKey, { readonly nonce: Uint8Array; readonly secret: Uint8Array }>();
-  /** The number of each admin's questions since `#windowAt`. */
-  readonly #heard = new Map<PeerKey, number>();
-  #windowAt: Millis = Number.NEGATIVE_INFINITY;
+  readonly #rates = new MessageRates();
 
   constructor(deps: SurveyDeps) {
     this.#deps = deps;
@@ -49,13 +47,7 @@ export class SettingsMessages {
   /** Handles a request for this host's settings. Returns undefined if `host` is not an admin, or is over its limit. */
   asked(now: Millis, host: PeerKey, question: SettingsQuestion): readonly SurveyOutput[] | undefined {
     if (!this.#deps.isAdmin(host)) return undefined;
-    if (now >= this.#windowAt + windowMs) {
-      this.#windowAt = now;
-      this.#heard.clear();
-    }
-    const count = (this.#heard.get(host) ?? 0) + 1;
-    this.#heard.set(host, count);
-    return count <= perWindowMax ? [{ kind: "settings-wanted", host, question }] : undefined;
+    return this.#rates.admits(now, host, perSecondMax) ? [{ kind: "settings-wanted", host, question }] : undefined;
   }
 
   /** Decrypts the settings that `host` sent. Returns undefined if the answer is unsolicited or invalid. */
