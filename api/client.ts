@@ -27,6 +27,7 @@ export interface ClientOptions {
 const changeMs = 60_000;
 /** GET requests that wait for other hosts, which takes longer on slow links. They get the timeout `changeMs`. */
 const probingReads: ReadonlySet<RouteName> = new Set([
+  "GET /v1/settled",
   "GET /v1/hosts",
   "GET /v1/hosts/containers",
   "GET /v1/trace",

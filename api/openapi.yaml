@@ -38,6 +38,158 @@ paths:
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/settled:
+    get:
+      summary: Wait until this router has applied everything that it had received at the time of the call
+      parameters:
+        - name: timeoutMs
+          in: query
+          required: false
+          description: The longest wait.
+          schema: {type: integer, minimum: 0, maximum: 50000, default: 10000}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  settled: {type: boolean, description: True if nothing is pending and nothing has failed.}
+                  pending:
+                    type: array
+                    items: {type: string}
+                    description: The parts of the router that were still working when the time ran out.
+                  failed:
+                    type: array
+                    items:
+                      type: object
+                      properties: {name: {type: string}, reason: {type: string}}
+                      required: [name, reason]
+                    description: The parts whose last attempt failed. The router keeps retrying them.
+                required: [settled, pending, failed]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/records:
+    get:
+      summary: "List the versions of records: the named ones, or else all that this host or the recovery key has signed"
+      parameters:
+        - name: values
+          in: query
+          required: false
+          description: Names of shared values.
+          schema: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+        - name: members
+          in: query
+          required: false
+          description: Hosts, for the records about their membership.
+          schema: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    set: {enum: [values, members, ring], type: string}
+                    key:
+                      type: string
+                      maxLength: 1106
+                      pattern: ^[ -~]+$
+                      description: Identifies the record in its set. Treat it as opaque.
+                    epoch:
+                      type: integer
+                      minimum: 0
+                      maximum: 4294967295
+                      description: Records of one key are ordered by epoch, and then by version.
+                    version: {type: integer, minimum: 0, maximum: 281474976710655}
+                  required: [set, key, epoch, version]
+        default:
+          description: Failure, API_NOT_FOUND, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/applied:
+    post:
+      summary: Ask hosts whether they have applied versions of records
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                records:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      set: {enum: [values, members, ring], type: string}
+                      key:
+                        type: string
+                        maxLength: 1106
+                        pattern: ^[ -~]+$
+                        description: Identifies the record in its set. Treat it as opaque.
+                      epoch:
+                        type: integer
+                        minimum: 0
+                        maximum: 4294967295
+                        description: Records of one key are ordered by epoch, and then by version.
+                      version: {type: integer, minimum: 0, maximum: 281474976710655}
+                    required: [set, key, epoch, version]
+                  maxItems: 524288
+                  description: "Default: the answer of `GET /v1/records` without names."
+                hosts:
+                  type: array
+                  items: {type: string, minLength: 1, maxLength: 4096}
+                  maxItems: 1000
+                  description: "Default: all members, including this host."
+                except:
+                  type: array
+                  items: {type: string, minLength: 1, maxLength: 4096}
+                  maxItems: 1000
+                  description: Hosts not to ask, such as one that is being confined.
+                  default: []
+                timeoutMs:
+                  type: integer
+                  minimum: 0
+                  maximum: 50000
+                  description: How long to repeat the question to pending hosts. With 0, each is asked once.
+                  default: 0
+              required: []
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  applied: {type: boolean, description: True if every listed host has applied the records.}
+                  hosts:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: {type: string}
+                        name: {type: string}
+                        state:
+                          enum: [applied, pending, failed, unreachable]
+                          type: string
+                          description: "`applied`: the host claims to have these or newer versions on disk and in the kernel. `pending`: it lacks
+                            a record, is still working, or is part of the mesh but has not answered. `failed`: it has
+                            the records, but a part of its router has failed."
+                        reasons:
+                          type: array
+                          items: {type: string}
+                          description: Why the host is pending or has failed. Other hosts tell this only to admins.
+                      required: [id, name, state, reasons]
+                required: [applied, hosts]
+        default:
+          description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/report:
     get:
       summary: Get everything that a bug report needs, without secrets

@@ -5,6 +5,7 @@
  */
 import * as v from "valibot";
 import { announcedRoutes } from "./announced-routes.ts";
+import { barrierRoutes } from "./barrier.ts";
 import { clusterRoutes } from "./cluster.ts";
 import {
   AddressesView,
@@ -144,6 +145,7 @@ export const routes = {
     summary: "Check whether this host is ready to forward containers' packets",
     answer: ReadyView,
   },
+  ...barrierRoutes,
   "GET /v1/report": {
     summary: "Get everything that a bug report needs, without secrets",
     answer: ReportView,

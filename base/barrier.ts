@@ -47,6 +47,11 @@ export class Barrier {
     return this.#pendingWork().size === 0;
   }
 
+  /** Returns the names of the activities that have work to do. */
+  busy(): readonly string[] {
+    return Array.from(this.#pendingWork().keys(), ({ name }) => name);
+  }
+
   failures(): BarrierResult["failed"] {
     return this.#activities.flatMap(({ name, problem }) => (problem === undefined ? [] : { name, reason: problem }));
   }

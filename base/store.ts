@@ -89,6 +89,11 @@ export class SqliteStore implements DurableState {
     return this.#keys.all(prefix, `${prefix}${lastCharacter}`).map(({ key }) => String(key));
   }
 
+  /** Whether writes with `mayWait` are only in memory, because the disk had no room for them. */
+  get hasWaitingWrites(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   get isDiskFull(): boolean {
     return isDiskFull(this.file);
   }

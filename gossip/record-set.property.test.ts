@@ -36,6 +36,7 @@ const claims: RecordKind<Claim> = {
       for (let from = 0; from <= start; from++)
         for (let size = end - from; size <= 4; size++) yield `${author}/${from}/${size}`;
     },
+    isCovered: () => false,
   },
   limit: ({ author, value }) =>
     value.seat > 0 ? { group: "seats", records: 8, bytes: 10_000 } : { group: author, records: 3, bytes: 440 },

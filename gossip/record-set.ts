@@ -52,6 +52,12 @@ export interface SignedRecord<T> extends Envelope {
   readonly entry: Uint8Array;
 }
 
+/** Names one version of a record, without its content. */
+export type RecordVersion = Pick<SignedRecord<unknown>, "key" | "epoch" | "version">;
+
+/** The methods of a set that do not change it. */
+export type RecordSetView<T> = Pick<RecordSet<T>, "records" | "hasAtLeast">;
+
 export interface RecordKind<T> {
   /** The kind's name. It is part of each signature, and is the prefix of the records' keys in the store. */
   readonly name: string;
@@ -92,6 +98,11 @@ export interface Covering<T> {
   covers(newer: SignedRecord<T>, older: SignedRecord<T>): boolean;
   /** Returns the other keys whose records can cover `record`. Keep the list short: it is read before verification. */
   coveringKeys(record: SignedRecord<T>, set: RecordSet<T>): Iterable<string>;
+  /**
+   * Whether a record of `set` covers this version, whatever its content is. Return false if that depends on the content.
+   * The key comes from another host, and may be malformed.
+   */
+  isCovered(record: RecordVersion, set: RecordSet<T>): boolean;
 }
 
 interface CoverGroup<T> {
@@ -192,6 +203,16 @@ export class RecordSet<T> {
   /** Returns the records of `key`: none, one, or several rivals with equal epoch and version. */
   at(key: string): readonly SignedRecord<T>[] {
     return this.#byKey.get(key) ?? [];
+  }
+
+  /**
+   * Whether the set has this version of a record, a newer one, or a record that covers it. A record that waits for its
+   * author's right to write does not count.
+   */
+  hasAtLeast(record: RecordVersion): boolean {
+    const [known] = this.at(record.key);
+    if (known !== undefined && compareAge(known, record) >= 0) return true;
+    return this.#kind.covering?.isCovered(record, this) === true;
   }
 
   *records(): Generator<SignedRecord<T>> {

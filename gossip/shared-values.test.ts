@@ -291,6 +291,22 @@ test("a dismissed admin's policy gives way to the one that it replaced", () => {
   expect(host.shown()).toEqual({ [policy]: "1" });
 });
 
+test("a host has a version of a value only while it accepts the author", () => {
+  const [host, admin] = [new Host(0), new Host(1)];
+  const share = (byte: number) => ({
+    payload: admin.take({ kind: "share", name: names[0]!, value: Uint8Array.of(byte) }),
+    record: admin.values.recordOf(names[0]!)!,
+  });
+  const versions = [share(1), share(2), share(3)];
+  const has = () => versions.map(({ record }) => host.values.records.hasAtLeast(record));
+  host.barred.add(second!.key);
+  host.take({ kind: "merge", payload: versions[1]!.payload });
+  expect(has()).toEqual([false, false, false]);
+  host.barred.clear();
+  host.take({ kind: "authors-changed" });
+  expect(has()).toEqual([true, true, false]);
+});
+
 test("members write their own names, and admins those without an owner", () => {
   const [admin, member, stranger] = [first!.key, second!.key, third!.key];
   const authors = authorsOf({
@@ -415,6 +431,17 @@ describe("tombstones", () => {
     send(off, admin);
     send(admin, off);
     expect([admin.shown(), off.shown()]).toEqual([{}, {}]);
+  });
+
+  test("a removal still counts as received when its tombstone was reused", () => {
+    const [admin, late] = [new Host(0), new Host(1)];
+    remove(admin, "old");
+    const removal = admin.values.recordOf("old")!;
+    churn(admin, many);
+    expect([admin.values.recordOf("old"), late.values.records.hasAtLeast(removal)]).toEqual([undefined, false]);
+    send(admin, late);
+    expect(late.values.records.hasAtLeast(removal)).toBe(true);
+    expect(late.values.records.hasAtLeast({ ...removal, version: removal.version + 1_000_000 })).toBe(false);
   });
 
   test("a tombstone stays while it hides another admin's value", () => {

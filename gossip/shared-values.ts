@@ -35,6 +35,8 @@ import {
   type RecordKind,
   RecordSet,
   type RecordSetStatus,
+  type RecordSetView,
+  type RecordVersion,
   type SignedRecord,
 } from "./record-set.ts";
 import { authorOf, decodeRecords, type Envelope, encodeRecords, type SignatureDomain } from "./signed-record.ts";
@@ -170,7 +172,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       },
       mayWrite: ({ author, value }) => this.#mayWrite(author, value.name) && this.#isWithinConfinement(author, value),
       rivalsMax: 1,
-      covering: slotCovering(),
+      covering: slotCovering(placeOf),
       limit: ({ author }) => ({ group: author, ...authorLimit }),
       // This host's own values are never evicted: without its labels, it could not enforce its containers' policies.
       total: { ...totalLimit, isProtected: (author) => author === this.#self || this.#isAdmin(author as PeerKey) },
@@ -230,6 +232,15 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
 
   authorOf(name: string): PeerKey | undefined {
     return this.#newest(name)?.author;
+  }
+
+  get records(): RecordSetView<unknown> {
+    return this.#set;
+  }
+
+  /** Returns the record that gives `name` its current value, or withdraws it. */
+  recordOf(name: string): RecordVersion | undefined {
+    return this.#newest(name);
   }
 
   *all(): Iterable<NamedValue> {
@@ -472,6 +483,13 @@ function ownerOf(name: string): string | undefined {
 /** Returns a value's key in the record set. A name that several hosts may write has a record for each author. */
 function keyOf(author: PeerKey, name: string, slot: Slot | undefined): string {
   return slot === undefined ? name : `${headOf(name, slot)} ${author}`;
+}
+
+/** Returns the author and the slot's id in a result of `keyOf`, or undefined if the name belongs to a host. */
+function placeOf(key: string): { readonly author: string; readonly id: string } | undefined {
+  const [name = "", ...rest] = key.split(" ");
+  const author = rest.pop();
+  return author === undefined ? undefined : { author, id: rest[0] ?? name };
 }
 
 /** Returns the slot of a value that has not taken over a tombstone. */

@@ -112,7 +112,7 @@ export function orderBytes(bytes: Uint8Array): Uint8Array {
 }
 
 /** Returns a positive number if `a` is newer than `b`, and zero if both have the same epoch and version. */
-export function compareAge(a: Envelope, b: Envelope): number {
+export function compareAge(a: Pick<Envelope, "epoch" | "version">, b: Pick<Envelope, "epoch" | "version">): number {
   return a.epoch - b.epoch || a.version - b.version;
 }
 

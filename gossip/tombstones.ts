@@ -39,8 +39,11 @@ function covers(newer: SignedRecord<InSlot>, older: SignedRecord<InSlot>): boole
 /**
  * Returns the covering of a record kind whose values have slots. The kind must make the slot a part of each record's
  * key, and refuse a version that is not above its floor. Then no successor of a record covers less than that record.
+ * @param placeOf returns the author and the slot's id that a key contains, or undefined if it has no slot
  */
-export function slotCovering<T extends InSlot>(): Covering<T> {
+export function slotCovering<T extends InSlot>(
+  placeOf: (key: string) => { readonly author: string; readonly id: string } | undefined,
+): Covering<T> {
   return {
     groupOf,
     covers,
@@ -49,6 +52,11 @@ export function slotCovering<T extends InSlot>(): Covering<T> {
         .inCoverGroup(groupOf(record))
         .filter((other) => covers(other, record))
         .map(({ key }) => key),
+    isCovered({ key, version }, set) {
+      const place = placeOf(key);
+      const group = set.inCoverGroup(place && `${place.author} ${place.id}`);
+      return group.some(({ value }) => version <= (value.slot?.floor ?? 0));
+    },
   };
 }
 

@@ -14,6 +14,7 @@ import type { Machine } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
+import type { RecordSetView } from "../gossip/record-set.ts";
 import type { AddressUsers } from "./address-users.ts";
 import { Allocator, type Moment } from "./allocator.ts";
 import { AssignedAddresses } from "./assigned-addresses.ts";
@@ -204,6 +205,11 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         ...this.#gracefulLeave.pending().map((request) => ({ request, kind: "leave" as const })),
       ],
     });
+  }
+
+  /** The records of the ring. Undefined until this host has a ring. */
+  get records(): RecordSetView<unknown> | undefined {
+    return this.#replica.ring?.records;
   }
 
   hasRing(): boolean {

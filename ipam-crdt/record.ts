@@ -18,8 +18,8 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import { anyBytes, caseOf, encodeAs, keyField, listOf, numberIn, readCase } from "../base/wire-fields.ts";
-import type { RecordKind, RecordSet, SignedRecord } from "../gossip/record-set.ts";
-import type { Envelope } from "../gossip/signed-record.ts";
+import type { RecordKind, RecordSet, RecordVersion, SignedRecord } from "../gossip/record-set.ts";
+import { compareAge, type Envelope } from "../gossip/signed-record.ts";
 import type { Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
 import { covers, rangeOf } from "./range.ts";
@@ -120,6 +120,7 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
           yield keyOf(author, { ...value, kind: "token", prefix });
         }
       },
+      isCovered,
     },
     // The admins' tokens and seals share one limit. A gift always counts against its author's own limit, even if the
     // author is a dismissed admin.
@@ -151,6 +152,22 @@ function removes(newer: RingRecord, older: RingRecord): boolean {
   // Compare only the hosts that the newer decision lists. For an unlisted host, the newer decision always removes more
   // usage records than the older one.
   return [...newer.value.owners.keys()].every((id) => firstValidEpoch(newer, id) >= firstValidEpoch(older, id));
+}
+
+/** Like `removes`, for a record of which only the key and the version are known. That is too little for a decision. */
+function isCovered(record: RecordVersion, set: RecordSet<RingContent>): boolean {
+  const [kind, first = "", second] = record.key.split("/");
+  const isNewer = (other: RingRecord) => compareAge(other, record) > 0;
+  if (kind === "usage")
+    return decisionsIn(set).some(
+      (decision) => isNewer(decision) && record.epoch < firstValidEpoch(decision, ownerId(first as PeerKey)),
+    );
+  if (kind !== "token" && kind !== "gift") return false;
+  for (let prefixLength = 0; prefixLength <= Math.min(32, Number(second)); prefixLength++) {
+    const address = networkOf({ address: Number(first), prefixLength });
+    if (set.at(`token/${address}/${prefixLength}`).some(isNewer)) return true;
+  }
+  return false;
 }
 
 /** Returns the lowest epoch that a usage record of the owner `id` (`ownerId`) needs to survive this decision. */

@@ -10,7 +10,7 @@ import { ipv6Of } from "../base/ipv6.ts";
 import { seededRandom, shuffled } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
-import { encodeRecords } from "../gossip/signed-record.ts";
+import { compareAge, encodeRecords } from "../gossip/signed-record.ts";
 import { newGenesis } from "./genesis.ts";
 import { contains, rangeOf } from "./range.ts";
 import { decisionsIn, ownerId, type RingContent, type RingRecord } from "./record.ts";
@@ -155,4 +155,24 @@ describe("the ring", () => {
       { numRuns: 300 },
     );
   });
+});
+
+test("a ring has at least a version of a record exactly if merging that record would be no news", () => {
+  fc.assert(
+    fc.property(records, record, (given, [asked]) => {
+      // Whether a decision is covered depends on its content, which the barrier's question lacks.
+      fc.pre(asked !== undefined && asked.value.kind !== "decision");
+      const ring = ringOf(given);
+      const hasRival = ring.records.at(asked.key).some((known) => compareAge(known, asked) === 0);
+      const has = ring.records.hasAtLeast(asked);
+      expect(has).toBe(hasRival || ring.merge(encodeRecords([asked])).added.length === 0);
+      expect(ring.records.hasAtLeast(asked)).toBe(true);
+    }),
+  );
+});
+
+test("a malformed key from another host names no record of the ring", () => {
+  const ring = ringOf([]);
+  for (const key of ["token", "token/x/y", "gift/1/1e9", "token/-1/Infinity", "usage", "/"])
+    expect(ring.records.hasAtLeast({ key, epoch: 0, version: 0 })).toBe(false);
 });

@@ -35,6 +35,7 @@ import { underlayDevices, usableAddresses } from "../host/underlay/underlay-devi
 import type { Egress } from "../mesh/egress.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
 import type { HostTlsOptions } from "../mesh/tls.ts";
+import { barrierFeature } from "./barrier/feature.ts";
 import { Composition } from "./composition.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { coreOptions } from "./config/core-options.ts";
@@ -312,6 +313,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     tokenFileFeature({ config, paths, isMember: () => members.isMember(key), request, report }, realTokenFilePlatform),
     ...(kube ? [kube.kubernetesFeature(config, driver, servers, context)] : []),
     servers,
+    barrierFeature(context, { core, drive: driver, store }),
   ]);
 
   const powerOff = { ...parts, drive: driver, leavesAtPowerOff: () => members.leavesAtPowerOff(), report };

@@ -13,6 +13,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "features/publish/binding.ts namedHostsMax",
     "features/shared-value.ts lengthMax",
     "features/subnet-routes/election.ts networksMax",
+    "gossip/survey/applied-messages.ts reasonsMax",
     "ipam-crdt/allocator.ts namedMax",
     "kube/controller/admissions.ts intrudersMax",
     "kube/host-network.ts meshAddressesMax",

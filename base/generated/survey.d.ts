@@ -17,6 +17,8 @@ export namespace weave_survey {
         probe?: (weave_survey.Probe.$Properties|null);
         settingsQuestion?: (weave_survey.Question.$Properties|null);
         settingsAnswer?: (weave_survey.PageAnswer.$Properties|null);
+        appliedQuestion?: (weave_survey.AppliedQuestion.$Properties|null);
+        appliedAnswer?: (weave_survey.AppliedAnswer.$Properties|null);
         static encode(message: weave_survey.Message.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Message & weave_survey.Message.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -31,9 +33,107 @@ export namespace weave_survey {
             probe?: (weave_survey.Probe.$Properties|null);
             settingsQuestion?: (weave_survey.Question.$Properties|null);
             settingsAnswer?: (weave_survey.PageAnswer.$Properties|null);
+            appliedQuestion?: (weave_survey.AppliedQuestion.$Properties|null);
+            appliedAnswer?: (weave_survey.AppliedAnswer.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Message.$Properties;
+    }
+
+    interface IAppliedQuestion extends weave_survey.AppliedQuestion.$Properties {
+    }
+
+    class AppliedQuestion {
+        constructor(properties?: weave_survey.AppliedQuestion.$Properties);
+        $unknowns?: Uint8Array[];
+        nonce: Uint8Array;
+        key: Uint8Array;
+        records: weave_survey.RecordVersion.$Properties[];
+        static encode(message: weave_survey.AppliedQuestion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.AppliedQuestion & weave_survey.AppliedQuestion.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace AppliedQuestion {
+        interface $Properties {
+            nonce?: (Uint8Array|null);
+            key?: (Uint8Array|null);
+            records?: (weave_survey.RecordVersion.$Properties[]|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.AppliedQuestion.$Properties;
+    }
+
+    interface IRecordVersion extends weave_survey.RecordVersion.$Properties {
+    }
+
+    class RecordVersion {
+        constructor(properties?: weave_survey.RecordVersion.$Properties);
+        $unknowns?: Uint8Array[];
+        set: string;
+        key: string;
+        epoch: number;
+        version: number;
+        static encode(message: weave_survey.RecordVersion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.RecordVersion & weave_survey.RecordVersion.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace RecordVersion {
+        interface $Properties {
+            set?: (string|null);
+            key?: (string|null);
+            epoch?: (number|null);
+            version?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.RecordVersion.$Properties;
+    }
+
+    interface IAppliedAnswer extends weave_survey.AppliedAnswer.$Properties {
+    }
+
+    class AppliedAnswer {
+        constructor(properties?: weave_survey.AppliedAnswer.$Properties);
+        $unknowns?: Uint8Array[];
+        nonce: Uint8Array;
+        state: string;
+        key: Uint8Array;
+        reasons: Uint8Array;
+        static encode(message: weave_survey.AppliedAnswer.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.AppliedAnswer & weave_survey.AppliedAnswer.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace AppliedAnswer {
+        interface $Properties {
+            nonce?: (Uint8Array|null);
+            state?: (string|null);
+            key?: (Uint8Array|null);
+            reasons?: (Uint8Array|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.AppliedAnswer.$Properties;
+    }
+
+    interface IReasons extends weave_survey.Reasons.$Properties {
+    }
+
+    class Reasons {
+        constructor(properties?: weave_survey.Reasons.$Properties);
+        $unknowns?: Uint8Array[];
+        reasons: string[];
+        static encode(message: weave_survey.Reasons.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Reasons & weave_survey.Reasons.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Reasons {
+        interface $Properties {
+            reasons?: (string[]|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.Reasons.$Properties;
     }
 
     interface IQuestion extends weave_survey.Question.$Properties {

@@ -6,7 +6,7 @@ import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Description } from "./description.ts";
-import type { AnnouncedProbe, PageQuestion, SettingsQuestion } from "./wire.ts";
+import type { AnnouncedProbe, AppliedAnswer, AppliedQuestion, PageQuestion, SettingsQuestion } from "./wire.ts";
 
 export interface SurveyDeps {
   readonly crypto: Crypto;
@@ -48,8 +48,39 @@ export type SettingsOutput =
   /** The answer to `ask-settings`. */
   | { readonly kind: "settings-received"; readonly host: PeerKey; readonly settings: Uint8Array };
 
+/** Whether a host has applied the records of a question, and if not, why. */
+export interface AppliedOutcome {
+  readonly state: AppliedAnswer["state"];
+  readonly reasons: readonly string[];
+}
+
+export type AppliedInput =
+  /** Asks a host whether it has applied the records. With the `id` of an open question, it repeats that question. */
+  | {
+      readonly kind: "ask-applied";
+      readonly id: number;
+      readonly host: PeerKey;
+      readonly records: AppliedQuestion["records"];
+    }
+  /** Closes a question. Until then, each answer to it is reported. */
+  | { readonly kind: "end-applied"; readonly id: number }
+  /** The answer to `applied-wanted`. */
+  | {
+      readonly kind: "applied";
+      readonly host: PeerKey;
+      readonly question: AppliedQuestion;
+      readonly outcome: AppliedOutcome;
+    };
+
+export type AppliedOutput =
+  /** A member asks whether this host has applied records. */
+  | { readonly kind: "applied-wanted"; readonly host: PeerKey; readonly question: AppliedQuestion }
+  /** An answer to `ask-applied`. */
+  | { readonly kind: "applied-received"; readonly id: number; readonly outcome: AppliedOutcome };
+
 export type SurveyInput =
   | Wake
+  | AppliedInput
   | SettingsInput
   | FlowInput
   /** A user looks at the mesh, so hosts are surveyed for a while. With `once`, each host is asked only once. */
@@ -62,6 +93,7 @@ export type SurveyInput =
   | { readonly kind: "description"; readonly description: Description };
 
 export type SurveyOutput =
+  | AppliedOutput
   | FlowOutput
   | SettingsOutput
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }

@@ -7,7 +7,7 @@ import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import type { Description } from "./description.ts";
 import { Survey } from "./survey.ts";
-import type { FlowOutput, SettingsOutput, SurveyInput } from "./survey-types.ts";
+import type { SurveyInput, SurveyOutput } from "./survey-types.ts";
 import { decodeMessage, encodeMessage } from "./wire.ts";
 
 const flow = {
@@ -31,7 +31,7 @@ class Mesh {
   /** The messages, with sender and receiver. */
   readonly sent: { readonly at: Millis; readonly from: PeerKey; readonly to: PeerKey; readonly payload: Uint8Array }[] =
     [];
-  readonly flowOutputs: (FlowOutput | SettingsOutput)[] = [];
+  readonly flowOutputs: SurveyOutput[] = [];
   descriptions = 0;
   /** The current version of each host. */
   readonly versions = new Map<PeerKey, string>();

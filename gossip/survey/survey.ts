@@ -11,6 +11,7 @@ import type { Machine } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { Answers } from "./answers.ts";
+import { AppliedMessages } from "./applied-messages.ts";
 import { FlowMessages, unicast } from "./flow-messages.ts";
 import { Questions } from "./questions.ts";
 import { SettingsMessages } from "./settings-messages.ts";
@@ -23,6 +24,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   readonly #answers: Answers;
   readonly #flows: FlowMessages;
   readonly #settings: SettingsMessages;
+  readonly #applied: AppliedMessages;
   #refused = 0;
 
   constructor(deps: SurveyDeps, identity: Identity) {
@@ -31,6 +33,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
     this.#answers = new Answers(deps);
     this.#flows = new FlowMessages(deps);
     this.#settings = new SettingsMessages(deps);
+    this.#applied = new AppliedMessages(deps);
   }
 
   step(now: Millis, input: SurveyInput): readonly SurveyOutput[] {
@@ -59,6 +62,13 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         return this.#settings.ask(input.host);
       case "settings":
         return this.#settings.answer(input.host, input.question, input.settings);
+      case "ask-applied":
+        return this.#applied.ask(input);
+      case "end-applied":
+        this.#applied.close(input.id);
+        return [];
+      case "applied":
+        return this.#applied.answer(input.host, input.question, input.outcome);
       case "announce-probe":
         return unicast(input.host, { ...input.probe, kind: "probe" });
     }
@@ -93,6 +103,10 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         return this.#settings.asked(now, source, message);
       case "settingsAnswer":
         return this.#settings.answered(source, message);
+      case "appliedQuestion":
+        return this.#applied.asked(now, source, message);
+      case "appliedAnswer":
+        return this.#applied.answered(now, source, message);
       case "pageQuestion":
       case "pageAnswer":
       case "probe":

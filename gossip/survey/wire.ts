@@ -6,15 +6,28 @@
  *   PageQuestion nonce (24), key (32), after (up to `cursorLengthMax`)
  *   PageAnswer   nonce (24), key (32), page (up to `pageBytesMax`) in a NaCl box
  *   Probe        two addresses, protocol, port
+ *   AppliedQuestion  nonce (24), key (32), up to `recordsPerQuestionMax` versions of records
+ *   AppliedAnswer    nonce (24), state, and optionally a key (32) and reasons in a NaCl box
  *   Description  with the limits of `description.ts`
  */
 import * as v from "valibot";
+import { RecordVersionView } from "../../api/barrier.ts";
 import { FlowEndView } from "../../api/mesh-map.ts";
 import { decodeSafely } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
 import { isIp } from "../../base/ip.ts";
 import { warningKinds } from "../../base/warning-kinds.ts";
-import { bytesOf, bytesUpTo, caseOf, decodeAs, encodeAs, listOf, numberIn, readCase } from "../../base/wire-fields.ts";
+import {
+  bytesOf,
+  bytesUpTo,
+  caseOf,
+  decodeAs,
+  encodeAs,
+  listOf,
+  numberIn,
+  printableUpTo,
+  readCase,
+} from "../../base/wire-fields.ts";
 import { boxOverheadBytes } from "../../crypto/crypto.ts";
 import {
   cutOffMax,
@@ -35,6 +48,12 @@ export const boxKeyBytes = 32;
 export const descriptionBytesMax = 131_072;
 export const pageBytesMax = 98_304;
 export const cursorLengthMax = 64;
+/** A question with this many records fits into one unicast, even if all have the longest key. */
+export const recordsPerQuestionMax = 128;
+export const reasonsMax = 16;
+export const reasonBytesMax = 512;
+/** Protobuf adds a tag and a length to each reason. */
+const reasonsBytesMax = reasonsMax * (reasonBytesMax + 3);
 
 /** Policy ids must be free of shell syntax, because the map shows them in commands that users copy into a shell. */
 const policyId = /^\w[\w./-]*$/;
@@ -48,6 +67,16 @@ const messages = {
   pageAnswer: caseOf("pageAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
   settingsQuestion: caseOf("settingsQuestion", question),
   settingsAnswer: caseOf("settingsAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
+  appliedQuestion: caseOf("appliedQuestion", {
+    ...question,
+    records: listOf(RecordVersionView, recordsPerQuestionMax),
+  }),
+  appliedAnswer: caseOf("appliedAnswer", {
+    nonce: question.nonce,
+    state: v.fallback(v.picklist(["applied", "pending", "failed"]), "pending"),
+    key: bytesOf(0, boxKeyBytes),
+    reasons: bytesUpTo(reasonsBytesMax + boxOverheadBytes),
+  }),
   probe: caseOf("probe", {
     from: address,
     to: address,
@@ -63,7 +92,9 @@ export type AnnouncedProbe = Omit<v.InferOutput<typeof messages.probe>, "kind">;
 export type FlowMessage = PageQuestion | PageAnswer | v.InferOutput<typeof messages.probe>;
 export type SettingsQuestion = v.InferOutput<typeof messages.settingsQuestion>;
 export type SettingsAnswer = v.InferOutput<typeof messages.settingsAnswer>;
-type Message = Question | Answer | FlowMessage | SettingsQuestion | SettingsAnswer;
+export type AppliedQuestion = v.InferOutput<typeof messages.appliedQuestion>;
+export type AppliedAnswer = v.InferOutput<typeof messages.appliedAnswer>;
+type Message = Question | Answer | FlowMessage | SettingsQuestion | SettingsAnswer | AppliedQuestion | AppliedAnswer;
 
 export function encodeMessage(message: Message): Uint8Array {
   return encodeAs(wire.Message, { [message.kind]: message });
@@ -74,6 +105,18 @@ export function decodeMessage(bytes: Uint8Array): Message | undefined {
   const decoded = decodeSafely(bytes, (payload) => wire.Message.decode(payload));
   const message = decoded.ok ? readCase(messages, decoded.value) : undefined;
   return message?.ok ? message.value : undefined;
+}
+
+const reasonsSchema = v.object({ reasons: listOf(printableUpTo(reasonBytesMax), reasonsMax) });
+
+export function encodeReasons(reasons: readonly string[]): Uint8Array {
+  return encodeAs(wire.Reasons, { reasons });
+}
+
+/** Decodes the reasons of an `AppliedAnswer`. Returns undefined if they are malformed, too long or not printable. */
+export function decodeReasons(bytes: Uint8Array): readonly string[] | undefined {
+  const decoded = decodeAs(wire.Reasons, reasonsSchema, bytes, "reasons");
+  return decoded.ok ? decoded.value.reasons : undefined;
 }
 
 const text = v.pipe(v.string(), v.maxLength(textLengthMax));

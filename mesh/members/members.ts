@@ -12,7 +12,7 @@ import { type Millis, never } from "../../base/time.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import type { ChannelState } from "../../gossip/gossip-types.ts";
-import type { RecordChanges } from "../../gossip/record-set.ts";
+import type { RecordChanges, RecordSetView } from "../../gossip/record-set.ts";
 import { authorOf, decodeRecords, encodeRecords, payloadsOf } from "../../gossip/signed-record.ts";
 import { Absences } from "./absences.ts";
 import { Admin, type AdminContext } from "./admin.ts";
@@ -123,6 +123,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#previousKey = previousKeyOf(deps.durable);
     this.#events = new MemberEvents(this.#mesh?.membership);
     this.#invitation = decodeCredentials(deps.durable.get(invitationKey) ?? none).invitation;
+  }
+
+  /** The membership records that are in force. Undefined until this host has a mesh. */
+  get records(): RecordSetView<Statement> | undefined {
+    return this.#mesh?.records;
   }
 
   isMember(peer: PeerKey): boolean {

@@ -9,6 +9,8 @@ import type { ToProcess } from "../../datapath/process-messages.ts";
 import type { DecodeCache } from "../../gossip/decode-cache.ts";
 import type { SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../../gossip/shared-values.ts";
 import type {
+  AppliedInput,
+  AppliedOutput,
   FlowInput,
   FlowOutput,
   SettingsInput,
@@ -73,6 +75,7 @@ export type RouterInput =
   /** Tests now whether these hosts are still reachable. See `MeshContext.check`. */
   | { readonly kind: "check"; readonly hosts: readonly PeerKey[] }
   | Extract<SurveyInput, { readonly kind: "look" | "description" }>
+  | AppliedInput
   | FlowInput
   | SettingsInput
   | Extract<MeshInput, { readonly kind: "own-addresses" | "spare-addresses" | "redial" | "unix-time" }>
@@ -101,6 +104,7 @@ export type RouterOutput =
   | Extract<IpamOutput, { readonly kind: "owners-changed" | "ipam-changed" }>
   | Extract<MembersOutput, { readonly kind: "members-changed" }>
   | Extract<SurveyOutput, { readonly kind: "describe" }>
+  | AppliedOutput
   | FlowOutput
   | SettingsOutput
   | PersistOutput

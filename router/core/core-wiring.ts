@@ -49,6 +49,9 @@ const inputWires: Wires<Exclude<RouterInput, { readonly kind: "wake" | "flush" |
   "ask-settings": ["survey"],
   settings: ["survey"],
   "announce-probe": ["survey"],
+  "ask-applied": ["survey"],
+  "end-applied": ["survey"],
+  applied: ["survey"],
   check: checksOf,
   "unix-time": (input, machines) => [
     ...(["members", "mesh", "values", "ipam", "datapath", "preparedWait"] as const).map((to) => ({ to, input })),

@@ -4,19 +4,21 @@ import { expect, test } from "vitest";
 import { scratchNamespace } from "../../../host/testing/scratch-namespace.ts";
 import { sendDatagram } from "../support/attacks/forged-datagram.ts";
 import { meshLab, until } from "../support/mesh-lab.ts";
-import { eventually, failure, stepsOn } from "../support/steps.ts";
+import { failure, stepsOn } from "../support/steps.ts";
 import { capture, captured, macOf } from "../support/traffic/tap-capture.ts";
 
 const lab = meshLab({ hosts: 4 });
+const hosts = ["h1", "h2", "h3", "h4"];
 const { weave, tries, invite, membersOn } = stepsOn(lab);
 const membersOf = (host: string) => lab.client(host).call("GET /v1/members");
 const stateOf = async (host: string, about: string) =>
   (await membersOf(host)).members.find(({ name }) => name === about)?.state;
 
 test("h1 is the admin, and all hosts know the same members", async () => {
-  for (const host of ["h1", "h2", "h3", "h4"]) {
+  await lab.settled(...hosts);
+  for (const host of hosts) {
     expect(await membersOf(host)).toMatchObject({ admission: "invitation", admin: host === "h1" });
-    await eventually(() => membersOn(host)).toBe("h1 admin, h2 member, h3 member, h4 member");
+    expect(await membersOn(host)).toBe("h1 admin, h2 member, h3 member, h4 member");
   }
 });
 
@@ -30,11 +32,14 @@ test("a member adds a wildcard or an outside address only with an admin's approv
   const remedy = /weave dns approve '\S+' [\w:]+/.exec(stderr)?.[0] as string;
   expect(await lab.exec("h2", "sh", "-c", remedy)).toMatchObject(refusal("not an admin"));
   await lab.ok("h1", "sh", "-c", remedy);
-  await until(async () => (await add("192.0.2.7", "--name", "printer")).status === 0, { what: "the approval" });
-  await until(async () => (await found()) === "192.0.2.7\n", { what: "the name" });
+  await lab.settled();
+  expect(await add("192.0.2.7", "--name", "printer")).toMatchObject({ status: 0 });
+  await lab.settled();
+  expect(await found()).toBe("192.0.2.7\n");
   expect(await lab.ok("h3", "weave", "status", "dns")).toMatch(/^APPROVED NAME +HOST\nprinter +h2$/m);
   await weave("h1", "dns", "revoke", "printer", "h2");
-  await until(async () => (await found()) === "", { what: "the name to go" });
+  await lab.settled();
+  expect(await found()).toBe("");
 });
 
 test("only an admin invites; a token for one host admits one host, through a member that is no admin", async () => {
@@ -42,7 +47,8 @@ test("only an admin invites; a token for one host admits one host, through a mem
   expect(refused.stderr).toContain("run the command on h1");
   await weave("h4", "reset", "--force");
   await weave("h4", "launch", "--name=h4", `--join=${await invite("h1", "--address=10.99.0.2")}`);
-  await until(async () => (await stateOf("h3", "h4")) === "member", { what: "h4 to be a member again" });
+  await lab.settled(...hosts);
+  expect(await stateOf("h3", "h4")).toBe("member");
   expect(await stateOf("h4", "h1")).toBe("admin");
   expect((await membersOf("h1")).invitations.filter(({ uses }) => uses === 1)).toEqual([]);
 });
@@ -72,6 +78,7 @@ test("a host deletes its token when it has joined, and starts again without it",
 });
 
 test("a confined host has containers and names in its network, and refuses all others with the remedy", async () => {
+  await lab.settled(...hosts);
   expect(await weave("h2", "host", "ls")).toMatch(/^robot .* member .* robots +1h/m);
   await expect.poll(() => weave("h2", "status"), { timeout: 20_000 }).toMatch(/^robot .* direct .* 0$/m);
   await using robot = await scratchNamespace("robot");
@@ -81,9 +88,10 @@ test("a confined host has containers and names in its network, and refuses all o
   await using base = await scratchNamespace("base");
   await weave("h4", "attach", "--network=robots", "--name=arm", "--label=app=arm", robot.path);
   await weave("h2", "attach", "--network=robots", base.path);
-  const lookUp = async () => (await tries("h2", "dns-lookup", "arm", "--network=robots")).stdout;
-  await until(async () => (await lookUp()).includes("10."), { what: "h2 to know the robot's name" });
-  expect((await base.run("ping", "-c1", "-w20", (await lookUp()).split("\n")[0] as string)).status).toBe(0);
+  await lab.settled();
+  const found = await weave("h2", "dns-lookup", "arm", "--network=robots");
+  expect(found).toContain("10.");
+  expect((await base.run("ping", "-c1", "-w20", found.split("\n")[0] as string)).status).toBe(0);
   expect((await lab.exec("h4", "weave", "trace", "arm", lab.address("h2c1"))).stdout).toContain(
     "robot is confined to network robots",
   );
@@ -99,9 +107,8 @@ test("a confined host has containers and names in its network, and refuses all o
     expect(await refusalOn("h4", ...words)).toMatch(/confined to robots.*weave host confine/);
   // An address outside the mesh is on the default network, so an approval does not help.
   await weave("h1", "dns", "approve", "db", (await lab.client("h4").call("GET /v1/status")).router.id);
-  await until(async () => (await lab.client("h4").call("GET /v1/names")).approvals.length > 0, {
-    what: "the approval",
-  });
+  await lab.settled();
+  expect((await lab.client("h4").call("GET /v1/names")).approvals).not.toEqual([]);
   for (const words of [
     ["network", "rm", "db"],
     ["route", "add", "192.0.2.0/24"],

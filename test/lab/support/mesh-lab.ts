@@ -24,8 +24,9 @@ import { labDown } from "../../../weave-cli/lab/down.ts";
 import { entryInto, type LabExecRequest, labRun } from "../../../weave-cli/lab/exec.ts";
 import { clientOf } from "../../../weave-cli/lab/host-process.ts";
 import type { LabContainerView, LabView } from "../../../weave-cli/lab/list.ts";
-import { labFolder } from "../../../weave-cli/lab/state.ts";
+import { hostsOf, labFolder, readLab } from "../../../weave-cli/lab/state.ts";
 import { labUp } from "../../../weave-cli/lab/up.ts";
+import { awaitSettled } from "./settled.ts";
 
 export interface MeshLabOptions {
   readonly hosts?: number;
@@ -80,6 +81,13 @@ export interface MeshLab {
   start(member: string, ...command: string[]): LabProgram;
   /** A client of a host's router. Faster than a command, for frequent requests. */
   client(host: string): WeaveClient;
+  /**
+   * Waits until the routers have applied everything that any of them had written at the call (test/README.md#waiting).
+   * Without `hosts`, it leaves out routers that do not run or are unreachable. With `hosts`, it considers only these,
+   * and also waits until they run and reach each other: name the hosts after a launch, a join or a repaired link.
+   * @throws after a minute, with the reasons
+   */
+  settled(...hosts: string[]): Promise<void>;
 }
 
 /** The command at the repository's root. */
@@ -122,6 +130,7 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
     command: program,
     args,
   });
+  const client = (host: string) => clientOf({ folder: join(labFolder(name), host) });
   const exec = (member: string, ...command: string[]) => labRun(inside(member, command), { timeoutMs: commandMsMax });
   const ok = async (member: string, ...command: string[]) => {
     const { status, stdout, stderr } = await exec(member, ...command);
@@ -176,7 +185,11 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
       }),
     exec,
     json: async (host, ...words) => JSON.parse(await ok(host, "weave", ...words, "--json")),
-    client: (host) => clientOf({ folder: join(labFolder(name), host) }),
+    client,
+    async settled(...hosts) {
+      const names = hosts.length > 0 ? hosts : hostsOf(await readLab(name)).map((host) => host.name);
+      await awaitSettled(new Map(names.map((host) => [host, client(host)])), hosts.length > 0);
+    },
     start(member, ...command) {
       const started = entryInto(inside(member, command)).then(({ args, environment }) => {
         const child = spawn("nsenter", args, {

@@ -1,0 +1,190 @@
+/** Hosts with real survey machines, controllers and barriers ask each other in virtual time. */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { expect, test } from "vitest";
+import type { RecordVersionView } from "../../api/barrier.ts";
+import { Barrier } from "../../base/barrier.ts";
+import { Controllers } from "../../base/controller.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { Variable } from "../../base/input.ts";
+import { seededRandom } from "../../base/random.ts";
+import { EventQueue } from "../../base/testing/event-queue.ts";
+import type { Clock, Millis } from "../../base/time.ts";
+import { identityOf } from "../../crypto/identity.ts";
+import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
+import { Survey } from "../../gossip/survey/survey.ts";
+import type { SurveyInput } from "../../gossip/survey/survey-types.ts";
+import { MeshBarrier } from "./mesh-barrier.ts";
+import { OwnAnswers } from "./own-answers.ts";
+
+const version = (number: number): RecordVersionView => ({ set: "values", key: "policy", epoch: 0, version: number });
+
+/** A host with one record, whose version reaches the kernel through two controllers. */
+class Host {
+  readonly key: PeerKey;
+  readonly barrier: MeshBarrier;
+  readonly received = new Variable(1);
+  inKernel = 0;
+  /** Why the first controller fails. */
+  failure: string | undefined;
+  /** How long this host takes to handle a message. */
+  delayMs: Millis = 5;
+  readonly #mesh: Mesh;
+  readonly #survey: Survey;
+
+  constructor(mesh: Mesh, seed: number) {
+    const { clock } = mesh;
+    const identity = identityOf(crypto, seededRandom(seed).bytes(32));
+    this.key = identity.key;
+    this.#mesh = mesh;
+    const deps = { crypto, random: seededRandom(100 + seed), isAdmin: () => true, isConfined: () => false };
+    this.#survey = new Survey(deps, identity);
+    const barrier = new Barrier(clock);
+    const controllers = new Controllers({ clock, event: () => {}, barrier });
+    const plan = new Variable(0);
+    const follow = (name: string, input: Variable<number>, use: (value: number) => void) =>
+      controllers
+        .add({
+          name,
+          warningKind: "other",
+          inputs: { input },
+          apply: ({ input }) => clock.sleep(200).then(() => use(input)),
+        })
+        .start();
+    void follow("the rules", plan, (value) => {
+      this.inKernel = value;
+    });
+    void follow("the plan", this.received, (value) => {
+      if (this.failure !== undefined) throw new Error(this.failure);
+      plan.set(value);
+    });
+    const present = () => mesh.present;
+    const own = new OwnAnswers({ barrier, crypto, present, has: (record) => record.version <= this.received.get() });
+    const feed = (input: SurveyInput) => this.feed(input);
+    this.barrier = new MeshBarrier({ self: this.key, clock, own, present, roundTripMs: () => 10, feed });
+  }
+
+  feed(input: SurveyInput): void {
+    const { clock, hosts } = this.#mesh;
+    for (const output of this.#survey.step(clock.now(), input)) {
+      if (output.kind === "applied-wanted" || output.kind === "applied-received") this.barrier.take(output);
+      if (output.kind !== "unicast") continue;
+      this.#mesh.messages++;
+      const to = hosts.find(({ key }) => key === output.to)!;
+      clock.after(to.delayMs, () => to.feed({ kind: "unicast", source: this.key, payload: output.payload }));
+    }
+  }
+}
+
+class Mesh {
+  readonly #time = new EventQueue();
+  readonly clock: Clock = {
+    now: () => this.#time.now,
+    after: (ms, run) => {
+      let isCancelled = false;
+      this.#time.after(ms, () => isCancelled || run());
+      return () => {
+        isCancelled = true;
+      };
+    },
+    sleep: (ms) => new Promise((resolve) => this.#time.after(ms, resolve)),
+  };
+  readonly hosts: readonly Host[] = [1, 2, 3, 4, 5].map((seed) => new Host(this, seed));
+  readonly present = new Set(this.hosts.map(({ key }) => key));
+  messages = 0;
+
+  /** Lets time pass until `work` is done. */
+  async run<Result>(work: Promise<Result>): Promise<Result> {
+    const running = Symbol("running");
+    while ((await Promise.race([work, nextTurn(running)])) === running) this.#time.runUntil(this.#time.now + 5);
+    return work;
+  }
+
+  /** The first host asks. */
+  ask(hosts: readonly Host[], records: readonly RecordVersionView[], timeoutMs: Millis, signal?: AbortSignal) {
+    const keys = hosts.map(({ key }) => key);
+    return this.hosts[0]!.barrier.ask(keys, records, timeoutMs, signal);
+  }
+}
+
+async function idleMesh() {
+  const mesh = new Mesh();
+  await mesh.run(mesh.clock.sleep(1_000));
+  return { mesh, host: mesh.hosts[1]! };
+}
+
+test("each host is reported as applied, pending, failed or unreachable", async () => {
+  const { mesh } = await idleMesh();
+  const [self, lacking, failing, silent, away] = mesh.hosts as [Host, Host, Host, Host, Host];
+  failing.failure = "the table is locked";
+  silent.delayMs = 3_600_000;
+  mesh.present.delete(away.key);
+  for (const host of [self, failing, silent, away]) host.received.set(2);
+  expect(await mesh.run(mesh.ask([self, lacking, failing, silent, away], [version(2)], 5_000))).toEqual([
+    { state: "applied", reasons: [] },
+    { state: "pending", reasons: [expect.stringContaining('has not received the record "policy"')] },
+    { state: "failed", reasons: ["cannot update the plan: the table is locked"] },
+    { state: "pending", reasons: ["its router has not answered"] },
+    { state: "unreachable", reasons: [] },
+  ]);
+});
+
+test("an idle host answers with one message, a busy one at once too, and then nothing is sent", async () => {
+  const { mesh, host } = await idleMesh();
+  expect(await mesh.run(mesh.ask([host], [version(1)], 0))).toMatchObject([{ state: "applied" }]);
+  host.received.set(2);
+  expect(await mesh.run(mesh.ask([host], [version(2)], 0))).toEqual([
+    { state: "pending", reasons: ["it is still updating the plan"] },
+  ]);
+  await mesh.run(mesh.clock.sleep(5_000));
+  expect(mesh.messages).toBe(4);
+});
+
+test("under continuous changes a host becomes applied, but only when the version is in its kernel", async () => {
+  const { mesh, host } = await idleMesh();
+  const change = () => {
+    host.received.set(host.received.get() + 1);
+    mesh.clock.after(30, change);
+  };
+  change();
+  // The second time shows that the result of an earlier pass does not count for newer records.
+  for (let times = 0; times < 2; times++) {
+    const wanted = host.received.get();
+    const askOnce = async () => (await mesh.run(mesh.ask([host], [version(wanted)], 0)))[0]?.state;
+    for (let asked = 1; (await askOnce()) !== "applied"; asked++) expect(asked).toBeLessThan(1_000);
+    expect(host.inKernel).toBeGreaterThanOrEqual(wanted);
+  }
+});
+
+test("after a failure, a host is applied only when the work that its retry causes is done", async () => {
+  const { mesh, host } = await idleMesh();
+  host.failure = "the table is locked";
+  host.received.set(2);
+  expect(await mesh.run(mesh.ask([host], [version(2)], 5_000))).toMatchObject([{ state: "failed" }]);
+  host.failure = undefined;
+  const askOnce = async () => (await mesh.run(mesh.ask([host], [version(2)], 0)))[0]?.state;
+  for (let asked = 1; (await askOnce()) !== "applied"; asked++) expect(asked).toBeLessThan(1_000);
+  expect(host.inKernel).toBe(2);
+});
+
+test("a long list is checked to its end", async () => {
+  const { mesh, host } = await idleMesh();
+  const known = Array.from({ length: 256 }, () => version(1));
+  expect(await mesh.run(mesh.ask([host], known, 0))).toMatchObject([{ state: "applied" }]);
+  expect(await mesh.run(mesh.ask([host], [...known, version(2)], 0))).toMatchObject([{ state: "pending" }]);
+});
+
+test("a caller that waits for a record does not delay another, and stops asking when it hangs up", async () => {
+  const { mesh, host } = await idleMesh();
+  const hungUp = new AbortController();
+  const waiting = mesh.ask([host], [version(2)], 50_000, hungUp.signal);
+  expect(await mesh.run(mesh.ask([host], [version(1)], 0))).toMatchObject([{ state: "applied" }]);
+  hungUp.abort();
+  expect(await mesh.run(waiting)).toMatchObject([{ state: "pending" }]);
+  expect(mesh.messages).toBeLessThanOrEqual(6);
+});
+
+test("the answers of a host that is always late still count", async () => {
+  const { mesh, host } = await idleMesh();
+  host.delayMs = 3_000;
+  expect(await mesh.run(mesh.ask([host], [version(1)], 10_000))).toMatchObject([{ state: "applied" }]);
+});

@@ -1,0 +1,122 @@
+/**
+ * Asks hosts whether they have applied versions of records, and answers their questions (docs/design/barrier.md). Each
+ * host is followed on its own, so a silent host delays neither the other hosts nor other callers.
+ */
+import type { HostAppliedView, RecordVersionView } from "../../api/barrier.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { Clock, Millis } from "../../base/time.ts";
+import type { AppliedInput, AppliedOutcome, AppliedOutput } from "../../gossip/survey/survey-types.ts";
+import { recordsPerQuestionMax } from "../../gossip/survey/wire.ts";
+import type { OwnAnswers } from "./own-answers.ts";
+
+interface MeshBarrierDeps {
+  readonly self: PeerKey;
+  readonly clock: Clock;
+  readonly own: OwnAnswers;
+  readonly present: () => ReadonlySet<PeerKey>;
+  /** How long a message to any host and its reply may take. */
+  readonly roundTripMs: () => Millis;
+  readonly feed: (input: AppliedInput) => void;
+}
+
+export type HostOutcome = Pick<HostAppliedView, "state" | "reasons">;
+
+interface Wait {
+  /** After this time, no question is repeated. */
+  readonly deadline: Millis;
+  readonly pauseMsMax: Millis;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** How long to wait for an answer, in addition to the round trip. */
+const answerMsMax: Millis = 2_000;
+/** The pause before a question is repeated. It doubles each time. */
+const pauseMs = { first: 25, max: 500 } as const;
+/** The average time between two questions of one call. Each costs a signature, so a large mesh is asked gradually. */
+const spacingMs: Millis = 2;
+
+const silent: HostOutcome = { state: "pending", reasons: ["its router has not answered"] };
+const unfinished: HostOutcome = { state: "pending", reasons: ["there was no time to ask about all records"] };
+
+export class MeshBarrier {
+  readonly #deps: MeshBarrierDeps;
+  /** The receivers of answers, by the id of the open question. */
+  readonly #receivers = new Map<number, (outcome: AppliedOutcome) => void>();
+  #lastId = 0;
+
+  constructor(deps: MeshBarrierDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Asks each host until it is no longer pending, or until `timeoutMs` have passed. With 0, each host is asked once. The
+   * last answer is awaited for up to 2 s more. Returns the outcomes in the order of `hosts`, and never rejects.
+   *
+   * An outcome is the host's own claim. So store a change before this call, and do not undo it because of the result.
+   */
+  ask(
+    hosts: readonly PeerKey[],
+    records: readonly RecordVersionView[],
+    timeoutMs: Millis,
+    signal?: AbortSignal,
+  ): Promise<readonly HostOutcome[]> {
+    const { clock } = this.#deps;
+    const roundMs = spacingMs * hosts.length;
+    const wait = { deadline: clock.now() + timeoutMs, pauseMsMax: Math.max(pauseMs.max, roundMs), signal };
+    // Even without records one question is sent, which tells whether the host has settled.
+    const pages = Array.from({ length: Math.ceil(records.length / recordsPerQuestionMax) || 1 }, (_, page) =>
+      records.slice(page * recordsPerQuestionMax, (page + 1) * recordsPerQuestionMax),
+    );
+    return Promise.all(
+      hosts.map(async (host, index) => {
+        await clock.sleep(spacingMs * index);
+        const askUntil = Math.max(wait.deadline, clock.now() + answerMsMax);
+        for (const page of pages) {
+          if (clock.now() > askUntil) return unfinished;
+          const outcome = await this.#follow(host, page, wait);
+          if (outcome.state !== "applied") return outcome;
+        }
+        return { state: "applied", reasons: [] } as const;
+      }),
+    );
+  }
+
+  /** Handles an output of the survey machine. */
+  take(output: AppliedOutput): void {
+    if (output.kind === "applied-received") {
+      this.#receivers.get(output.id)?.(output.outcome);
+      return;
+    }
+    const { host, question } = output;
+    // The core may already have records whose notices follow this output. Answer after these have been delivered.
+    void Promise.resolve().then(() =>
+      this.#deps.feed({ kind: "applied", host, question, outcome: this.#deps.own.answer(host, question.records) }),
+    );
+  }
+
+  async #follow(host: PeerKey, records: readonly RecordVersionView[], wait: Wait): Promise<HostOutcome> {
+    const { self, clock, own, present, roundTripMs, feed } = this.#deps;
+    const id = ++this.#lastId;
+    let outcome = silent;
+    let answered = Promise.withResolvers<void>();
+    this.#receivers.set(id, (received) => {
+      if (outcome.state === "pending") outcome = received;
+      answered.resolve();
+    });
+    for (let pause: Millis = pauseMs.first; outcome.state === "pending"; pause = Math.min(2 * pause, wait.pauseMsMax)) {
+      if (host === self) outcome = own.answer(self, records);
+      else if (present().has(host)) {
+        answered = Promise.withResolvers();
+        const cancel = clock.after(answerMsMax + roundTripMs(), answered.resolve);
+        feed({ kind: "ask-applied", id, host, records });
+        await answered.promise;
+        cancel();
+      } else outcome = { state: "unreachable", reasons: [] };
+      if (outcome.state !== "pending" || clock.now() >= wait.deadline || wait.signal?.aborted) break;
+      await clock.sleep(Math.min(pause, wait.deadline - clock.now()));
+    }
+    this.#receivers.delete(id);
+    feed({ kind: "end-applied", id });
+    return outcome;
+  }
+}

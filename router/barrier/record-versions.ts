@@ -1,0 +1,59 @@
+/** Names the versions of this host's records, for the barrier. Pure. */
+
+import { type RecordVersionView, recordSets } from "../../api/barrier.ts";
+import { apiError } from "../../api/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { RecordVersion } from "../../gossip/record-set.ts";
+import type { RouterCore } from "../core.ts";
+
+export class RecordVersions {
+  readonly #machines: RouterCore["machines"];
+
+  constructor(machines: RouterCore["machines"]) {
+    this.#machines = machines;
+  }
+
+  /** Whether this host has that version of the record or a newer one, and accepts its author. */
+  has(record: RecordVersionView): boolean {
+    return this.#set(record.set)?.hasAtLeast(record) === true;
+  }
+
+  /**
+   * Returns all records that this host has signed. Those of the recovery key are included, because they do not show
+   * which host used the key. O(records).
+   */
+  written(): readonly RecordVersionView[] {
+    const authors = [this.#machines.self, this.#machines.members.status().recoveryKey];
+    return recordSets.flatMap((set) =>
+      [...(this.#set(set)?.records() ?? [])].flatMap((record) =>
+        authors.includes(record.author) ? viewOf(set, record) : [],
+      ),
+    );
+  }
+
+  /**
+   * Returns the record that gives a shared value its current content, or withdraws it.
+   * @throws API_NOT_FOUND
+   */
+  ofValue(name: string): RecordVersionView {
+    const record = this.#machines.values.recordOf(name);
+    if (record !== undefined) return viewOf("values", record);
+    throw apiError("API_NOT_FOUND", `this host has no record of the shared value ${name}`, { name });
+  }
+
+  /** Returns the records that appoint, dismiss, admit, confine or eject these hosts. O(membership records). */
+  aboutHosts(hosts: ReadonlySet<PeerKey>): readonly RecordVersionView[] {
+    return [...(this.#machines.members.records?.records() ?? [])].flatMap((record) =>
+      record.value.kind !== "invitations" && hosts.has(record.value.peer) ? viewOf("members", record) : [],
+    );
+  }
+
+  /** Undefined until this host has joined a mesh, or has received the ring. */
+  #set(name: RecordVersionView["set"]) {
+    return this.#machines[name === "ring" ? "ipam" : name].records;
+  }
+}
+
+function viewOf(set: RecordVersionView["set"], { key, epoch, version }: RecordVersion): RecordVersionView {
+  return { set, key, epoch, version };
+}
