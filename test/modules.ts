@@ -98,7 +98,18 @@ export const modules: Readonly<Record<string, Module>> = {
   api: { job: "the HTTP API, and files and options that router and commands share", imports: ["base"] },
   features: {
     job: "the interface between the router and its features",
-    imports: ["base", "crypto", "gossip", "mesh/members", "mesh", "ipam-crdt", "datapath", "host", "api"],
+    imports: [
+      "base",
+      "crypto",
+      "gossip",
+      "gossip/survey",
+      "mesh/members",
+      "mesh",
+      "ipam-crdt",
+      "datapath",
+      "host",
+      "api",
+    ],
   },
   "features/*": {
     job: "each feature. It needs a row of its own only to import more",
