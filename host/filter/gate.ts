@@ -6,7 +6,6 @@
  */
 
 import { carryOutAttach } from "../containers/attach-program.ts";
-import type { Kernel } from "../kernel/state.ts";
 import { linkSummaries } from "../kernel/watch.ts";
 
 /** For each role of a device, its programs at tc ingress and tc egress, by their names in `native/attach.cc`. */
@@ -33,7 +32,11 @@ const roles = {
  * Attaches the BPF programs of a role to a device, and replaces earlier ones. A missing device is not an error.
  * @throws HOST_COMMAND_FAILED
  */
-export async function gateDevice(kernel: Kernel, name: string, role: keyof typeof roles): Promise<void> {
+export async function gateDevice(
+  kernel: { readonly netns: string | undefined; readonly refusedPrograms: RefusedPrograms },
+  name: string,
+  role: keyof typeof roles,
+): Promise<void> {
   const [ingress, egress] = roles[role];
   const request = ["gate", `outside ${name}`, `ingress ${ingress}`, `egress ${egress}`];
   kernel.refusedPrograms.record(name, (await carryOutAttach(request, kernel.netns)).split(" "));
