@@ -13,6 +13,7 @@ import { allowlistOf } from "../features/containers/allowlist.ts";
 import { Containers } from "../features/containers/containers.ts";
 import { Directory } from "../features/containers/directory.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
+import { ExposedFlag } from "../features/containers/exposed-flag.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
 import { containersHandlers } from "../features/containers/handlers.ts";
 import { HostRecord } from "../features/containers/host-record.ts";
@@ -90,7 +91,8 @@ export function featuresOf(
     },
     table,
   );
-  const record = new HostRecord(context, table, storedNames, stored);
+  const isExposed = new ExposedFlag(context.store);
+  const record = new HostRecord({ ...context, isExposed }, table, storedNames, stored);
   const directory = new Directory(context, record);
   const containers = new Containers(
     { ...context, networks, table, record, stored, storedNames },
@@ -128,9 +130,9 @@ export function featuresOf(
   latePolicy.set(policy);
   // A Kubernetes node on which weave is only the secondary pod network is treated like any other host here.
   const isNode = config.expectPolicy;
-  const access = { ...context, networks, platform: platform.hostAccess };
+  const access = { ...context, networks, isExposed, platform: platform.hostAccess };
   const ingress = new Ingress(
-    { ...access, isNode, forwardingFile: paths.forwarding },
+    { ...access, isNode, forwardingFile: paths.forwarding, destinations: () => lateRoutes.get().destinations() },
     config.exposeFrom,
     names.servedDomain() !== undefined,
   );
@@ -147,7 +149,7 @@ export function featuresOf(
       ingress,
       // A Kubernetes node takes no second address for routes. That address could become the source of the node's own
       // packets, and policies would not recognize it as the node's.
-      hostAddress: isNode ? { take: () => exposure.nodeAddress(), isNeededByRoutes: false } : hostAddress,
+      hostAddress: isNode ? { take: () => exposure.nodeAddress(), setNeededByRoutes() {} } : hostAddress,
       accepted,
       addresses: {
         assertIndependentOf: (network) => exposure.assertIndependentOf(network),
@@ -227,7 +229,7 @@ export function featuresOf(
     isDedicated: config.isNode,
     isKeyOfMesh: (key) => key === context.members().recoveryKey || wasReplaced(context.store, key),
     disconnect: (pod) => containers.leave(ownerBy(pod)),
-    applyGuard: () => exposure.nodeRoleChanged(),
+    applyGuard: () => exposure.applied(),
     async forgetCluster() {
       await policy.forgetCluster();
       await routes.announcements.offer([], undefined);
@@ -269,7 +271,7 @@ export function featuresOf(
     // A Kubernetes node needs no reserve of addresses: while it is cut off from the API server, it gets no new pods.
     ...(config.isNode ? [] : [addressReserveFeature(context, networks)]),
     hostResolverFeature(context, platform.dns.resolved, () => {
-      const domain = hostAddress.isInUse && !config.isNode ? names.servedDomain() : undefined;
+      const domain = hostAddress.inUse.get() && !config.isNode ? names.servedDomain() : undefined;
       return domain === undefined ? undefined : { domain, zones: [...routes.resolvers().keys()] };
     }),
     exposure,

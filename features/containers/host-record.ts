@@ -12,13 +12,13 @@ import type { Controller } from "../../base/controller.ts";
 import { addressOfMac } from "../../base/derived-mac.ts";
 import { WeaveError } from "../../base/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { derived, PacedRevision, Revision } from "../../base/input.ts";
+import { derived, type Input, PacedRevision, Revision } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { networkOfBridge } from "../../host/devices/network-devices.ts";
 import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
-import { exposedOwner, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
+import { exposedOwner, gatewayOwner, hostOwner, hostsPrefix } from "./owners.ts";
 import {
   type Annotations,
   entriesOf,
@@ -35,8 +35,8 @@ import type { StoredNames } from "./stored-names.ts";
 
 type Deps = Pick<
   FeatureContext,
-  "self" | "values" | "share" | "ipam" | "store" | "confinement" | "watchValues" | "revisions" | "controllers" | "clock"
->;
+  "self" | "values" | "share" | "ipam" | "confinement" | "watchValues" | "revisions" | "controllers" | "clock"
+> & { readonly isExposed: Input<boolean> };
 
 /** The source of the record's entries for stopped containers, which keep their DNS names. */
 interface Stopped {
@@ -100,7 +100,7 @@ export class HostRecord {
       warningKind: "containers",
       inputs: {
         entries: this.#revision,
-        ofHost: derived({ ipam }, () => entriesOfHost(deps), haveSameTexts),
+        ofHost: derived({ ipam, isExposed: deps.isExposed }, () => entriesOfHost(deps), haveSameTexts),
         networks: derived({ members }, () => deps.confinement()?.map(({ number }) => number), isDeepStrictEqual),
         foreignPages,
       },
@@ -281,11 +281,11 @@ function haveSameTexts(first: readonly RecordEntry[], second: readonly RecordEnt
 }
 
 /** Returns the record's entries for the host's own addresses on its bridges. */
-function entriesOfHost({ ipam, store }: Deps): readonly RecordEntry[] {
-  return ipam().allocations.flatMap(({ owner: { container, interface: bridge }, addresses: held }) => {
+function entriesOfHost(deps: Deps): readonly RecordEntry[] {
+  return deps.ipam().allocations.flatMap(({ owner: { container, interface: bridge }, addresses: held }) => {
     const network = container.startsWith(hostsPrefix) ? networkOfBridge(bridge) : undefined;
     if (network === undefined) return [];
-    const isExposed = container === exposedOwner || (container === hostOwner.container && isHostExposed(store));
+    const isExposed = container === exposedOwner || (container === hostOwner.container && deps.isExposed.get());
     const addresses = held.map(({ address }) => formatIpv4(address));
     const roles = { ...(isExposed && { isExposed }), ...(container === gatewayOwner && { isGateway: true }) };
     return { kind: "host", id: exposedOwner, network, addresses, names: [], ...roles };

@@ -113,9 +113,14 @@ test("an entry that outgrows a page keeps its labels on other hosts, and is a wa
 });
 
 test("too many names of a stopped container are a warning, and so are too many entries of a host", () => {
-  const { context, table } = twoHosts().home;
+  const { context, table, isExposed } = twoHosts().home;
   const warningsFor = (entries: readonly RecordEntry[]) =>
-    new HostRecord(context, table, { entries: () => [] }, { entries: () => entries, watch: () => {} }).warnings();
+    new HostRecord(
+      { ...context, isExposed },
+      table,
+      { entries: () => [] },
+      { entries: () => entries, watch: () => {} },
+    ).warnings();
   const stopped: RecordEntry = { kind: "stopped", id: "c", network: 0, addresses: [], names: [] };
   expect(warningsFor([{ ...stopped, names: namesOf(itemsMax + 1) }])).toEqual([
     expect.stringContaining("n0.w has 2049 DNS names"),

@@ -21,7 +21,7 @@ interface OverlayParts extends FeatureContext {
   readonly exposure: { gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<Gateways> };
   readonly networks: Networks;
   readonly table: EndpointsView<EndpointRow>;
-  readonly ingress: { apply(): Promise<unknown> };
+  readonly ingress: { applied(): Promise<unknown> };
   readonly policy: { routeOf(pod: string, signal: AbortSignal): Promise<string | undefined> };
   ready(): Promise<ReadyView>;
 }
@@ -68,14 +68,14 @@ export function overlayOfRouter(parts: OverlayParts) {
      */
     async allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal, leaseKey?: string) {
       const [first] = await containers.allocate(owner, requested, signal, leaseKey);
-      await ingress.apply();
+      await ingress.applied();
       const ipv4 = first as Cidr;
       const prefix = parts.ipam().ipv6Prefix;
       return { ipv4, ipv6: prefix === undefined || !carriesIpv6(mtu) ? undefined : ipv6Of(prefix, ipv4) };
     },
     async release(owner: AddressOwner): Promise<void> {
       await request({ kind: "release", owner, address: undefined });
-      await ingress.apply();
+      await ingress.applied();
     },
     held: () => parts.ipam().allocations,
     /**

@@ -87,7 +87,7 @@ export function dnsAddressFeature(
     prepare() {
       // Add the routing rule if the host has no mesh address yet. The container must not wait for that address, which
       // may have to be requested from another host.
-      needsRule ||= controller.isStarted && !hostAddress.isInUse;
+      needsRule ||= controller.isStarted && !hostAddress.inUse.get();
       return update();
     },
   };

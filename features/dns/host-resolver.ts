@@ -1,6 +1,6 @@
 /**
  * Lets the host's own programs find the mesh's names, where systemd-resolved runs
- * (features/containers/README.md#the-hosts-address).
+ * (features/host-access/README.md#the-hosts-address).
  */
 
 import { isDeepStrictEqual } from "node:util";

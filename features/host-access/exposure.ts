@@ -22,6 +22,7 @@ import {
   subnetOf,
 } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import { isPrivateNetwork } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
@@ -30,7 +31,7 @@ import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { addressRequestsOf, granted } from "../containers/address-requests.ts";
 import { type Gateways, gatewaysAt } from "../containers/dual-address.ts";
-import { exposedKey, exposedOwner, gatewayOwner, hostAddressIn } from "../containers/owners.ts";
+import { exposedOwner, gatewayOwner, hostAddressIn } from "../containers/owners.ts";
 import { assertOutsideOthers, requestIn } from "../containers/placement.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { BridgeAddresses, type BridgeAddressesDeps, isGateway, isOwn } from "./bridge-addresses.ts";
@@ -45,8 +46,8 @@ interface ExposureDeps extends BridgeAddressesDeps {
     | "assertRangeAccepted"
     | "assertRangeOutsideOwnRoutes"
     | "routeAroundRange"
-    | "reconcile"
-    | "releaseIfUnused"
+    | "allocated"
+    | "applied"
   >;
 }
 
@@ -62,37 +63,28 @@ export class Exposure {
   readonly name = "exposure";
   readonly #deps: ExposureDeps;
   readonly #bridges: BridgeAddresses;
-  readonly #serialize = oneAtATime();
-  /** Caches the result of `gateway` for each request. It is cleared when the host's settings change. */
-  readonly #gateways = new Map<string, Promise<Gateways>>();
-  /** The separate networks in which this host has a gateway. */
-  #withGateway = new Set<number>();
+  readonly #oneHideAtATime = oneAtATime();
+  /** The address of each request for a gateway, so that a starting container causes no allocation. */
+  readonly #gateways = new Map<string, Promise<Cidr>>();
 
   constructor(deps: ExposureDeps) {
     this.#deps = deps;
     this.#bridges = new BridgeAddresses(deps);
-    deps.networks.watch(() => this.#reconcile());
+  }
+
+  /** Restores the host's addresses and NAT rules. A failure does not stop the launch. */
+  async begin(): Promise<void> {
+    if (this.#deps.ipam().mode !== "routed") await this.#restore().catch(this.#notBegun);
+    await this.#bridges.begin();
   }
 
   /**
-   * Restores the host's addresses and NAT rules. A failure is reported, and retried after the next change in the
-   * kernel.
+   * Resolves when the firewall and NAT rules match the host's current addresses, origins and role in a cluster.
+   * @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED
    */
-  async begin(): Promise<void> {
-    if (!this.#isRouted) await this.#restore().catch(this.#notBegun);
-    this.#deps.kernel.watch(async () => {
-      if (this.#isRouted || (await this.#bridges.isCurrent())) return;
-      this.#gateways.clear();
-      await this.#reconcile();
-    });
-  }
-
-  /** Called when gossiped values have changed: a network may have been removed, or may have gained or lost IPv6. */
-  update(): void {
-    if (this.#bridges.hasOtherFamilies) this.#reconcile().catch(this.#notBegun);
-    this.#releaseOrphanedGateways().catch(({ message }: Error) =>
-      this.#deps.event(event("warn", "gateway-not-released", { reason: message })),
-    );
+  async applied(): Promise<void> {
+    await this.#bridges.applied();
+    await this.#deps.ingress.applied();
   }
 
   /**
@@ -117,7 +109,7 @@ export class Exposure {
       await this.#releaseIfHidden(network);
     }
     if (from !== undefined) ingress.setOrigins(bridgeOf(network.number), from);
-    await this.#reconcile();
+    await this.applied();
     await this.#deps.allowForwarding();
     return { addresses: taken, from: ingress.originsOf(bridgeOf(network.number)) };
   }
@@ -127,7 +119,7 @@ export class Exposure {
    * applies to all networks.
    */
   async hide(texts: readonly string[], name?: string): Promise<readonly Cidr[]> {
-    const { networks, ingress, store, request } = this.#deps;
+    const { networks, ingress, isExposed, request } = this.#deps;
     const bridges = this.#bridges;
     const addressRequests = texts.length === 0 ? undefined : addressRequestsOf(texts);
     // Search the networks in use here first. After an admin has confined this host to other networks, the mesh may have
@@ -138,19 +130,18 @@ export class Exposure {
       .exposed()
       .filter(({ network }) => name === undefined || network === meant.number)
       .filter(({ cidr }) => addressRequests?.some((requested) => means(requested, cidr, meant)) ?? true);
-    await this.#serialize(async () => {
-      const addresses = new Set(hidden.map(({ cidr }) => cidr.address));
-      await bridges.declare(bridges.held().filter(({ cidr }) => !addresses.has(cidr.address)));
+    const release = async () => {
       for (const { owner, network, cidr } of hidden) {
         if (networks.here().includes(network))
           await this.#deps.platform.closeWithoutAddress(this.#deps.kernel, owner.interface);
-        if (isOwn({ owner })) store.write([{ key: exposedKey, value: undefined }]);
+        if (isOwn({ owner })) isExposed.set(false);
         else await request({ kind: "release", owner, address: cidr.address });
         if (!this.#isExposedIn(network)) ingress.setOrigins(owner.interface, []);
       }
-      await bridges.reconcile();
-      await this.#deps.hostAddress.releaseIfUnused();
-    });
+    };
+    const addresses = hidden.map(({ cidr }) => cidr.address);
+    await this.#oneHideAtATime(() => bridges.withdrawing(addresses, release));
+    await this.#deps.hostAddress.applied();
     for (const { network } of hidden)
       await this.#releaseIfHidden(used.find(({ number }) => number === network) ?? networks.find(network));
     return hidden.map(({ cidr }) => cidr);
@@ -202,14 +193,11 @@ export class Exposure {
    */
   async gateway(requested: AddressRequest, masquerade: boolean, name?: string): Promise<Gateways> {
     const network = this.#deps.networks.get(name ?? defaultNetworkName);
-    // Read the sysctl now, because the kernel's notification of a change may arrive a moment late.
-    const withIpv6 = await this.#deps.platform.forwardsIpv6(this.#deps.mtu);
-    const key = JSON.stringify([requested, masquerade, withIpv6, network.number, network.subnet]);
-    const known = this.#gateways.get(key) ?? this.#addGateway(requested, masquerade, network);
-    this.#gateways.set(key, known);
-    // Do not cache a failure, so that the next caller tries again.
-    known.catch(() => this.#gateways.delete(key));
-    return known;
+    const ipv4 = await this.#gatewayAddress(requested, network);
+    if (masquerade) this.#bridges.masquerade([ipv4]);
+    await this.#bridges.readIpv6Forwarding();
+    await this.#bridges.applied();
+    return gatewaysAt({ ipv4, ipv6: (await this.#bridges.ipv6For([ipv4]))[0] });
   }
 
   /** The address at which a Kubernetes node is its pods' gateway. @throws as `gateway` */
@@ -217,11 +205,6 @@ export class Exposure {
     const subnet = this.#deps.settings().defaultSubnet;
     const { ipv4 = "" } = await this.gateway({ kind: "subnet", subnet }, false);
     return { ...subnet, address: parseIpv4(ipv4) as Ipv4 };
-  }
-
-  /** Rewrites the firewall and NAT rules after the host has become a Kubernetes node, or has ceased to be one. */
-  async nodeRoleChanged(): Promise<void> {
-    if (!this.#isRouted) await this.#reconcile();
   }
 
   /**
@@ -238,14 +221,6 @@ export class Exposure {
     return [...new Set([...[...held, ...(own ? [own] : [])].map(formatCidr), ...ipv6])];
   }
 
-  #reconcile(): Promise<void> {
-    return this.#serialize(() => {
-      const gateways = this.#bridges.held().filter((held) => isGateway(held) && held.network !== defaultNetwork);
-      this.#withGateway = new Set(gateways.map(({ network }) => network));
-      return this.#bridges.reconcile();
-    });
-  }
-
   /** Exposes the host's own address if the request refers to it. Otherwise allocates a further address to expose. */
   async #open(network: Network, requested: AddressRequest, signal: AbortSignal | undefined): Promise<Cidr> {
     const own = hostAddressIn(this.#deps.ipam());
@@ -253,27 +228,36 @@ export class Exposure {
     if (network.number !== defaultNetwork || !meansOwn)
       return this.#take(ownerIn(network.number, exposedOwner), requested, signal);
     this.#assertBridged();
-    const address = await this.#deps.hostAddress.takeDespiteUnderlay();
-    if (signal?.aborted === true) throw apiError("API_TIMEOUT", "the caller went away");
-    this.#deps.store.write([{ key: exposedKey, value: Uint8Array.of(1) }]);
-    return address;
+    return this.#deps.hostAddress.takeDespiteUnderlay(() => {
+      if (signal?.aborted === true) throw apiError("API_TIMEOUT", "the caller went away");
+      this.#deps.isExposed.set(true);
+    });
   }
 
-  /**
-   * Allocates a gateway address and puts it on the bridge. There is no abort signal, because several callers may wait
-   * for one gateway.
-   */
-  async #addGateway(requested: AddressRequest, masquerade: boolean, network: Network): Promise<Gateways> {
+  async #gatewayAddress(requested: AddressRequest, network: Network): Promise<Cidr> {
+    const key = JSON.stringify([requested, network.number, network.subnet]);
+    const known = this.#gateways.get(key);
+    if (known !== undefined) {
+      const address = await known;
+      // The address is released with its network, which may have been created again since.
+      if (this.#heldIn(network.number).some((held) => held.address === address.address)) return address;
+      if (this.#gateways.get(key) === known) this.#gateways.delete(key);
+    }
+    const allocated = getOrCreate(this.#gateways, key, () => this.#allocateGateway(requested, network));
+    // Do not cache a failure, so that the next caller tries again.
+    allocated.catch(() => this.#gateways.delete(key));
+    return allocated;
+  }
+
+  /** There is no abort signal, because several callers may wait for one gateway. */
+  async #allocateGateway(requested: AddressRequest, network: Network): Promise<Cidr> {
     const wanted = requestIn(network, requested);
     if (wanted.kind !== "exact")
       await this.#assertDrawsNoTraffic(
         wanted.kind === "subnet" ? wanted.subnet : this.#deps.settings().defaultSubnet,
         network,
       );
-    const ipv4 = await this.#take(ownerIn(network.number, gatewayOwner), wanted);
-    if (masquerade) this.#bridges.masquerade([ipv4]);
-    await this.#reconcile();
-    return gatewaysAt({ ipv4, ipv6: (await this.#bridges.ipv6For([ipv4]))[0] });
+    return this.#take(ownerIn(network.number, gatewayOwner), wanted);
   }
 
   /**
@@ -307,25 +291,12 @@ export class Exposure {
     if (requested.kind === "exact")
       await assertUnusedElsewhere(this.#deps.platform, requested.address, this.#deps.settings().range);
     else this.#deps.hostAddress.assertRangeAccepted();
-    const [address] = await granted(this.#deps.request, owner, requested, signal);
-    // Put the host's own address on the bridge first, because Linux sends from the first address that the bridge got in
-    // a subnet.
-    await this.#deps.hostAddress.reconcile();
+    const [address] = await this.#bridges.allocating(() => granted(this.#deps.request, owner, requested, signal));
     return address as Cidr;
   }
 
   async #releaseIfHidden(network: Network | undefined): Promise<void> {
     if (network && !this.#isExposedIn(network.number)) await this.#deps.networks.release(holderOf(network));
-  }
-
-  async #releaseOrphanedGateways(): Promise<void> {
-    const { networks, request } = this.#deps;
-    for (const network of this.#withGateway) {
-      if (networks.find(network) !== undefined || networks.here().includes(network)) continue;
-      this.#withGateway.delete(network);
-      this.#gateways.clear();
-      await request({ kind: "release", owner: ownerIn(network, gatewayOwner), address: undefined });
-    }
   }
 
   async #restore(): Promise<void> {
@@ -334,7 +305,6 @@ export class Exposure {
     for (const network of new Set(this.#bridges.exposed().flatMap((held) => networks.find(held.network) ?? [])))
       await networks.hold(network.name, holderOf(network)).catch(this.#notBegun);
     for (const network of networks.here()) await this.#claimGateways(network);
-    await this.#reconcile();
   }
 
   /**
@@ -348,10 +318,9 @@ export class Exposure {
       if (address === undefined || found.label === hostLabel) continue;
       if (known.has(formatCidr(address)) || !cidrContains(this.#deps.settings().range, address.address)) continue;
       const facts = { container: gatewayOwner, address: formatCidr(address) };
-      this.#deps.request({ kind: "claim", owner: ownerIn(network, gatewayOwner), address }, claimTimeoutMs).then(
-        () => this.#reconcile().catch(this.#notBegun),
-        ({ message }: Error) => this.#deps.event(event("warn", "claim-refused", { ...facts, reason: message })),
-      );
+      this.#deps
+        .request({ kind: "claim", owner: ownerIn(network, gatewayOwner), address }, claimTimeoutMs)
+        .catch(({ message }: Error) => this.#deps.event(event("warn", "claim-refused", { ...facts, reason: message })));
     }
   }
 
@@ -367,13 +336,9 @@ export class Exposure {
   }
 
   /**
-   * Whether the mesh is routed. If so, firewall rules keep containers from reaching the host or routing through it
+   * In a routed mesh, firewall rules keep containers from reaching the host or routing through it
    * (datapath/kernel/routed-rules.ts).
    */
-  get #isRouted(): boolean {
-    return this.#deps.ipam().mode === "routed";
-  }
-
   #assertBridged(): void {
     if (this.#deps.settings().isRouted)
       throw apiError("EXPOSE_REFUSED", "a host cannot have an address on a routed mesh (--mode routed)");

@@ -1,10 +1,11 @@
 /**
  * The one address that a host has on the default network of a bridged mesh
- * (features/containers/README.md#the-hosts-address). The host's programs reach containers from this address, routes use
+ * (features/host-access/README.md#the-hosts-address). The host's programs reach containers from this address, routes use
  * it as their next hop, and `weave expose` opens it for incoming connections. Until then, ingress-rules.ts admits only
  * replies.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
 import {
   type Cidr,
@@ -16,8 +17,11 @@ import {
   parseAddressWithPrefix,
   parseIpv4,
 } from "../../base/address.ts";
+import type { Controller } from "../../base/controller.ts";
+import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { derived, type Input, Revision, Variable } from "../../base/input.ts";
 import { ipOf } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import { isPrivateNetwork } from "../../base/public-address.ts";
@@ -26,10 +30,9 @@ import { overlayBridge } from "../../host/devices/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { coalesced } from "../../host/serialize.ts";
-import type { Task } from "../../host/system/periodic.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
-import { hostAddressIn, hostOwner, isHostExposed } from "../containers/owners.ts";
+import { hostAddressIn, hostOwner } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import type { Ingress } from "./ingress.ts";
@@ -38,6 +41,7 @@ import type { HostAccessPlatform } from "./platform.ts";
 type HostAddressDeps = FeatureContext & {
   readonly platform: HostAccessPlatform;
   readonly ingress: Pick<Ingress, "apply">;
+  readonly isExposed: Input<boolean>;
   readonly networks: Pick<Networks, "separate">;
   /**
    * The range from this host's own options: root's choice or the default. Unlike the mesh's range, no other host can
@@ -50,9 +54,14 @@ type HostAddressDeps = FeatureContext & {
 
 /** The address label (as in `ip address ... label`) that marks the host's own address on the bridge. */
 export const hostLabel = `${overlayBridge}:host`;
+const claims = { addressLabels: [hostLabel] };
 /** The metric of the route to the mesh's whole range. It is high, so that the host's other routes to the range win. */
 const rangeMetric = 6783;
-const checkEveryMs: Millis = 5_000;
+/**
+ * How long the barrier waits for a new address. The address may have to come from a host that is offline, and the
+ * router is ready without it.
+ */
+const allocationWaitMs: Millis = 5_000;
 /**
  * The pause after a failed attempt to get an address. It is long because, in a full range, each attempt asks all other
  * hosts.
@@ -61,158 +70,217 @@ const retryMs: Millis = 30_000;
 const claimsMax = 3;
 const claimMs: Millis = 5_000;
 
+/** What must happen to the address on the bridge. */
+type Step =
+  | { readonly kind: "declare"; readonly address: Cidr | undefined; readonly range: Cidr }
+  | { readonly kind: "release" }
+  /** The bridge keeps what it has. After the router has lost its state, that is the address that it will claim. */
+  | { readonly kind: "wait" };
+
 export class HostAddress {
   readonly name = "host's address";
   readonly warningKind = "addresses";
-  readonly tasks: readonly Task[] = [{ everyMs: checkEveryMs, run: () => this.#check() }];
-  /** Whether a subnet route needs this host to have an address. features/subnet-routes sets this field. */
-  isNeededByRoutes = false;
+  readonly #inUse = new Variable(false);
+  /** Whether the host's address is on the bridge. */
+  readonly inUse: Input<boolean> = this.#inUse;
   readonly #deps: HostAddressDeps;
   readonly #isAutomatic: boolean;
-  #isRunning = false;
-  /**
-   * The number of running `take` calls. The address is not released meanwhile, because a caller records that it needs
-   * the address only after `take` has returned.
-   */
-  #takers = 0;
-  /**
-   * The address that was last put on the bridge. Empty if the bridge has none; undefined until the first write after a
-   * launch.
-   */
-  #declared: string | undefined;
-  #failure: { readonly reason: string; readonly at: Millis } | undefined;
+  /** Undefined until the routes have begun. The address stays meanwhile, so that a restart loses no packet. */
+  readonly #neededByRoutes = new Variable<boolean | undefined>(undefined);
+  /** The number of running `take` calls. The address is not released meanwhile. */
+  readonly #takers = new Variable(0);
+  /** True while the address must be released although the host wants one, because root has withdrawn its consent. */
+  readonly #mustRelease = new Variable(false);
+  /** Advances when root has accepted a route or undone that, and when a failed allocation is due again. */
+  readonly #recheck = new Revision();
+  /** Whether the host should have an address, and has none. */
+  readonly #isMissing: Input<boolean>;
+  readonly #bridge: Controller;
+  readonly #allocation: Controller;
+  /** Why the host has no address. That is not a failure of a controller: the range may be full, or not accepted. */
+  #refusal: string | undefined;
+  #cancelRetry = () => {};
 
   /** @param isAutomatic false if the host takes an address only for `weave expose` and for routes */
   constructor(deps: HostAddressDeps, isAutomatic: boolean) {
     this.#deps = deps;
     this.#isAutomatic = isAutomatic;
-  }
-
-  /** Whether the host's address is on the bridge. */
-  get isInUse(): boolean {
-    return Boolean(this.#declared);
+    const { ipam, members } = deps.revisions;
+    const facts = { ipam, members, isExposed: deps.isExposed, routes: this.#neededByRoutes, recheck: this.#recheck };
+    const inputs = { ...facts, takers: this.#takers, mustRelease: this.#mustRelease };
+    this.#bridge = deps.controllers.add({
+      name: "this host's address on the mesh",
+      warningKind: this.warningKind,
+      inputs: { step: derived(inputs, () => this.#nextStep(), isDeepStrictEqual) },
+      apply: ({ step }) => this.#carryOut(step),
+    });
+    this.#isMissing = derived(facts, () => this.#isBridged() && this.#isWanted() && this.#held() === undefined);
+    this.#allocation = deps.controllers.add({
+      name: "the allocation of this host's address",
+      warningKind: this.warningKind,
+      inputs: { isMissing: this.#isMissing, recheck: this.#recheck },
+      apply: ({ isMissing }) => isMissing && Promise.race([this.#acquire(), deps.clock.sleep(allocationWaitMs)]),
+    });
   }
 
   /** Restores an existing address. Does not wait for a new address, which may have to come from another host. */
   async begin(): Promise<void> {
-    this.#isRunning = true;
-    const reconciled = this.reconcile();
-    if (this.#held() !== undefined) await reconciled;
-  }
-
-  ownersChanged(): void {
-    void this.reconcile();
-  }
-
-  /**
-   * Called when root has run `weave route accept` for a network, or undone it. The host may have to take or release its
-   * address at once.
-   */
-  async acceptanceChanged(network: Cidr): Promise<void> {
-    const { range } = this.#deps.settings();
-    this.#failure = undefined;
-    const isTakenBack = covers(rangeOf(network), rangeOf(range)) && !this.#deps.isAccepted(range);
-    if (isTakenBack && (await this.routeAroundRange()) !== undefined) await this.#release();
-    else await this.releaseIfUnused();
-    // Do not wait, because a new address may have to come from another host.
-    void this.reconcile();
+    await this.#bridge.start();
+    void this.#allocation.start();
   }
 
   close(): void {
-    this.#isRunning = false;
+    this.#cancelRetry();
   }
 
   warnings(): readonly string[] {
-    if (this.#failure === undefined || !this.#isWanted()) return [];
-    return [`this host has no address on the mesh, so its programs cannot reach containers: ${this.#failure.reason}`];
+    if (this.#refusal === undefined || !this.#isMissing.get()) return [];
+    return [`this host has no address on the mesh, so its programs cannot reach containers: ${this.#refusal}`];
+  }
+
+  /** Records whether a subnet route needs this host to have an address. */
+  setNeededByRoutes(isNeeded: boolean): void {
+    this.#neededByRoutes.set(isNeeded);
+  }
+
+  /**
+   * Resolves when the bridge has the address that the host holds, and an address that nothing needs is released.
+   * @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED
+   */
+  applied(): Promise<void> {
+    return this.#bridge.applied();
+  }
+
+  /** Like `applied`, but first waits for a missing address, for at most `allocationWaitMs`. */
+  async allocated(): Promise<void> {
+    await this.#allocation.applied();
+    await this.applied();
+  }
+
+  /**
+   * Called when root has run `weave route accept` for a network, or undone it. Resolves when an address that root no
+   * longer allows is released. It does not wait for a new address.
+   */
+  async acceptanceChanged(network: Cidr): Promise<void> {
+    const { range } = this.#deps.settings();
+    const isTakenBack = covers(rangeOf(network), rangeOf(range)) && !this.#deps.isAccepted(range);
+    if (isTakenBack && (await this.routeAroundRange()) !== undefined) this.#mustRelease.set(this.#held() !== undefined);
+    this.#refusal = undefined;
+    this.#recheck.advance();
+    await this.applied();
   }
 
   /**
    * Allocates the host's address if necessary, and resolves when the bridge has it. A host without peers founds its own
    * mesh to get the address. The call fails if the mesh's range contains addresses that the host uses outside the mesh.
-   * That check is needed because any admin, not only this host's root, can cause this call by adding a route.
+   * That check is needed because any admin, not only this host's root, can cause this call by adding a route. Call
+   * `setNeededByRoutes` first, or the address may be released again.
    * @throws EXPOSE_REFUSED, the errors of an allocation
    */
-  async take(): Promise<Cidr> {
+  take(): Promise<Cidr> {
     // A Kubernetes node skips the check: its root has configured the range, which may contain the addresses of another
     // pod network.
-    if (this.#isAutomatic && this.#held() === undefined) await this.#assertOutsideUnderlay();
-    return this.takeDespiteUnderlay();
+    return this.#take(
+      async () => (this.#isAutomatic ? this.#assertOutsideUnderlay() : undefined),
+      () => {},
+    );
   }
 
   /**
    * Like `take`, but succeeds even if the host uses addresses of the range outside the mesh. Only the host's root may
    * decide that.
+   * @param keep is called when the bridge has the address. It must record that the address is needed.
    */
-  async takeDespiteUnderlay(): Promise<Cidr> {
-    this.#takers++;
+  takeDespiteUnderlay(keep: () => void): Promise<Cidr> {
+    return this.#take(async () => {}, keep);
+  }
+
+  async #take(assertMayAllocate: () => Promise<void>, keep: () => void): Promise<Cidr> {
+    this.#takers.set(this.#takers.get() + 1);
     try {
-      return await this.#ensure();
+      // A release may have begun already.
+      await this.applied();
+      if (this.#held() === undefined) {
+        await assertMayAllocate();
+        this.assertRangeAccepted();
+        await this.#allocate();
+      }
+      // Check the range again: root may have undone `weave route accept`, and a new host may have learned the range
+      // only during the allocation.
+      if (!this.#deps.isExposed.get()) this.assertRangeAccepted();
+      await this.applied();
+      const address = this.#held();
+      if (address === undefined) throw apiError("EXPOSE_REFUSED", "this host has just lost its address. Try again");
+      keep();
+      return address;
     } finally {
-      this.#takers--;
+      this.#takers.set(this.#takers.get() - 1);
     }
   }
 
-  async #ensure(): Promise<Cidr> {
-    if (this.#held() === undefined) {
+  #nextStep(): Step {
+    const address = this.#held();
+    if (!this.#isBridged() || (address === undefined && this.#isWanted())) return { kind: "wait" };
+    const declare = { kind: "declare", address, range: this.#deps.settings().range } as const;
+    if (address === undefined) return declare;
+    const isUsable = this.#isRangeAccepted() || this.#deps.isExposed.get();
+    const isKept = this.#takers.get() > 0 || (isUsable && this.#isWanted(this.#neededByRoutes.get() ?? true));
+    if (this.#mustRelease.get() || !isKept) return { kind: "release" };
+    return isUsable ? declare : { kind: "wait" };
+  }
+
+  /** The firewall rules are written before the bridge gets the address, and removed after it has lost the address. */
+  async #carryOut(step: Step): Promise<void> {
+    if (step.kind === "wait") return;
+    const { ingress, kernel, platform, request } = this.#deps;
+    if (step.kind === "declare" && step.address !== undefined) {
+      await ingress.apply();
+      await kernel.set(this.name, stateOf(step.address, step.range));
+      await platform.announceAddresses(overlayBridge);
+      this.#refusal = undefined;
+      this.#inUse.set(true);
+      return;
+    }
+    await kernel.set(this.name, { claims });
+    this.#inUse.set(false);
+    // Release the address only now, because the guard stops protecting an address that IPAM no longer lists.
+    if (step.kind === "release") await request({ kind: "release", owner: hostOwner, address: undefined });
+    this.#mustRelease.set(false);
+    await ingress.apply();
+  }
+
+  /** Allocates the address that the host should have. It never rejects: it notes the reason, and tries again later. */
+  readonly #acquire = coalesced(async () => {
+    const { clock } = this.#deps;
+    if (!this.#isBridged() || !this.#isMissing.get()) return;
+    this.#cancelRetry();
+    try {
+      await this.#assertOutsideUnderlay();
       this.assertRangeAccepted();
       await this.#allocate();
-    }
-    // Check the range again: root may have undone `weave route accept`, and a new host may have learned the range only
-    // during the allocation.
-    if (!isHostExposed(this.#deps.store)) this.assertRangeAccepted();
-    await this.#declare();
-    this.#failure = undefined;
-    return this.#held() as Cidr;
-  }
-
-  /**
-   * Takes the address if the host should have one, and if the mesh has already divided its range among hosts (the
-   * ring). Reports a failure, and tries again later.
-   */
-  readonly reconcile = coalesced(async () => {
-    const { clock } = this.#deps;
-    const { mode, state } = this.#deps.ipam();
-    if (!this.#isRunning || mode !== "bridged" || state === "left") return;
-    try {
-      if (this.#held() !== undefined) await this.#ensure();
-      else if (!this.#isWanted()) await this.#declare();
-      else if (this.#failure === undefined || clock.now() >= this.#failure.at + retryMs) {
-        await this.#assertOutsideUnderlay();
-        await this.#ensure();
-      }
     } catch (error) {
+      if (error instanceof WeaveError && error.code === "API_ROUTER_ENDING") return;
       const reason = (error as Error).message;
-      if (this.#isRunning && reason !== this.#failure?.reason)
-        this.#deps.event(event("warn", "host-address-missing", { reason }));
-      this.#failure = { reason, at: clock.now() };
+      if (reason !== this.#refusal) this.#deps.event(event("warn", "host-address-missing", { reason }));
+      this.#refusal = reason;
     }
+    // Also after a success: IPAM may take the address away before the controller has seen it.
+    this.#cancelRetry = clock.after(retryMs, () => this.#recheck.advance());
   });
-
-  /** Releases the host's address if nothing needs it, or if root no longer accepts the mesh's range. */
-  async releaseIfUnused(): Promise<void> {
-    if (this.#held() === undefined || this.#takers > 0) return;
-    if (this.#isWanted() && (this.#isRangeAccepted() || isHostExposed(this.#deps.store))) return;
-    await this.#release();
-  }
-
-  async #release(): Promise<void> {
-    await this.#deps.request({ kind: "release", owner: hostOwner, address: undefined });
-    await this.#declare();
-  }
-
-  async #check(): Promise<void> {
-    await this.releaseIfUnused();
-    await this.reconcile();
-  }
 
   #held(): Cidr | undefined {
     return hostAddressIn(this.#deps.ipam());
   }
 
-  #isWanted(): boolean {
+  /** Whether the host is part of a bridged mesh that has divided its range among hosts (the ring). */
+  #isBridged(): boolean {
+    const { mode, state } = this.#deps.ipam();
+    return mode === "bridged" && state !== "left";
+  }
+
+  #isWanted(isNeededByRoutes = this.#neededByRoutes.get() ?? false): boolean {
     const isAllowed = grantsDefaultNetwork(this.#deps.confinement());
-    return isAllowed && (this.#isAutomatic || this.isNeededByRoutes || isHostExposed(this.#deps.store));
+    return isAllowed && (this.#isAutomatic || isNeededByRoutes || this.#deps.isExposed.get());
   }
 
   #isRangeAccepted(): boolean {
@@ -302,21 +370,6 @@ export class HostAddress {
         );
     if (this.#held() === undefined) await request({ kind: "allocate", owner: hostOwner, subnet });
   });
-
-  /**
-   * Puts the address on the bridge, or removes it. The firewall rules are written before the address is added, and
-   * removed after it.
-   */
-  readonly #declare = coalesced(async () => {
-    const { ingress, kernel } = this.#deps;
-    const address = this.#held();
-    const text = address === undefined ? "" : formatCidr(address);
-    if (text === this.#declared || !this.#isRunning) return;
-    if (address !== undefined) await ingress.apply();
-    await kernel.set(this.name, stateOf(address, this.#deps.settings().range));
-    await (address === undefined ? ingress.apply() : this.#deps.platform.announceAddresses(overlayBridge));
-    this.#declared = text;
-  });
 }
 
 /**
@@ -331,9 +384,7 @@ function preferredAddresses(host: PeerKey, { address, prefixLength }: Cidr): rea
   return Array.from({ length: 254 }, (_, step) => ({ address: first + ((start + step) % 254), prefixLength }));
 }
 
-function stateOf(own: Cidr | undefined, range: Cidr): KernelState {
-  const claims = { addressLabels: [hostLabel] };
-  if (own === undefined) return { claims };
+function stateOf(own: Cidr, range: Cidr): KernelState {
   const device = overlayBridge;
   const source = formatIpv4(own.address);
   const toRange = { table: mainTable, destination: formatCidr(range), device, source, metric: rangeMetric };

@@ -1,13 +1,13 @@
 /**
  * The firewall rules (the *guard*) of a host that has an address on a bridged mesh, and so can route between the mesh
- * and its other networks (features/containers/README.md#the-ingress-guard).
+ * and its other networks (features/host-access/README.md#the-ingress-guard).
  *
  * - Policies identify a container by its address, so no other interface may bring in a packet with a source address of
  *   the mesh.
  * - New connections enter the mesh only to published ports, or from an *origin*: an interface or network that
  *   `weave expose --from` allows.
  * - Connections from the mesh reach the host only if it is exposed, and leave the mesh only by a route.
- * - A gateway address also serves the host's own containers (features/containers/README.md#the-hosts-address).
+ * - A gateway address also serves the host's own containers (features/host-access/README.md#the-hosts-address).
  *
  * A routed mesh has its own rules (routed-rules.ts).
  */

@@ -7,7 +7,8 @@ import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import { Revision, Variable } from "../../base/input.ts";
+import type { Controller } from "../../base/controller.ts";
+import { derived, type Input, Revision, Variable } from "../../base/input.ts";
 import { ipFamilies } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { jsonIn } from "../../base/json/values.ts";
@@ -15,9 +16,8 @@ import { overlayBridge } from "../../host/devices/bridge.ts";
 import { bridgeOf, networkOfBridge } from "../../host/devices/network-devices.ts";
 import { mainTableRule } from "../../host/kernel/routing-rules.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import { coalesced } from "../../host/serialize.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
-import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "../containers/owners.ts";
+import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { forwardingOf, type Interfaces, noInterfaces } from "./forwarding-interfaces.ts";
@@ -40,6 +40,9 @@ type IngressDeps = FeatureContext & {
   readonly isNode: boolean;
   /** The file that records the interfaces on which weave has turned on forwarding (`RunPaths.forwarding`). */
   readonly forwardingFile: string;
+  readonly isExposed: Input<boolean>;
+  /** Returns the networks to which this host forwards as a gateway. Its owner calls `Ingress.apply` after a change. */
+  readonly destinations: () => Promise<Destinations>;
 };
 
 export type Destinations = Pick<IngressGuard, "announced" | "twoWay" | "sites" | "approved" | "exitAddresses">;
@@ -52,6 +55,13 @@ const keyPrefix = "expose/from/";
 const bridgesPriority = 6792;
 const protection = "the ingress guard of the mesh";
 
+interface Facts {
+  readonly addresses: ReturnType<typeof addressesOf>;
+  readonly isExposed: boolean;
+  readonly hasNodeRole: boolean;
+  readonly published: Interfaces;
+}
+
 export class Ingress {
   readonly name = "ingress";
   readonly warningKind = "configuration";
@@ -59,21 +69,13 @@ export class Ingress {
   readonly #deps: IngressDeps;
   /** The interfaces and networks of `weave launch --expose-from`. They apply to the default network. */
   readonly #origins: readonly string[];
-  /** Returns the networks to which this host forwards. features/subnet-routes replaces this function. */
-  routes = async (): Promise<Destinations> => ({
-    announced: [],
-    twoWay: [],
-    sites: [],
-    approved: [],
-    exitAddresses: [],
-  });
   /** Advances when the result of `originsOf` has changed. */
   readonly originsRevision = new Revision();
-  /** The bridges to which this host forwards the ports of `weave publish`. features/publish sets this field. */
-  published: Interfaces = noInterfaces;
+  /** The bridges to which this host forwards the ports of `weave publish`. features/publish sets it. */
+  readonly published = new Variable<Interfaces>(noInterfaces, isDeepStrictEqual);
   /**
-   * The host's gateway roles as of the last `apply`. `isExit` is true if the host has a public address and the route
-   * `default`. `bridges` lists the bridges on which the host is its own containers' gateway.
+   * The host's gateway roles as of the last change of the rules. `isExit` is true if the host has a public address
+   * and the route `default`. `bridges` lists the bridges on which the host is its own containers' gateway.
    */
   readonly gatewayFor = new Variable<{ readonly isExit: boolean; readonly bridges: readonly string[] }>(
     { isExit: false, bridges: [] },
@@ -85,38 +87,60 @@ export class Ingress {
    * change.
    */
   #isForwarding = false;
+  /** Advances when something that is not an input may have changed: `destinations`, or the bridges' addresses. */
+  readonly #requests = new Revision();
+  readonly #controller: Controller;
 
   constructor(deps: IngressDeps, origins: readonly string[], servesDns: boolean) {
     this.#deps = deps;
     this.#origins = origins;
     this.#servesDns = servesDns;
     this.isNode = deps.isNode;
+    const hostChanges = deps.kernel.changes(({ host, settings }) => host || settings);
+    const { ipam, members } = deps.revisions;
+    this.#controller = deps.controllers.add({
+      name: protection,
+      warningKind: "protection",
+      inputs: {
+        addresses: derived({ ipam }, () => addressesOf(deps), isDeepStrictEqual),
+        isExposed: deps.isExposed,
+        hasNodeRole: derived({ members }, () => deps.hasNodeRole(deps.self)),
+        published: this.published,
+        origins: this.originsRevision,
+        requests: this.#requests,
+        interfaces: {
+          get: () => (this.#isForwarding ? hostChanges.get() : undefined),
+          watch: (changed) => hostChanges.watch(changed),
+        },
+      },
+      apply: (values) => this.#write(values),
+    });
   }
 
-  begin(): Promise<void> {
-    this.#deps.kernel.watch(({ host, settings }) =>
-      this.#isForwarding && (host || settings) ? this.apply() : undefined,
-    );
-    return this.apply();
+  /** Writes the rules. A failure aborts the launch, because the bridges must not get addresses without them. */
+  async begin(): Promise<void> {
+    await this.#controller.start();
+    await this.applied();
+  }
+
+  /** Resolves when the rules match the addresses that IPAM has allocated now. @throws HOST_NFTABLES_REFUSED */
+  applied(): Promise<void> {
+    return this.#controller.applied();
   }
 
   /**
-   * Rewrites the firewall rules. Call it before a bridge gets an address, and after a bridge has lost one.
-   * @throws HOST_NFTABLES_REFUSED
+   * Like `applied`, but also reads `destinations` and the bridges again. Call it before a bridge gets an address, and
+   * after a bridge has lost one.
    */
-  readonly apply = coalesced(async () => {
-    const ipam = this.#deps.ipam();
-    const own = ipam.allocations.filter(
-      ({ owner }) => owner.container.startsWith(hostsPrefix) && networkOfBridge(owner.interface) !== undefined,
-    );
-    if (own.length === 0 || ipam.mode === "routed") return this.#removeUnlessAddressed();
-    const { range = this.#deps.settings().range, ipv6Prefix } = ipam;
-    const delegated = ipam.allocations.flatMap((allocation) =>
-      allocation.owner.container.startsWith(cniPrefix) ? allocation.addresses : [],
-    );
-    const hidden = isHostExposed(this.#deps.store)
-      ? []
-      : own.filter(({ owner }) => owner.container === hostOwner.container);
+  apply(): Promise<void> {
+    this.#requests.advance();
+    return this.applied();
+  }
+
+  async #write({ addresses: held, isExposed, hasNodeRole, published }: Facts): Promise<void> {
+    if (held === undefined) return this.#removeUnlessAddressed();
+    const { own, delegated, range, ipv6Prefix } = held;
+    const hidden = isExposed ? [] : own.filter(({ owner }) => owner.container === hostOwner.container);
     const textsOf = (held: typeof own) =>
       held.flatMap(({ addresses }) => addresses.map(({ address }) => formatIpv4(address)));
     const inBothFamilies = (cidr: Cidr) => [
@@ -134,8 +158,8 @@ export class Ingress {
     const beyond = outsideRange.map(subnetOf).map(formatCidr);
     await this.#declare({
       // A host that is not exposed has an IPv6 address only for `weave publish`. Otherwise list only its IPv4 address.
-      hidden: this.published.IPv6.length > 0 ? onBridges(hidden).map(({ address }) => address) : textsOf(hidden),
-      published: this.published,
+      hidden: published.IPv6.length > 0 ? onBridges(hidden).map(({ address }) => address) : textsOf(hidden),
+      published,
       exposed: onBridges(own.filter((allocation) => !hidden.includes(allocation) && !gateways.includes(allocation))),
       dnsAddresses: this.#servesDns ? textsOf(own.filter(({ owner }) => owner.interface === overlayBridge)) : [],
       ranges: rangesOf({ range, ipv6Prefix }),
@@ -144,12 +168,12 @@ export class Ingress {
       origins: Object.fromEntries(own.map(({ owner }) => [owner.interface, this.originsOf(owner.interface)])),
       gateways: onBridges(gateways),
       isNode: this.isNode,
-      hasNodeRole: this.#deps.hasNodeRole(this.#deps.self),
+      hasNodeRole,
       mac: this.#deps.mac,
-      ...(await this.routes()),
+      ...(await this.#deps.destinations()),
     });
     await this.#keepFromVpns([...rangesOf({ range, ipv6Prefix }), ...beyond]);
-  });
+  }
 
   /**
    * Adds routing rules that look up these networks in the main table, which has the bridges' routes. A VPN's rule might
@@ -213,8 +237,8 @@ export class Ingress {
   }
 
   /**
-   * Stores the interfaces and networks that may connect to a bridge's containers. They take effect with the next
-   * `apply`.
+   * Stores the interfaces and networks that may connect to a bridge's containers. `applied` waits until they
+   * are in force.
    */
   setOrigins(bridge: string, origins: readonly string[]): void {
     const value = origins.length === 0 ? undefined : utf8Encode(JSON.stringify(origins));
@@ -234,6 +258,22 @@ export class Ingress {
       this.#deps.kernel.set(this.name, { tables }),
     );
   }
+}
+
+/**
+ * Returns the host's addresses on its bridges, and those that `weave-ipam` has given to other CNI plugins. Undefined if
+ * the host needs no guard, because it has no address or the mesh is routed. O(allocations).
+ */
+function addressesOf({ ipam, settings }: Pick<FeatureContext, "ipam" | "settings">) {
+  const { allocations, mode, ipv6Prefix } = ipam();
+  const own = allocations.filter(
+    ({ owner }) => owner.container.startsWith(hostsPrefix) && networkOfBridge(owner.interface) !== undefined,
+  );
+  if (own.length === 0 || mode === "routed") return undefined;
+  const delegated = allocations.flatMap(({ owner, addresses }) =>
+    owner.container.startsWith(cniPrefix) ? addresses : [],
+  );
+  return { own, delegated, range: settings().range, ipv6Prefix };
 }
 
 /** Refuses invalid values of `--from`, and more than `originsMax` of them. @throws API_REQUEST_INVALID */

@@ -1,7 +1,7 @@
 /** How far the approval of a published port reaches. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
-import { Revision } from "../../base/input.ts";
+import { Revision, Variable } from "../../base/input.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { type RecordEntry, recordPages } from "../containers/record-entry.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
@@ -55,7 +55,7 @@ async function forwards(facts: typeof published) {
     names,
     domain,
     kernel,
-    ingress: {},
+    ingress: { published: new Variable({}) },
   } as unknown as PublishDeps);
   publisher.replace([publication]);
   return { hasTarget: publisher.all[0]?.target === address, granted: publisher.granted().length };

@@ -1,7 +1,7 @@
 /** The choice of a target, from the store and from the entries of other hosts; and the reach of an approval. */
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
-import { Revision } from "../../base/input.ts";
+import { Revision, Variable } from "../../base/input.ts";
 import { type RecordEntry, recordPages } from "../containers/record-entry.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
 import { NameIndex } from "../dns/name-index.ts";
@@ -36,7 +36,7 @@ async function publisherWith(stored: unknown, addresses: readonly string[] = [],
     names,
     domain,
     kernel,
-    ingress: {},
+    ingress: { published: new Variable({}) },
   } as unknown as PublishDeps);
 }
 

@@ -145,7 +145,7 @@ export class Publisher {
     });
     // Register the bridges before the host's ingress firewall starts. Otherwise a restart of the router would turn
     // forwarding off for a moment.
-    deps.ingress.published = bridgesOf(this.all);
+    deps.ingress.published.set(bridgesOf(this.all));
   }
 
   get all(): readonly Publication[] {
@@ -202,7 +202,7 @@ export class Publisher {
     await networks.allowBetween(publishedConnections(all, clients));
     const ended = served.filter((old) => !all.some((now) => this.#mayStay(old, now)));
     if (served.length > 0 && (all !== this.#applied || ended.length > 0)) {
-      ingress.published = bridgesOf(all);
+      ingress.published.set(bridgesOf(all));
       await ingress.apply();
       await kernel.set("next hops of published ports", this.#nextHops(all));
       await this.#deps.assureForwarding();

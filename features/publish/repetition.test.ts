@@ -102,7 +102,11 @@ async function launch(mesh: MemoryMesh, self: PeerKey, ownAddress: string) {
     names: new NameIndex({ isOwn: () => true, networkName: () => "weave" }),
     platform: machine.platform,
     kernel: { set: machine.set, watch: () => {}, changes: () => machine.changes } as never,
-    ingress: { apply: async () => {}, gatewayFor: new Variable({ isExit: false, bridges: [] }) } as never,
+    ingress: {
+      apply: async () => {},
+      published: new Variable({}),
+      gatewayFor: new Variable({ isExit: false, bridges: [] }),
+    } as never,
     networks: { get: (name: string) => ({ name }), allowBetween: async () => {} } as never,
     settings: () => ({ range: parseCidr("10.32.0.0/12") as Cidr }) as never,
     present: () => new Set([a, b]),

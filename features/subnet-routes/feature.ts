@@ -9,14 +9,13 @@ import type { RoutesPlatform } from "./platform.ts";
 export function routesFeature(
   context: FeatureContext,
   others: {
-    readonly ingress: Pick<Ingress, "apply" | "routes" | "originsOf" | "originsRevision">;
+    readonly ingress: Pick<Ingress, "apply" | "originsOf" | "originsRevision">;
     readonly dns: RoutesDns;
     readonly addresses: AcceptanceUsers;
   } & Pick<MeshRoutesDeps, "accepted" | "hostAddress" | "containerRoutes" | "isNode" | "hasServices">,
   platform: RoutesPlatform,
 ): MeshRoutes & Feature {
   const routes = new MeshRoutes({ ...context, ...others, platform });
-  others.ingress.routes = () => routes.destinations();
   const parts = { ...context, routes, dns: others.dns, addresses: others.addresses };
   return Object.assign(routes, { handlers: routesHandlers(parts), statusLine: () => unacceptedRoutesLine(parts) });
 }

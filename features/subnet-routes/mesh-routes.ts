@@ -37,7 +37,7 @@ export interface MeshRoutesDeps extends FeatureContext {
   /** The host's ingress firewall, which reads `MeshRoutes.destinations` to decide what the host forwards. */
   readonly ingress: Pick<Ingress, "apply" | "originsOf" | "originsRevision">;
   readonly accepted: AcceptedRoutes;
-  readonly hostAddress: Pick<HostAddress, "take" | "isNeededByRoutes">;
+  readonly hostAddress: Pick<HostAddress, "take" | "setNeededByRoutes">;
   readonly containerRoutes: Pick<HostRoutes, "offer">;
   readonly platform: RoutesPlatform;
   /** True if this host is a Kubernetes node whose pod network is weave. */
@@ -296,7 +296,7 @@ export class MeshRoutes {
     const own = this.announcements.own();
     const isNeeded = own.routes.length + this.#electionsHere().length + containers.length + pods.length > 0;
     const isAllowed = grantsDefaultNetwork(this.#deps.confinement());
-    this.#deps.hostAddress.isNeededByRoutes = isNeeded;
+    this.#deps.hostAddress.setNeededByRoutes(isNeeded);
     if (!isNeeded || !isAllowed) {
       this.#refusal = undefined;
       return this.#removeBridged();

@@ -14,6 +14,7 @@ import { ContainerNames } from "../container-names.ts";
 import { Directory } from "../directory.ts";
 import type { EndpointRow } from "../endpoint-row.ts";
 import { EndpointTable, type RowFiles } from "../endpoint-table.ts";
+import { ExposedFlag } from "../exposed-flag.ts";
 import { HostRecord } from "../host-record.ts";
 import { rowHandlers } from "../life-cycle/handlers.ts";
 import { type EffectHandlers, LifeCycle } from "../life-cycle/shell.ts";
@@ -127,7 +128,8 @@ export class MemoryMesh {
       { ...context, imageLabels: async () => undefined, unixMs: () => Date.now() },
       table,
     );
-    const record = new HostRecord(context, table, storedNames, containers);
+    const isExposed = new ExposedFlag(context.store);
+    const record = new HostRecord({ ...context, isExposed }, table, storedNames, containers);
     const directory = new Directory(context, record);
     const features: Omit<Feature, "name">[] = [];
     void directory.begin();
@@ -141,6 +143,7 @@ export class MemoryMesh {
     return {
       context: { ...context, endpoints: table },
       controllers,
+      isExposed,
       files,
       stored,
       containers,

@@ -14,6 +14,7 @@ import { Containers } from "../../../features/containers/containers.ts";
 import { Directory } from "../../../features/containers/directory.ts";
 import type { EndpointRow } from "../../../features/containers/endpoint-row.ts";
 import { EndpointTable } from "../../../features/containers/endpoint-table.ts";
+import { ExposedFlag } from "../../../features/containers/exposed-flag.ts";
 import { HostRecord } from "../../../features/containers/host-record.ts";
 import { hostAddressIn, hostOwner } from "../../../features/containers/owners.ts";
 import { realContainersPlatform } from "../../../features/containers/platform.ts";
@@ -122,7 +123,12 @@ export class FeatureRouter {
       ),
       new StoredNames(context.store),
     ];
-    const record = new HostRecord(context, table, storedNames, stored);
+    const record = new HostRecord(
+      { ...context, isExposed: new ExposedFlag(context.store) },
+      table,
+      storedNames,
+      stored,
+    );
     const directory = new Directory(context, record);
     this.directory = directory;
     const kernel = site.machine.veths.containerKernel(this.inKernel);
@@ -155,7 +161,6 @@ export class FeatureRouter {
     );
     const ingress = {
       apply: async () => {},
-      routes: undefined as never,
       originsOf: () => [],
       originsRevision: new Revision(),
     };
@@ -165,7 +170,7 @@ export class FeatureRouter {
       context,
       {
         ingress,
-        hostAddress: { take, isNeededByRoutes: false },
+        hostAddress: { take, setNeededByRoutes() {} },
         accepted: new AcceptedRoutes(context.store),
         addresses: undefined as never,
         containerRoutes: this.containers.hostRoutes,

@@ -134,7 +134,7 @@ export class RuntimeHost {
     const { context, containers, networks, table, policy } = router;
     const withoutHost = {
       exposure: { gateway: () => {} } as never,
-      ingress: { apply: async () => {} } as never,
+      ingress: { applied: async () => {} } as never,
       ready: undefined as never,
     };
     const overlay = overlayOfRouter({ ...context, containers, networks, table, policy, ...withoutHost });
