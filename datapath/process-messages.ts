@@ -144,7 +144,10 @@ export type ToProcess =
   | { readonly kind: "tcp-fallback"; readonly peer: number; readonly datagrams: DatagramBatch }
   /** A segment of a control connection, up to 1024 bytes in hex. It takes the direct UDP path, or is lost. */
   | { readonly kind: "segment"; readonly peer: number; readonly payload: string }
-  /** Takes the TAP devices that the router handed over (native/io/tap_handover.h), and answers with `networks`. */
+  /**
+   * Takes the TAP devices that the router handed over (native/io/tap_handover.h), and always answers with `networks`.
+   * The barrier relies on that answer to confirm all earlier commands (router/network/command-receipts.ts).
+   */
   | { readonly kind: "take-taps" }
   /** Ends the process; the TAP device stays. */
   | { readonly kind: "stop" };
