@@ -4,6 +4,7 @@
  * reply, and the closed port drops ARP. By default the kernel would retry only after a second, and fail the connection
  * after three seconds (arp(7)).
  */
+import type { Controller } from "../../base/controller.ts";
 import type { Millis } from "../../base/time.ts";
 import { isClosed, sandboxOf, startsClosed } from "../../host/containers/attachment.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
@@ -32,32 +33,44 @@ const afterOpeningMs: Millis = 2_000;
 
 export class ArpRetries implements NamespaceOwner<Plan> {
   readonly name = "the ARP settings";
-  readonly #deps: Pick<FeatureContext, "clock" | "kernel">;
+  readonly #deps: Pick<FeatureContext, "clock" | "kernel" | "controllers">;
   readonly #rows: Rows;
   readonly #changed: () => Promise<unknown>;
   /** The ports whose containers currently have the fast ARP retries (`whileClosed`). */
   readonly #withFastArp = new Set<string>();
+  readonly #links: Controller;
   #linkChanges = 0;
 
-  constructor(deps: Pick<FeatureContext, "clock" | "kernel">, rows: Rows, namespaces: Pick<Namespaces, "declare">) {
+  constructor(
+    deps: Pick<FeatureContext, "clock" | "kernel" | "controllers">,
+    rows: Rows,
+    namespaces: Pick<Namespaces, "declare">,
+  ) {
     this.#deps = deps;
     this.#rows = rows;
     this.#changed = namespaces.declare(this);
+    // Follow the host's links, because a Docker daemon that is starting runs its containers before it reports them.
+    this.#links = deps.controllers.add({
+      name: "the ARP settings of starting containers",
+      warningKind: "containers",
+      inputs: { links: deps.kernel.changes(({ interfaces }) => interfaces) },
+      apply: () => {
+        if (!rows.all().some((row) => isClosed(row) && sandboxOf(row) && !row.inside)) return;
+        this.#linkChanges++;
+        // The barrier tracks these writes itself, and a container that hangs must not delay the others.
+        void this.#changed();
+      },
+    });
   }
 
-  begin(): void {
-    // Watch the host's links, because a Docker daemon that is starting runs its containers before it reports them.
-    this.#deps.kernel.watch(({ interfaces }) => {
-      if (!interfaces || !this.#rows.all().some((row) => isClosed(row) && sandboxOf(row) && !row.inside)) return;
-      this.#linkChanges++;
-      void this.#changed();
-    });
+  begin(): Promise<void> {
     this.#rows.watch(({ put, removed }) => {
       for (const { hostInterface } of removed) this.#withFastArp.delete(hostInterface);
       for (const { hostInterface: port, phase } of put)
         if (phase === "open" && this.#withFastArp.has(port))
           this.#deps.clock.after(afterOpeningMs, () => this.#end(port));
     });
+    return this.#links.start();
   }
 
   plan(rows: readonly EndpointRow[]): Plan | undefined {

@@ -8,6 +8,7 @@ import { changing } from "../../api/changes.ts";
 import type { AttachedView, AttachRequest, ContainerView, DetachedView } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
+import type { Controller } from "../../base/controller.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
@@ -60,8 +61,8 @@ export interface ContainersDeps extends FeatureContext {
   readonly storedNames: StoredNames;
 }
 
-/** How often interfaces that no longer exist are removed from the endpoint table. */
-const reconcileEveryMs: Millis = 2_000;
+/** The minimum time between two searches for interfaces that no longer exist. */
+const vanishedPauseMs: Millis = 2_000;
 const sweepEveryMs: Millis = 20_000;
 const idleRoutes = "its routes have no effect, because it is not on the network weave";
 
@@ -69,10 +70,6 @@ export class Containers implements Feature {
   readonly name = "containers";
   readonly warningKind = "containers";
   readonly tasks: readonly Task[] = [
-    {
-      everyMs: reconcileEveryMs,
-      run: async ({ interfaces }) => (interfaces ? this.#vanished.reconcileRows() : undefined),
-    },
     { everyMs: sweepEveryMs, run: () => this.#sweep() },
     { everyMs: sweepEveryMs, run: () => this.stored.reconcile() },
   ];
@@ -91,6 +88,7 @@ export class Containers implements Feature {
   readonly #adoption: Adoption;
   readonly #arpRetries: ArpRetries;
   readonly #vanished: VanishedContainers;
+  readonly #vanishedRows: Controller;
   readonly #followers = new Map<Container["runtime"], RuntimeFollower>();
   /**
    * Serializes the commands for each container id, because a command builds on the settings and names that the previous
@@ -125,6 +123,15 @@ export class Containers implements Feature {
     });
     this.lifeCycle = new LifeCycle(deps, table, handlers);
     this.#vanished = new VanishedContainers({ ...deps, containerKernel, lifeCycle: this.lifeCycle });
+    this.#vanishedRows = deps.controllers.add({
+      name: "the list of this host's containers",
+      warningKind: this.warningKind,
+      inputs: { links: deps.kernel.changes(({ interfaces }) => interfaces) },
+      apply: () => this.#vanished.reconcileRows(),
+      pauseMs: vanishedPauseMs,
+    });
+    deps.barrier.track(this.lifeCycle);
+    deps.barrier.track(this.namespaces.visits);
   }
 
   /** Starts to follow a container runtime. The caller must run the follower's tasks, and close it. */
@@ -144,10 +151,9 @@ export class Containers implements Feature {
 
   async begin(): Promise<void> {
     this.#adoption.reconcile(this.#table.all());
-    this.#arpRetries.begin();
+    await this.#arpRetries.begin();
     await declareClosedPorts(this.#deps.kernel, this.#table.all());
-    // A failed clean-up must not prevent the launch. The periodic task repeats this step, and logs its failure.
-    await this.#vanished.reconcileRows().catch(() => ignoreError("clean-up-is-left-to-sweep"));
+    await this.#vanishedRows.start();
   }
 
   warnings(): readonly string[] {

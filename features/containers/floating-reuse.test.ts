@@ -14,13 +14,11 @@ const floating = "10.32.9.1";
 async function twoHosts() {
   const world = divided(2);
   const mesh = new TestMesh();
-  const features: Feature[] = [];
   const wait = async () => {
     for (let round = 0; round < 3; round++) {
       world.runFor(2_000);
       mesh.revisions.ipam.advance();
       await mesh.pass(6_000);
-      for (const { tasks = [] } of features) for (const task of tasks) await task.run(undefined as never);
     }
   };
   const launch = async (at: number) => {
@@ -39,7 +37,6 @@ async function twoHosts() {
       addressUsers: () => node.ipam?.addressUsers(),
       confinement: () => undefined,
     } as never);
-    features.push(feature);
     await feature.begin?.();
     const row = rowOf("balancer", `10.32.0.${at + 1}`, { allowed: [floating] });
     return {

@@ -9,38 +9,59 @@
 import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import type { Controller } from "../../base/controller.ts";
+import { derived, Variable } from "../../base/input.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
-import { event } from "../../base/machine.ts";
+import { areSameItems } from "../../base/lists.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { atMost, oneAtATime } from "../../host/serialize.ts";
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
-import type { Task } from "../../host/system/periodic.ts";
 import { givable, outsideNetworks } from "../../ipam-crdt/address-checks.ts";
 import { floatingOwner, type IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { type Range, within } from "../../ipam-crdt/range.ts";
 import { floatingMax } from "../../ipam-crdt/record.ts";
-import type { FeatureContext } from "../feature.ts";
+import { type FeatureContext, rowsOf } from "../feature.ts";
 import { heldBy } from "./address-requests.ts";
 import { isKept } from "./owners.ts";
 
 type Container = Pick<Attachment, "allowed" | "addresses">;
 
 const claimsAtOnce = 16;
-const reconcileEveryMs = 5_000;
+/** How long an address that `admit` has reserved stays so, although no container in the endpoint table has it yet. */
+const admittedMs: Millis = 5_000;
 
 export class FloatingAddresses {
   readonly name = "floating addresses";
-  readonly warningKind = "addresses";
-  readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
   readonly #deps: FeatureContext;
   readonly #serialize = oneAtATime();
   readonly #claims = atMost(claimsAtOnce);
   /** The borrowed addresses that this host last wrote to the ring. Undefined until the first write after a launch. */
   #borrowed: readonly Ipv4[] | undefined;
-  #failure: string | undefined;
+  /** The addresses of each `admit` call in the last `admittedMs`. */
+  readonly #admitted = new Variable<readonly (readonly Ipv4[])[]>([]);
+  readonly #controller: Controller;
 
   constructor(deps: FeatureContext) {
     this.#deps = deps;
+    const { ipam, owners, members } = deps.revisions;
+    this.#controller = deps.controllers.add({
+      name: "the floating addresses of --allow-address",
+      warningKind: "addresses",
+      inputs: {
+        wanted: derived({ rows: rowsOf(deps.endpoints), owners }, () => this.#wanted(), areSameItems),
+        reserved: derived({ ipam }, () => deps.addressUsers()?.floating, isDeepStrictEqual),
+        networks: derived({ members }, () => deps.confinement(), isDeepStrictEqual),
+        admitted: this.#admitted,
+      },
+      // There is nothing to reserve or to borrow until the mesh has a ring.
+      apply: ({ reserved }) => reserved && this.#reconcile(),
+    });
+  }
+
+  /** Does not wait, because a reservation may need another host. */
+  begin(): void {
+    void this.#controller.start();
   }
 
   /**
@@ -63,11 +84,13 @@ export class FloatingAddresses {
         throw apiError("API_REQUEST_INVALID", text, { field: "allowedAddresses" });
       }
       await this.#reserve(own, signal);
+      this.#admitted.set([...this.#admitted.get(), own]);
+      this.#deps.clock.after(admittedMs, () => this.#admitted.set(this.#admitted.get().filter((list) => list !== own)));
     });
   }
 
   /**
-   * Reserves and borrows the container's floating addresses. The periodic task may have released an address since
+   * Reserves and borrows the container's floating addresses. The controller may have released an address since
    * `admit` reserved it.
    */
   async prepare(container: Container): Promise<void> {
@@ -76,12 +99,6 @@ export class FloatingAddresses {
       await this.#reserve(floatingIn(container, this.#deps.ipam()));
       await this.#borrow();
     });
-  }
-
-  warnings(): readonly string[] {
-    return this.#failure === undefined
-      ? []
-      : [`cannot reserve a floating address of --allow-address: ${this.#failure}`];
   }
 
   #wanted(): readonly Ipv4[] {
@@ -94,21 +111,11 @@ export class FloatingAddresses {
    * Borrows and reserves the wanted addresses, and releases unused ones. If a reservation has ended because the host
    * that made it is gone, this host thereby reserves the address again.
    */
-  async #reconcile(): Promise<void> {
-    const users = this.#deps.addressUsers();
-    if (users === undefined || (users.floating.size + this.#wanted().length === 0 && this.#borrowed?.length === 0))
-      return;
-    await this.#serialize(async () => {
+  #reconcile(): Promise<void> {
+    return this.#serialize(async () => {
       await this.#borrow();
       await this.#releaseUnused();
-      try {
-        await this.#reserve(this.#wanted());
-        this.#failure = undefined;
-      } catch (error) {
-        const reason = (error as Error).message;
-        if (reason !== this.#failure) this.#deps.event(event("warn", "floating-address-not-reserved", { reason }));
-        this.#failure = reason;
-      }
+      await this.#reserve(this.#wanted());
     });
   }
 
@@ -135,7 +142,7 @@ export class FloatingAddresses {
 
   async #releaseUnused(): Promise<void> {
     const { request } = this.#deps;
-    const wanted = new Set(this.#wanted());
+    const wanted = new Set([...this.#wanted(), ...this.#admitted.get().flat()]);
     for (const { address } of await heldBy(request, floatingOwner)) {
       if (wanted.has(address) || this.#deps.addressUsers()?.floating.get(address)?.length !== 0) continue;
       await request({ kind: "release", owner: floatingOwner, address });

@@ -1,8 +1,11 @@
 /** Routes to Services for a container that runs already, with the simulator's model of its namespace. */
+
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
+import { Barrier } from "../../base/barrier.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { mainTable, ownProtocol } from "../../host/netlink/route.ts";
+import { systemClock } from "../../host/system/clock.ts";
 import { Veths } from "../../test/simulation/features/veths.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import { HostRoutes } from "./host-routes.ts";
@@ -35,7 +38,18 @@ function launch(present: readonly string[] = [], more: Partial<EndpointRow> = {}
     await vi.advanceTimersByTimeAsync(3_000);
     return { problems: lifeCycle.status().problems, routes: netns.routes.map(({ destination }) => destination) };
   };
-  return { kernel, routes, later };
+  const barrier = new Barrier(systemClock);
+  barrier.track(lifeCycle);
+  barrier.track(namespaces.visits);
+  /** Returns the barrier's result, and the container's routes at that moment. */
+  const settled = async () => {
+    const result = barrier
+      .settled(60_000)
+      .then((lists) => ({ ...lists, routes: netns.routes.map(({ destination }) => destination) }));
+    await later();
+    return result;
+  };
+  return { kernel, routes, later, settled };
 }
 
 test("a container whose routes the kernel refuses has a warning until a later attempt succeeds", async () => {
@@ -48,6 +62,17 @@ test("a container whose routes the kernel refuses has a warning until a later at
   });
   refusing.mockRestore();
   expect(await later()).toEqual({ problems: [], routes: [services] });
+});
+
+test("the barrier waits for a write that fails once, and reports one that keeps failing", async () => {
+  const { kernel, routes, settled } = launch();
+  await settled();
+  const write = vi.spyOn(kernel, "writeInside").mockRejectedValueOnce(new Error("no memory"));
+  routes.offer([services]);
+  expect(await settled()).toEqual({ pending: [], failed: [], routes: [services] });
+  write.mockRejectedValue(new Error("no memory"));
+  routes.offer([]);
+  expect(await settled()).toMatchObject({ pending: [], failed: [{ reason: expect.stringContaining("no memory") }] });
 });
 
 test.each([[undefined], [["192.168.5.0/24"]]])(

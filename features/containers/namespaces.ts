@@ -4,7 +4,9 @@
  * namespace by a *plan*. The router enters a namespace when a plan for it has changed, and once after each launch. It
  * does not watch a namespace for changes, because the namespace belongs to its container.
  */
+
 import { isDeepStrictEqual } from "node:util";
+import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { InterfaceIn } from "../../host/containers/attached-interface.ts";
 import { sandboxOf } from "../../host/containers/attachment.ts";
@@ -80,6 +82,8 @@ const visitsAtOnce = 4;
 
 export class Namespaces implements Feature {
   readonly name = "containers' namespaces";
+  /** The updates that concern many containers. Most of them wait in `#limited`, outside the endpoint machine. */
+  readonly visits = new BackgroundJobs("the state inside containers");
   readonly #rows: Rows;
   readonly #kernel: ContainerKernel;
   readonly #configure: (port: string) => Promise<void>;
@@ -248,11 +252,13 @@ export class Namespaces implements Feature {
       this.#queued.delete(port);
       return this.#configure(port);
     };
-    return Promise.all(
+    const done = Promise.all(
       outdated.map(({ hostInterface: port }) =>
         getOrCreate(this.#queued, port, () => this.#limited(() => visit(port))),
       ),
     );
+    if (outdated.length > 0) this.visits.add(done);
+    return done;
   }
 
   #isOutdated(owner: NamespaceOwner, rows: readonly EndpointRow[]): boolean {

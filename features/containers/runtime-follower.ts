@@ -3,7 +3,9 @@
  * which is then inspected, so events may come late, twice or in any order. A *sweep*, which lists all of the runtime's
  * containers, finds the changes that have no event, such as those of stopped containers.
  */
+
 import { isDeepStrictEqual } from "node:util";
+import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { dockerPartOf, isClosed } from "../../host/containers/attachment.ts";
@@ -22,7 +24,7 @@ import type { LifeCycle } from "./life-cycle/shell.ts";
 import { ownerBy } from "./owners.ts";
 import type { StoredContainers } from "./stored-containers.ts";
 
-export interface FollowerDeps extends Pick<FeatureContext, "clock" | "event"> {
+export interface FollowerDeps extends Pick<FeatureContext, "clock" | "event" | "barrier"> {
   readonly table: Rows;
   readonly lifeCycle: LifeCycle;
   readonly stored: StoredContainers;
@@ -60,6 +62,8 @@ export class RuntimeFollower {
   readonly adapter: RuntimeAdapter;
   readonly #hooks: FollowerHooks;
   readonly #deps: FollowerDeps;
+  /** The sweeps and their inspections. The endpoint machine shows the barrier those that events cause. */
+  readonly #sweeps: BackgroundJobs;
   /** The `ContainerSummary.revision` of each container at the last sweep, keyed by id. */
   #revisions = new Map<string, unknown>();
   /**
@@ -77,6 +81,8 @@ export class RuntimeFollower {
     this.#hooks = hooks;
     this.#deps = deps;
     this.adapter = adapter;
+    this.#sweeps = new BackgroundJobs(`the containers of ${adapter.runtime}`);
+    deps.barrier.track(this.#sweeps);
   }
 
   close(): void {
@@ -221,7 +227,13 @@ export class RuntimeFollower {
    * Lists the runtime's containers, and refreshes those that have changed. It never rejects. It does not wait for the
    * inspections, because one container that hangs must not delay the next sweep.
    */
-  readonly #sweep = coalesced(async () => {
+  #sweep(): Promise<void> {
+    const listed = this.#list();
+    this.#sweeps.add(listed);
+    return listed;
+  }
+
+  readonly #list = coalesced(async () => {
     const { runtime } = this.adapter;
     const withRows = this.#deps.table
       .all()
@@ -267,7 +279,9 @@ export class RuntimeFollower {
 
   #refreshAll(ids: readonly string[]): Promise<unknown> {
     const limited = atMost(this.adapter.sweptAtOnce);
-    return Promise.all(ids.map((id) => limited(() => this.refresh(id))));
+    const done = Promise.all(ids.map((id) => limited(() => this.refresh(id))));
+    this.#sweeps.add(done);
+    return done;
   }
 }
 

@@ -9,6 +9,7 @@
 
 import type { ContainerInfo, DockerVersion, ImageInspectInfo, NetworkInspectInfo } from "dockerode";
 import * as v from "valibot";
+import { Revision } from "../../base/input.ts";
 import { ipOf, parsePrefix } from "../../base/ip.ts";
 import { read } from "../../base/json/read.ts";
 import { fieldsOf, optionalObject, optionalText } from "../../base/json/schema.ts";
@@ -94,14 +95,12 @@ export class DockerAdapter implements RuntimeAdapter {
   readonly files: DaemonFiles;
   /** Whether Docker has finished starting, and sends its events. */
   isUp = false;
-  /** Called when `isUp` has become true. */
-  onUp = (): void => {};
-  /**
-   * Called when a network was created or removed. The argument is the id of the new network, or undefined after a
-   * removal.
-   */
-  onNetworks = (_created: string | undefined): void => {};
-  onInspected = (_container: KnownContainer): void => {};
+  /** Advances when `isUp` has become true. */
+  readonly starts = new Revision();
+  /** Advances when Docker has created or removed a network. */
+  readonly networkChanges = new Revision();
+  readonly #creationWatchers: ((id: string) => void)[] = [];
+  readonly #inspectionWatchers: ((container: KnownContainer) => void)[] = [];
   /**
    * Caches the labels of images by image id. The id is a digest that covers the labels, so an entry never becomes
    * stale.
@@ -127,6 +126,16 @@ export class DockerAdapter implements RuntimeAdapter {
     return this.#containers;
   }
 
+  /** Calls `created` with the id of each network that Docker creates. */
+  watchNewNetworks(created: (id: string) => void): void {
+    this.#creationWatchers.push(created);
+  }
+
+  /** Calls `inspected` after each inspection, when `containers` already has the result. */
+  watchInspections(inspected: (container: KnownContainer) => void): void {
+    this.#inspectionWatchers.push(inspected);
+  }
+
   needsEvents(): boolean {
     return this.isUp || this.#api.find() !== undefined;
   }
@@ -140,7 +149,7 @@ export class DockerAdapter implements RuntimeAdapter {
     });
     this.isUp = true;
     this.networks.forget();
-    this.onUp();
+    this.starts.advance();
     return subscription;
   }
 
@@ -149,7 +158,9 @@ export class DockerAdapter implements RuntimeAdapter {
     const isOfNetwork = type === "network";
     if (isOfNetwork && (action === "create" || action === "destroy")) {
       this.networks.forget();
-      this.onNetworks(action === "create" ? actor.ID : undefined);
+      this.networkChanges.advance();
+      if (action === "create" && actor.ID !== undefined)
+        for (const created of this.#creationWatchers) created(actor.ID);
       return;
     }
     const id = isOfNetwork ? actor.Attributes["container"] : actor.ID;
@@ -171,7 +182,7 @@ export class DockerAdapter implements RuntimeAdapter {
     const joined = joinedBy(container, networks);
     const known = { ...container, ownMemberships: joined.filter(({ on }) => !isWeaves(on)) };
     this.#containers.set(id, known);
-    this.onInspected(known);
+    for (const inspected of this.#inspectionWatchers) inspected(known);
     const { netns, dnsServers, published } = container;
     return {
       ...specOf(container, joined),

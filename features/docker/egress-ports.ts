@@ -4,7 +4,9 @@
  * plugin. So a rule, the *hold*, blocks all unknown ports from that call until Docker has reported the container as
  * running.
  */
+
 import { isDeepStrictEqual } from "node:util";
+import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { abridged } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
@@ -40,7 +42,7 @@ export interface EgressKernel extends SwarmKernel {
   readonly forgetConnections: typeof forgetConnections;
 }
 
-interface Deps extends Pick<FeatureContext, "kernel" | "spoofing" | "clock"> {
+interface Deps extends Pick<FeatureContext, "kernel" | "spoofing" | "clock" | "barrier"> {
   readonly overlay: Pick<Overlay, "endpoints" | "containers">;
   readonly adapter: Pick<DockerAdapter, "egressInterfaces">;
 }
@@ -66,6 +68,7 @@ export class EgressPorts {
   readonly #deps: Deps;
   readonly #kernel: EgressKernel;
   readonly #swarm: SwarmIsolation;
+  readonly #jobs = new BackgroundJobs(`the ports on ${egressBridge}`);
   /**
    * The ports, on weave's bridge, of containers that are starting. Docker may still give each of these containers an
    * egress interface, so unknown ports on docker_gwbridge stay blocked while this set is not empty.
@@ -96,20 +99,28 @@ export class EgressPorts {
   constructor(deps: Deps, kernel: EgressKernel) {
     this.#deps = deps;
     this.#kernel = kernel;
-    this.#swarm = new SwarmIsolation(deps.kernel, kernel);
+    this.#swarm = new SwarmIsolation(deps.kernel, kernel, this.#jobs);
+    const problem = () => this.warnings()[0];
+    deps.barrier.track({
+      name: this.#jobs.name,
+      get problem() {
+        return problem();
+      },
+      pending: () => this.#jobs.pending(),
+    });
   }
 
   async begin(): Promise<void> {
     await this.#swarm.begin();
     for (const { hostInterface } of this.#rows().filter(isStarting)) this.#awaited.add(hostInterface);
-    this.#deps.kernel.watch(({ interfaces }) => void (interfaces && this.#poll()), pollMs);
+    this.#deps.kernel.watch(({ interfaces }) => (interfaces ? this.#jobs.add(this.#poll()) : undefined), pollMs);
     this.#deps.overlay.endpoints.watch(({ put, removed }) => {
       for (const { hostInterface } of put.filter(isStarting)) this.#awaited.add(hostInterface);
       if (![...put, ...removed].some((row) => sandboxOf(row) || row.egressInterface)) return;
       if (put.some(isStarting) && this.#problem === undefined) this.#rounds = 0;
       // After a failure, leave the retry to the timer. A failed attempt changes the rows too, and would otherwise
       // restart itself at once.
-      if (this.#problem === undefined) void this.#poll();
+      if (this.#problem === undefined) this.#jobs.add(this.#poll());
     });
     await this.#poll();
   }
@@ -151,9 +162,8 @@ export class EgressPorts {
     const isDue = this.#hasUnknown || swarm.isPending || this.#awaited.size > 0 || this.#rows().some(isIncomplete);
     this.#rounds = isDue ? this.#rounds + 1 : 0;
     if (hasFailed || isDue)
-      this.#cancelPoll = clock.after(
-        hasFailed || this.#rounds > fastRounds ? slowPollMs : pollMs,
-        () => void this.#poll(),
+      this.#cancelPoll = clock.after(hasFailed || this.#rounds > fastRounds ? slowPollMs : pollMs, () =>
+        this.#jobs.add(this.#poll()),
       );
   });
 

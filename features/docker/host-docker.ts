@@ -5,12 +5,12 @@
 
 import { apiError } from "../../api/error.ts";
 import { formatCidr } from "../../base/address.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
+import { BackgroundJobs } from "../../base/background-jobs.ts";
+import type { Controller } from "../../base/controller.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { coalesced } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
@@ -21,7 +21,7 @@ import { removeDockerDns } from "./docker-dns.ts";
 import { dockerRulesWarning } from "./docker-rules.ts";
 import { HostRedirection } from "./host-redirection.ts";
 import { isWeaves } from "./known-networks.ts";
-import { DockerNetworkKeeper } from "./network-keeper.ts";
+import { DockerNetworkKeeper, subnetOfWeave } from "./network-keeper.ts";
 import type { DockerPlatform } from "./platform.ts";
 import { type DockerOverlay, dockerOverlay } from "./plugin.ts";
 import { DockerResolvers } from "./resolvers.ts";
@@ -48,16 +48,17 @@ export class HostDocker implements Feature {
     },
   };
   readonly #context: FeatureContext;
-  readonly #socket: string;
   readonly #overlay: DockerOverlay;
   /** Undefined if this host runs no DNS server. */
   readonly #dns: { readonly resolvers: DockerResolvers; readonly redirection: HostRedirection } | undefined;
-  readonly #network = new DockerNetworkKeeper();
+  readonly #network: DockerNetworkKeeper;
+  readonly #dnsTakeOver: Controller;
+  readonly #networksFollower: Controller;
+  readonly #creations = new BackgroundJobs("the mesh's networks for those of Docker");
   /** Whether Docker's own firewall rules are missing. Undefined if that has not been checked since Docker started. */
   #areRulesGone: boolean | undefined;
   /** Whether the containers that were already running at the router's launch have been inspected. */
   #hasReadAll = false;
-  #isClosed = false;
 
   /**
    * @param socket the path of the router's API socket
@@ -70,14 +71,12 @@ export class HostDocker implements Feature {
     platform: DockerPlatform,
   ) {
     this.#context = context;
-    this.#socket = socket;
     const { containers, endpoints } = parts.overlay;
     const adapter = new DockerAdapter(platform, context.store);
     const domain = parts.names.servedDomain();
     if (domain !== undefined) {
       const resolvers = new DockerResolvers(parts.names.server, { ...context, containers, endpoints, adapter });
-      const redirection = new HostRedirection({ ...context, endpoints, resolvers, domain, platform });
-      resolvers.onFailure = () => void redirection.reconcile();
+      const redirection = new HostRedirection({ ...context, endpoints, resolvers, adapter, domain, platform });
       this.#dns = { resolvers, redirection };
     }
     const { resolvers } = this.#dns ?? {};
@@ -88,27 +87,38 @@ export class HostDocker implements Feature {
       swept: (done) => void this.#swept(done),
     });
     if (resolvers !== undefined) containers.namespaces.declare(resolvers);
-    adapter.onUp = () => {
+    this.#network = new DockerNetworkKeeper({ ...context, adapter, platform, socket });
+    const { starts, networkChanges } = adapter;
+    this.#dnsTakeOver = context.controllers.add({
+      name: "the DNS sockets inside Docker's containers",
+      warningKind: this.warningKind,
+      inputs: { starts },
+      apply: () => resolvers?.takeOver(),
+    });
+    this.#networksFollower = context.controllers.add({
+      name: "the list of Docker's networks, and the rules that pass its firewall",
+      warningKind: this.warningKind,
+      inputs: { starts, networkChanges },
+      apply: () => adapter.isUp && Promise.all([adapter.networks.including([]), context.allowForwarding()]),
+    });
+    starts.watch(() => {
       this.#areRulesGone = undefined;
-      this.#dns?.resolvers.setHasLocalNames(false);
-      void this.#dns?.resolvers.takeOver();
-      this.#networksChanged(undefined);
-      // Create Docker's network `weave` at once, because `weave launch` waits for it.
-      this.#keepNetwork().catch(() => ignoreError("docker-network-is-retried"));
-    };
-    adapter.onNetworks = (created) => this.#networksChanged(created);
+    });
+    adapter.watchNewNetworks((id) => this.#followNewNetwork(id));
+    context.barrier.track(this.#creations);
     this.tasks = [
       ...this.#overlay.follower.tasks,
       ...(this.#dns ? [this.#dns.redirection.task] : []),
-      { everyMs: checkEveryMs, run: () => this.#keepNetwork() },
       { everyMs: checkEveryMs, run: (changed) => this.#checkRules(changed) },
     ];
   }
 
   async begin(): Promise<void> {
     await this.#overlay.egressPorts.begin();
-    await (this.#dns?.redirection.reconcile() ?? removeDockerDns(this.#context.kernel));
-    await this.#dns?.resolvers.takeOver();
+    await (this.#dns?.redirection.begin() ?? removeDockerDns(this.#context.kernel));
+    await this.#dnsTakeOver.start();
+    await this.#networksFollower.start();
+    await this.#network.begin();
     this.#hasReadAll = !this.#hasContainers();
   }
 
@@ -150,7 +160,7 @@ export class HostDocker implements Feature {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#network.close();
     this.#overlay.egressPorts.close();
     this.#overlay.follower.close();
     this.#dns?.redirection.close();
@@ -169,52 +179,28 @@ export class HostDocker implements Feature {
     this.#hasReadAll = true;
   }
 
-  /**
-   * Reacts to a change of Docker's networks. `created` is the id of a new network. If `created` is undefined, any
-   * network may have been removed, even `weave`.
-   */
-  #networksChanged(created: string | undefined): void {
-    if (created === undefined) this.#network.doubt();
-    const updates = [this.#createInMesh(created), this.#context.allowForwarding(), this.#dns?.redirection.reconcile()];
-    Promise.all(updates.filter((update) => update !== undefined)).catch(({ message: reason }: Error) =>
+  #followNewNetwork(id: string): void {
+    const created = this.#createInMesh(id).catch(({ message: reason }: Error) =>
       this.#context.event(event("warn", "docker-network-not-followed", { reason })),
     );
+    // Without a ring, the creation may have to wait for other hosts, and the barrier must not.
+    if (this.#context.ipam().range !== undefined) this.#creations.add(created);
   }
 
   /**
    * Creates the mesh's network for a new Docker network, so that `weave network ls` shows it before its first container
    * starts.
    */
-  async #createInMesh(id: string | undefined): Promise<void> {
+  async #createInMesh(id: string): Promise<void> {
     const networks = await this.#overlay.adapter.networks.including([]);
     const { name, subnet } = networks.filter(isWeaves).find((network) => network.id === id) ?? {};
-    if (name === undefined || (subnet !== undefined && formatCidr(subnet) === this.#subnet())) return;
+    if (name === undefined || (subnet !== undefined && formatCidr(subnet) === subnetOfWeave(this.#context))) return;
     await this.#overlay.networks.create(name, subnet);
   }
-
-  readonly #keepNetwork = coalesced(async () => {
-    const subnet = this.#subnet();
-    if (this.#isClosed || !this.#overlay.adapter.isUp || subnet === undefined) return;
-    const before = this.#network.problem;
-    if (await this.#network.keep(subnet, this.#socket, this.#overlay.platform, this.#context.clock.now()))
-      this.#context.event(event("info", "docker-network-created", { subnet }));
-    const reason = this.#network.problem;
-    if (reason !== undefined && reason !== before)
-      this.#context.event(event("warn", "docker-network-missing", { reason }));
-  });
 
   async #checkRules({ rules }: KernelChanges): Promise<void> {
     const { adapter } = this.#overlay;
     if (adapter.isUp && (rules || this.#areRulesGone === undefined))
       this.#areRulesGone = (await this.#overlay.platform.areRulesMissing()) && adapter.files.writesRules();
-  }
-
-  /**
-   * Returns the subnet of Docker's network `weave`, such as `10.32.0.0/13`. Undefined in a routed mesh, which has no
-   * such network.
-   */
-  #subnet(): string | undefined {
-    const { isRouted, defaultSubnet } = this.#context.settings();
-    return isRouted ? undefined : formatCidr(defaultSubnet);
   }
 }

@@ -5,7 +5,10 @@
  * Since Docker 28 the container's namespace exists when Docker calls the plugin. Older releases create it later, so the
  * server gets there only when the container has started, and may miss its first queries.
  */
+
+import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
+import { Revision } from "../../base/input.ts";
 import { dockerPartOf, sandboxOf } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
@@ -24,7 +27,7 @@ import type { FeatureContext } from "../feature.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 import type { DockerAdapter } from "./adapter.ts";
 
-interface ResolversDeps extends Pick<Overlay, "containers" | "endpoints">, Pick<FeatureContext, "clock"> {
+interface ResolversDeps extends Pick<Overlay, "containers" | "endpoints">, Pick<FeatureContext, "clock" | "barrier"> {
   readonly adapter: DockerAdapter;
 }
 
@@ -42,8 +45,9 @@ const lateStartShownMs = 600_000;
  */
 export class DockerResolvers implements NamespaceOwner<string> {
   readonly name = "the redirection of DNS queries";
-  /** Called when the kernel refuses the redirection in a container for the first time. */
-  onFailure = (): void => {};
+  /** Advances when the kernel refuses the redirection in a container for the first time. */
+  readonly refusals = new Revision();
+  readonly #stops = new BackgroundJobs("the DNS server inside Docker's containers");
   readonly #server: DnsServer;
   readonly #overlay: ResolversDeps;
   /** For each sandbox in which the DNS server could not be set up, the reason. */
@@ -68,10 +72,14 @@ export class DockerResolvers implements NamespaceOwner<string> {
       // Stop serving in containers that turn out to have an allowlist. A container that restarted with dockerd reveals
       // its labels only now.
       for (const key of put.filter(allowlistOf).flatMap((row) => sandboxOf(row) ?? []))
-        void this.#bySandbox(key, () => this.#server.transport.stopIn(key));
+        this.#stops.add(this.#bySandbox(key, () => this.#server.transport.stopIn(key)));
       this.#answer(put);
     });
-    overlay.adapter.onInspected = ({ id }) => this.#answer(overlay.endpoints.all().filter((row) => idOf(row) === id));
+    overlay.adapter.watchInspections(({ id }) =>
+      this.#answer(overlay.endpoints.all().filter((row) => idOf(row) === id)),
+    );
+    overlay.adapter.starts.watch(() => this.setHasLocalNames(false));
+    overlay.barrier.track(this.#stops);
   }
 
   /**
@@ -132,7 +140,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
     if (isWritten) return;
     this.#failures.set(key, refusal);
     await this.#bySandbox(key, () => this.#server.transport.stopIn(key));
-    if (!hadFailed) this.onFailure();
+    if (!hadFailed) this.refusals.advance();
   }
 
   /** Whether some queries of this interface's container reach the mesh only by the redirection on the host. */
@@ -221,7 +229,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
     this.#failures.delete(key);
     this.#startedAt.delete(key);
     this.#server.localNames.set(key, undefined);
-    void this.#bySandbox(key, () => this.#server.transport.stopIn(key));
+    this.#stops.add(this.#bySandbox(key, () => this.#server.transport.stopIn(key)));
   }
 
   #sandboxes(): ReadonlySet<string> {

@@ -1,3 +1,4 @@
+import type { BackgroundJobs } from "../../base/background-jobs.ts";
 import { egressBridge } from "../../host/devices/network-devices.ts";
 import { type Kernel, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { drop, match } from "../../host/nftables/rules.ts";
@@ -31,6 +32,7 @@ export class SwarmIsolation {
   problem: string | undefined;
   readonly #kernel: Kernel;
   readonly #platform: SwarmKernel;
+  readonly #jobs: BackgroundJobs;
   /**
    * The interface index of the last docker_gwbridge that had a foreign port. The index changes, because Docker
    * recreates the bridge at each boot.
@@ -38,7 +40,8 @@ export class SwarmIsolation {
   #wantedFor: number | undefined;
   #doneFor: number | undefined;
 
-  constructor(kernel: Kernel, platform: SwarmKernel) {
+  constructor(kernel: Kernel, platform: SwarmKernel, jobs: BackgroundJobs) {
+    this.#jobs = jobs;
     this.#platform = platform;
     this.#kernel = kernel;
   }
@@ -72,7 +75,7 @@ export class SwarmIsolation {
    */
   update(bridge: number | undefined): void {
     this.#wantedFor = bridge ?? this.#doneFor;
-    if (this.isPending) void this.#attempt();
+    if (this.isPending) this.#jobs.add(this.#attempt());
     else this.problem = undefined;
   }
 

@@ -59,6 +59,8 @@ interface Retry {
   readonly failingSince: Millis;
   readonly pauseMs: Millis;
   readonly problem: string | undefined;
+  /** Whether the job has failed with a problem that is not reported yet (`quietMs`). */
+  readonly isQuiet: boolean;
   /** When the next attempt is due. It is `never` while an attempt is queued or running. */
   dueAt: Millis;
 }
@@ -109,6 +111,15 @@ export class EndpointMachine implements Machine<EndpointInput, EndpointOutput, E
       retries: this.#retries.size,
       problems: [...new Set([...this.#retries.values()].flatMap(({ problem }) => problem ?? []))],
     };
+  }
+
+  /**
+   * Returns the requests that are queued or running, and the failed jobs whose problem is not reported yet. A job that
+   * only waits for its runtime is left out between its attempts, because that can last indefinitely.
+   */
+  unfinished(): ReadonlySet<Request> {
+    const quiet = [...this.#retries.values()].filter(({ isQuiet }) => isQuiet).map(({ job }) => job);
+    return new Set([...[...this.#waiting, ...this.#running.values()].map(({ request }) => request), ...quiet]);
   }
 
   #enqueue(request: Request, callers: number[]): void {
@@ -179,9 +190,10 @@ export class EndpointMachine implements Machine<EndpointInput, EndpointOutput, E
     const limitMs = Math.min(Math.max(1_000, (now - failingSince) / 10), pauseMsMax[job.kind]);
     const pauseMs = before === undefined ? firstPauseMs : Math.min(2 * before.pauseMs, limitMs);
     const problem = now - failingSince < quietMs ? undefined : outcome.problem;
+    const isQuiet = problem !== outcome.problem;
     if (problem !== undefined && problem !== before?.problem)
       this.#outputs.push(event("warn", "container-settings-missing", { reason: problem }));
-    this.#retries.set(nameOf(job), { job, failingSince, pauseMs, problem, dueAt: now + pauseMs });
+    this.#retries.set(nameOf(job), { job, failingSince, pauseMs, problem, isQuiet, dueAt: now + pauseMs });
   }
 }
 

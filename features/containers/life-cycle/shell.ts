@@ -1,4 +1,5 @@
 /** Drives the endpoint machine: feeds it requests and time, and passes its effects to the handlers. */
+import type { Activity } from "../../../base/barrier.ts";
 import { never } from "../../../base/time.ts";
 import type { FeatureContext } from "../../feature.ts";
 import type { EndpointRow } from "../endpoint-row.ts";
@@ -21,11 +22,14 @@ interface Caller {
   reject(error: unknown): void;
 }
 
-export class LifeCycle {
+export class LifeCycle implements Activity {
+  readonly name = "the containers' interfaces and settings";
   readonly #deps: Pick<FeatureContext, "clock" | "event">;
   readonly #machine: EndpointMachine;
   readonly #handlers: EffectHandlers;
   readonly #callers = new Map<number, Caller>();
+  /** The calls of `pending` that still wait, each with the work that was unfinished at its time. */
+  readonly #barriers = new Set<{ readonly work: ReadonlySet<Request | number>; readonly resolve: () => void }>();
   #lastCaller = 0;
   #timer = { at: never, cancel: () => {} };
 
@@ -55,6 +59,30 @@ export class LifeCycle {
     return this.#machine.status();
   }
 
+  get problem(): string | undefined {
+    return this.status().problems[0];
+  }
+
+  pending(): Promise<void> | undefined {
+    const work = this.#unfinished();
+    return work.size === 0 ? undefined : new Promise((resolve) => this.#barriers.add({ work, resolve }));
+  }
+
+  /** The callers are included, because their requests reach the machine only in a later microtask. */
+  #unfinished(): ReadonlySet<Request | number> {
+    return new Set([...this.#machine.unfinished(), ...this.#callers.keys()]);
+  }
+
+  #releaseBarriers(): void {
+    if (this.#barriers.size === 0) return;
+    const unfinished = this.#unfinished();
+    for (const barrier of this.#barriers) {
+      if (!barrier.work.isDisjointFrom(unfinished)) continue;
+      this.#barriers.delete(barrier);
+      barrier.resolve();
+    }
+  }
+
   #feed(input: EndpointInput): void {
     for (const output of this.#machine.step(this.#deps.clock.now(), input)) {
       if (output.kind === "event") this.#deps.event(output);
@@ -67,6 +95,7 @@ export class LifeCycle {
       }
     }
     this.#setTimer();
+    this.#releaseBarriers();
   }
 
   async #carryOut<Name extends keyof Effects>({ name, args }: Effect<Name>, signal?: AbortSignal): Promise<Settled> {
