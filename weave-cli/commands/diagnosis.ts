@@ -31,7 +31,10 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--ready", "only check whether packets pass and names work. Exit status 0: yes; 1: no; 7: no router runs")
-    .option("--wait <SECONDS>", "like --ready, but wait for it")
+    .option(
+      "--wait <SECONDS>",
+      "like --ready, but wait for it, and until the router has applied all changes that it has received",
+    )
     .action(lazily(async () => (await import("../status/status.ts")).status));
 
   command(program, {

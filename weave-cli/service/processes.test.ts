@@ -1,10 +1,11 @@
-/** Killing a router that hangs, with real processes. */
+/** Finding a router that starts, and killing one that hangs, with real processes. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runPaths } from "../../api/paths.ts";
+import { status } from "../status/status.ts";
 import { endRouterProcesses, isAlive } from "./processes.ts";
 
 /** A process that has the name of `program`, and its id in `file`. It ignores SIGTERM if it `hangs`. */
@@ -35,4 +36,18 @@ test("a router that was asked to end is awaited, although it has removed the fil
   rmSync(paths.routerPid);
   await endRouterProcesses(paths, { patienceMs: 100, exitingPid: asked });
   expect(isAlive(asked)).toBe(false);
+});
+
+test("while a router starts, weave status names its step and does not suggest a launch", async () => {
+  const directory = mkdtempSync(`${tmpdir()}/weave-processes-`);
+  vi.stubEnv("WEAVE_RUN_DIR", directory);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(directory, { recursive: true });
+  });
+  const paths = runPaths(process.env);
+  writeFileSync(paths.startStep, "reading its state");
+  await expect(status(undefined, {})).rejects.toThrow("weave launch starts one");
+  await start("router/supervisor", paths.supervisorPid, false);
+  await expect(status(undefined, {})).rejects.toThrow(/^the router is still starting: it is reading its state\./);
 });

@@ -19,7 +19,7 @@ import { cliError } from "../error.ts";
 import { note } from "../output.ts";
 import { endRouterProcesses, hasLostSupervisor, isAlive, supervisorPid } from "./processes.ts";
 import { storeWithProxy } from "./stored-proxy.ts";
-import { controlRouterUnit, isSystemd, routerUnitPid } from "./systemd.ts";
+import { controlRouterUnit, isRouterActivating, isSystemd, routerUnitPid } from "./systemd.ts";
 
 /** The time limit for leaving the mesh and cleaning up. Docker takes up to a second to disconnect each container. */
 export const cleanUpMsMax = 300_000;
@@ -140,6 +140,14 @@ async function awaitReady(supervisor: number | undefined, idleMsMax: Millis): Pr
   if (ready.ok) return ready.value;
   const text = `the router was stopped because it ${ready.error} while ${step()}. Look for the cause in weave logs, ${log} and dmesg, then repeat the command`;
   throw cliError("LAUNCH_TIMEOUT", text, { log, step: step() });
+}
+
+/** Returns what a starting router is doing, to complete the phrase "it is". Undefined unless a router is starting. */
+export async function currentStartStep(): Promise<string | undefined> {
+  const paths = runPaths(process.env);
+  const step = readText(paths.startStep) || undefined;
+  // A router that was killed during its start leaves the file behind.
+  return step && (supervisorPid(paths) !== undefined || (await isRouterActivating())) ? step : undefined;
 }
 
 /** Returns the error with which the router's last start failed, or undefined if it did not fail. */

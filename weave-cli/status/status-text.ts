@@ -1,5 +1,6 @@
 /** `weave status VIEW` as text. Pure functions of the API's answers. */
 
+import type { SettledView } from "../../api/barrier.ts";
 import { hostLabels } from "../../api/host-label.ts";
 import { pathText, pathTo } from "../../api/host-path.ts";
 import type { ConnectionView, DatapathPeerView, DatapathView, ReadyView, StatusView } from "../../api/status.ts";
@@ -129,14 +130,23 @@ function trafficDetail(peer: DatapathPeerView): readonly string[] {
   ];
 }
 
-export function readyText({ ready, checks }: ReadyView): string {
+export function readyText(answer: ReadyView & Partial<SettledView>): string {
+  const { ready, checks, pending = [], failed = [] } = answer;
+  const rows = [
+    ...checks.map(({ name, ok, detail }) => [ok ? "ok" : "FAILS", name, detail]),
+    ...failed.map((failure) => ["FAILS", "changes", unsettledText({ pending: [], failed: [failure] })]),
+    ...pending.map((name) => ["PENDING", "changes", unsettledText({ pending: [name], failed: [] })]),
+  ];
+  const readyLine = answer.settled === false ? "ready, but not all changes are applied" : "ready";
+  return `${ready ? readyLine : "not ready"}\n${table(rows, "  ")}`;
+}
+
+/** Says what keeps the router from settling. The text is empty if it has settled. */
+export function unsettledText({ pending, failed }: Pick<SettledView, "pending" | "failed">): string {
   return [
-    ready ? "ready" : "not ready",
-    table(
-      checks.map(({ name, ok, detail }) => [ok ? "ok" : "FAILS", name, detail]),
-      "  ",
-    ),
-  ].join("\n");
+    ...failed.map(({ name, reason }) => `the router cannot update ${name}: ${reason}`),
+    ...pending.map((name) => `the router is still updating ${name}`),
+  ].join("; ");
 }
 
 export function targetsText({ targets, sharedAddresses }: StatusView): string {

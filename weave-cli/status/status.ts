@@ -1,6 +1,7 @@
 /** `weave status [VIEW]`. */
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { barrierMsMax, type SettledView } from "../../api/barrier.ts";
 import { WeaveClient } from "../../api/client.ts";
 import { apiError, invalidField } from "../../api/error.ts";
 import { whyNotReady } from "../../api/readiness.ts";
@@ -8,7 +9,7 @@ import type { ReadyView, StatusView } from "../../api/status.ts";
 import type { WeaveError } from "../../base/error.ts";
 import { cliError } from "../error.ts";
 import { exitStatuses } from "../exit-code.ts";
-import { print, withProgress } from "../output.ts";
+import { note, print, withProgress } from "../output.ts";
 import { type Summary, summaryText } from "./hosts-text.ts";
 import { multicastText } from "./multicast-text.ts";
 import * as text from "./status-text.ts";
@@ -26,15 +27,19 @@ const renderers: Readonly<Record<Part, (status: StatusView) => string>> = {
 export interface StatusOptions {
   readonly json?: boolean;
   readonly ready?: boolean;
-  /** How many seconds to wait until the host is ready, as the user typed it. */
+  /** How many seconds to wait until the host is ready and has settled, as the user typed it. */
   readonly wait?: string;
 }
 
 export function status(view: string | undefined, options: StatusOptions): Promise<void> {
   return show(view, options).catch(async (error: WeaveError) => {
-    const failure = error.code === "API_UNREACHABLE" && (await import("../service/router-service.ts")).lastFailure();
-    if (!failure) throw error;
-    throw apiError("API_UNREACHABLE", `no router runs, because its last start failed: ${failure.message}`, error.facts);
+    if (error.code !== "API_UNREACHABLE") throw error;
+    const { lastFailure, currentStartStep } = await import("../service/router-service.ts");
+    const [failure, step] = [lastFailure(), await currentStartStep()];
+    const unreachable = (text: string) => apiError("API_UNREACHABLE", text, error.facts);
+    if (step !== undefined)
+      throw unreachable(`the router is still starting: it is ${step}. To wait for it, run weave status --wait 60`);
+    throw failure ? unreachable(`no router runs, because its last start failed: ${failure.message}`) : error;
   });
 }
 
@@ -72,35 +77,84 @@ function isPart(view: string): view is Part {
 
 const waitSecondsMax = 3_600;
 const pollMs = 200;
+const answerMsMax = 5_000;
+/** The time that the router gets to settle even if the wait is over, so that routine work is not reported as pending. */
+const settleMsMin = 1_000;
 
 /**
- * Prints whether the host is ready. The exit status is 0 if it is, 1 if not within `--wait` seconds, and 7 without a
- * router.
+ * Prints whether the host is ready, and with `--wait` also whether it has settled. The exit status is 0 if so, 1 if not
+ * within `--wait` seconds, and 7 without a router.
  */
-async function showReady({ json = false, wait = "0" }: StatusOptions): Promise<void> {
-  const answer = await awaitReady(wait);
+async function showReady({ json = false, wait }: StatusOptions): Promise<void> {
+  const answer: ReadyView & Partial<SettledView> =
+    wait === undefined ? await awaitReady("0") : await awaitSettled(wait, json ? () => {} : note);
   print({ json }, answer, text.readyText);
-  if (!answer.ready) process.exitCode = exitStatuses.failed.status;
+  if (!answer.ready || answer.settled === false) process.exitCode = exitStatuses.failed.status;
+}
+
+/**
+ * Waits until the router is ready and has applied everything, or until the time is over. Returns its last answers.
+ * @param report is told what the command waits for: after a second, and then when that changes
+ * @throws API_REQUEST_INVALID, API_UNREACHABLE
+ */
+async function awaitSettled(wait: string, report: (line: string) => void): Promise<ReadyView & SettledView> {
+  const deadline = deadlineOf(wait);
+  const client = new WeaveClient({ timeoutMs: answerMsMax });
+  let [reason, reported] = ["no router answers yet", ""];
+  using _progress = setInterval(() => {
+    if (reason !== reported) report(`weave: waiting, because ${reason}`);
+    reported = reason;
+  }, 1_000);
+  let unsettled = "the router is applying changes";
+  const ask = async () => {
+    const before = await client.call("GET /v1/ready");
+    reason = before.ready ? unsettled : `the host is not ready: ${whyNotReady(before)}`;
+    const leftMs = Math.round(deadline - performance.now());
+    if (!before.ready && leftMs > 0) return undefined;
+    const timeoutMs = Math.min(Math.max(leftMs, settleMsMin), barrierMsMax);
+    const settled = await client.call("GET /v1/settled", { timeoutMs }, timeoutMs + answerMsMax);
+    unsettled = text.unsettledText(settled) || unsettled;
+    // Ask again, because the changes that were just applied may have made the host not ready.
+    return { ...(await client.call("GET /v1/ready")), ...settled };
+  };
+  return await poll(deadline, ask, ({ ready, settled }) => ready && settled);
 }
 
 /**
  * Polls the router until it is ready or the time is over, and returns its last answer.
- * @param wait the time limit in seconds, as the user typed it
  * @throws API_REQUEST_INVALID, API_UNREACHABLE
  */
-async function awaitReady(wait: string): Promise<ReadyView> {
+function awaitReady(wait: string): Promise<ReadyView> {
+  const client = new WeaveClient({ timeoutMs: answerMsMax });
+  const ask = () => client.call("GET /v1/ready");
+  return poll(deadlineOf(wait), ask, ({ ready }) => ready);
+}
+
+/**
+ * Returns the end of the wait on the clock of `performance.now`.
+ * @param wait the time limit in seconds, as the user typed it
+ * @throws API_REQUEST_INVALID
+ */
+function deadlineOf(wait: string): number {
   const seconds = /^\d{1,4}$/.test(wait) ? Number(wait) : Number.NaN;
   if (!(seconds <= waitSecondsMax))
     throw invalidField("wait", `--wait must be a whole number of seconds, at most ${waitSecondsMax}`);
-  const client = new WeaveClient({ timeoutMs: 5_000 });
-  const deadline = performance.now() + 1_000 * seconds;
+  return performance.now() + 1_000 * seconds;
+}
+
+/** Returns the first good answer, or else the first answer after the deadline. */
+async function poll<Answer>(
+  deadline: number,
+  ask: () => Promise<Answer | undefined>,
+  isGood: (answer: Answer) => boolean,
+): Promise<Answer> {
   for (;;) {
-    const answer = await client.call("GET /v1/ready").catch((error: unknown) => {
+    const answer = await ask().catch((error: unknown) => {
       // A router that is being launched does not answer yet.
       if (performance.now() < deadline) return undefined;
       throw error;
     });
-    if (answer?.ready === true || (answer !== undefined && performance.now() >= deadline)) return answer;
+    if (answer !== undefined && (isGood(answer) || performance.now() >= deadline)) return answer;
     await sleep(pollMs);
   }
 }
