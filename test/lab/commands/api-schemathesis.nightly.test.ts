@@ -20,6 +20,8 @@ const excludedPaths = [
   "/v1/containers",
   // This waits up to 30 seconds for each key that no host has.
   "/v1/members/recovery-key",
+  // This waits up to 50 seconds for records that no host has.
+  "/v1/applied",
 ];
 
 const lab = meshLab({ hosts: 2 });

@@ -45,10 +45,15 @@ function homesOf(lab: MeshLab) {
     const address = /[\d.]{7,}/.exec(await weave(host, "attach", `--name=${name}`, ...words, pod.path))?.[0] ?? "";
     return { address };
   }
-  const finds = (host: string, name: string, address: string) =>
-    until(async () => (await lab.exec(host, "weave", "dns", "lookup", name)).stdout.trim() === address, {
-      what: `${host} to find ${name} at ${address}`,
-    });
+  /** Polls, because the barrier's questions would help the routers to notice that their server is gone. */
+  async function finds(host: string, name: string, address: string) {
+    const isKnown = async () =>
+      (await lab.client(host).call("GET /v1/names")).names.some(
+        (one) => one.name === `${name}.weave.internal` && one.addresses.includes(address),
+      );
+    await until(isKnown, { what: `${host} to find ${name} at ${address}` });
+    expect((await weave(host, "dns", "lookup", name)).trim()).toBe(address);
+  }
 
   /** Pings on the direct paths, and returns a function that checks that none was lost. */
   async function watchTraffic(homes: readonly string[]) {
@@ -187,8 +192,9 @@ describe("three homes and a server", () => {
     const file = join(labFolder(lab.name), "policies.yaml");
     await writeFile(file, names.map((name) => JSON.stringify(networkPolicy(`default/${name}`, spec))).join("\n---\n"));
     await weave(left, "policy", "apply", file);
-    const arrived = async () => (await weave(right, "policy", "ls")).match(/large-\d+/g)?.length;
-    await until(async () => (await arrived()) === names.length, { what: "all policies" });
+    await lab.settled(left, right);
+    const { policies } = await lab.client(right).call("GET /v1/policy");
+    expect(policies.map(({ name }) => name)).toEqual(expect.arrayContaining(names));
   });
 
   test("a home gets address space from another one", async () => {
@@ -247,10 +253,10 @@ describe.runIf(isFull).each([
   test("finds and reaches a new container through a home", async () => {
     if (flags.length === 0) {
       for (const home of [hub, left, right]) await weave(server, "host", "confine", home, "weave");
+      await lab.settled();
       const confinedOn = async (home: string) =>
         (await lab.client(home).call("GET /v1/members")).members.filter(({ networks }) => networks).length;
-      for (const home of [hub, left, right])
-        await until(async () => (await confinedOn(home)) === 3, { what: `${home} to know the confinements` });
+      for (const home of [hub, left, right]) expect(await confinedOn(home), home).toBe(3);
     }
     const expectNoLoss = await watchTraffic([left, right]);
     await cutPower([hub, left, right]);

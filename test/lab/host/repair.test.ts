@@ -41,6 +41,8 @@ async function tablesOf(lab: MeshLab): Promise<readonly Table[]> {
 
 /** Damages each table in three ways, and then all at once. It first waits for the `expected` tables, and for `sections` of `inet weave`. */
 async function damageTables(lab: MeshLab, expected: readonly string[], sections: readonly string[]): Promise<void> {
+  // No change of the router's own may follow the snapshot. The repairs below are awaited without the barrier.
+  await lab.settled();
   for (const section of sections)
     await expect.poll(() => sectionText(lab, "h1", "inet", section), { timeout: 60_000 }).not.toBe("");
   const ids = async () => (await tablesOf(lab)).map(({ id }) => id);
@@ -134,6 +136,7 @@ describe("a bridged mesh with all features", () => {
   test("every routing rule, route and address is back after it was deleted, and no program runs for that", async () => {
     await lab.ok("h2", "weave", "route", "add", "192.168.6.0/24");
     await approveRoute(lab, "h2", "192.168.6.0/24");
+    await lab.settled();
     await damageRouting(lab, [
       /pref 6780/,
       /pref 6791/,

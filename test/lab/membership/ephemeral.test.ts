@@ -24,14 +24,16 @@ test("while the token's issuer is off, a host joins, stays through a restart, le
   await weave("h2", "join", "--name=h2", await invite("h1"));
   const phrase = await sh("h1", "cat /var/lib/weave/recovery-phrase");
   await lab.client("h2").call("POST /v1/members/recover", { phrase: phrase.trim(), dismiss: [] });
-  await weave("h2", "expose");
+  await lab.client("h2").call("POST /v1/expose", {});
   const token = await invite("h1", "--uses=5", "--ephemeral", `--address=${underlayOf("h2")}`);
-  await eventually(placesTaken).toEqual([0]);
+  await lab.settled("h1", "h2");
+  expect(await placesTaken()).toEqual([0]);
   await weave("h1", "stop");
 
   await weave("h3", "join", "--name=h3", token);
-  await weave("h3", "expose");
-  await eventually(owners).toEqual(["h1", "h2", "h3"]);
+  await lab.client("h3").call("POST /v1/expose", {});
+  await lab.settled("h2", "h3");
+  expect(await owners()).toEqual(["h1", "h2", "h3"]);
   await endRouter("SIGTERM");
   expect(await membersOn("h2")).toBe("h1 admin, h2 admin, h3 member");
 
@@ -42,6 +44,7 @@ test("while the token's issuer is off, a host joins, stays through a restart, le
   expect([await placesTaken(), await owners()]).toEqual([[0], ["h1", "h2"]]);
 
   await weave("h3", "launch");
-  await eventually(() => membersOn("h2")).toBe("h1 admin, h2 admin, h3 member");
+  await lab.settled("h2", "h3");
+  expect(await membersOn("h2")).toBe("h1 admin, h2 admin, h3 member");
   await eventually(owners).toEqual(["h1", "h2", "h3"]);
 }, 240_000);

@@ -1,12 +1,14 @@
 /** docs/guides/policy.md: labels are given at attach, and policies are applied on the admin and in force on all hosts. */
 import { readFileSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
+import type { RequestOf } from "../../../api/routes.ts";
 import { linkLocalOfMac } from "../../../base/ipv6.ts";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { blocksOf } from "../../markdown.ts";
 import { makeAdmin } from "../support/admin.ts";
 import { sendDatagram } from "../support/attacks/forged-datagram.ts";
 import { type Box, clusterPolicy, containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
+import { lockTables } from "../support/host/locked-tables.ts";
 import { follow } from "../support/remedy.ts";
 import { macOf } from "../support/traffic/tap-capture.ts";
 
@@ -29,6 +31,9 @@ async function welcome(): Promise<string> {
   return clients.flatMap(([name], at) => (answers[at] ? name : [])).join();
 }
 
+/** `welcome`, when all hosts have applied all changes. */
+const welcomeNow = () => lab.settled().then(welcome);
+
 beforeAll(async () => {
   // The label of `other` begins like that of `web`.
   const inShop = (host: string, app: string) => lab.attach(host, `--namespace shop --label app=${app}`);
@@ -45,9 +50,10 @@ test("only an admin applies a policy, and it holds on all hosts, also after a re
   await soon(welcome).toBe("web,other,free");
   // Every object of JavaScript has a property of this name.
   await lab.apply(admitting({ from: [{ podSelector: { matchLabels: { constructor: "x" } } }] }));
+  // This shows that a policy takes effect without the barrier.
   await soon(welcome).toBe("other");
   expect(await applyFile(JSON.stringify(onlyWeb))).toMatch(/^applied shop\/db\nthe policies now refuse 2 of 3 /);
-  await soon(welcome).toBe("web");
+  expect(await welcomeNow()).toBe("web");
   expect(await lab.json("h1", "policy", "ls")).toMatchObject({ policies: [{ name: "db", pods: [`shop/${db.name}`] }] });
   const poser = await lab.attach("h3", "--namespace shop2 --label app=web");
   await lab.reaches(poser, web.address);
@@ -65,7 +71,7 @@ test("a forged packet from outside the mesh opens no connection past a policy", 
   await sendDatagram(lab, hop, `${db.address}:5300`, `${free.address}:4004`);
   const send = `import socket; s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("", 4004)); s.sendto(b"", ("${db.address}", 5300))`;
   for (const client of [free, web]) await client.run("python3", "-c", send);
-  await soon(welcome).toBe("web");
+  expect(await welcomeNow()).toBe("web");
   expect(await sh(db, "nft list table ip t")).toContain("packets 1 ");
   await sh("h1", "sysctl -w net.ipv4.ip_forward=0; ip route del default");
 });
@@ -89,7 +95,7 @@ test("flows, the policy's counters and the metrics show what was allowed and wha
   const metrics = () => sh("h1", "curl -s --noproxy '*' 127.0.0.1:6782/metrics");
   await soon(metrics).toMatch(/^weave_policy_allowed_connections_total\{policy="shop\/db",rule="ingress 1"\} [1-9]/m);
   expect(await sh("h1", "weave policy rm shop/db")).toBe("deleted shop/db");
-  await soon(welcome).toBe("web,other,free");
+  expect(await welcomeNow()).toBe("web,other,free");
   // The count and the verdicts outlast the rules, which go with the last policy.
   await soon(metrics).toMatch(/^weave_datapath_dropped_packets_total\{reason="policy_ingress"\} [1-9]/m);
   expect(await sh("h1", "weave flows")).toContain("denied by shop/db");
@@ -97,9 +103,11 @@ test("flows, the policy's counters and the metrics show what was allowed and wha
 
 test("the address of a detached interface loses the container's labels on other hosts", async () => {
   const { address } = await lab.attach("h2", "--interface=eth7", web);
-  await soon(() => explain(address, db.address)).toContain(web.name);
+  await lab.settled();
+  expect(await explain(address, db.address)).toContain(web.name);
   await sh("h2", `weave detach --interface=eth7 ${web.path}`);
-  await soon(() => explain(address, db.address)).not.toContain(web.name);
+  await lab.settled();
+  expect(await explain(address, db.address)).not.toContain(web.name);
 });
 
 test.each([
@@ -108,12 +116,12 @@ test.each([
   ["web,other,free", { namespaceSelector: {} }],
 ])("each container has a namespace and a host that selectors find: %s", async (expected, peer) => {
   await lab.apply(admitting({ from: [peer] }));
-  await soon(welcome).toBe(expected);
+  expect(await welcomeNow()).toBe(expected);
 });
 
 test("the guide's policy that forbids web does that", async () => {
   await applyFromGuide("NotIn");
-  await soon(welcome).toBe("other,free");
+  expect(await welcomeNow()).toBe("other,free");
   await sh("h1", "weave policy rm shop/db");
 });
 
@@ -123,7 +131,7 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   expect(await applyFromGuide("kind: ClusterNetworkPolicy")).toMatch(
     /^applied guard\nthe policies now refuse .* guard\n$/s,
   );
-  await soon(welcome).toBe("other,free");
+  expect(await welcomeNow()).toBe("other,free");
   expect(await pings(web, linkLocal)).toBe(false);
   // A host is known, and an address that no container has is not.
   await lab.reaches("h3", db.address);
@@ -134,7 +142,7 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   expect(await welcome()).toBe("");
   expect(await sh("h1", "weave policy show guard")).toMatch(/^ingress 1 +no-web +Deny +[1-9]/m);
   await sh("h1", "weave policy rm guard");
-  await soon(welcome).toBe("web");
+  expect(await welcomeNow()).toBe("web");
   await sh("h1", "weave policy rm shop/db");
 });
 
@@ -149,11 +157,13 @@ test("policies apply between a host and its own container, in both directions", 
   expect(await explain(host, `${db.address}:80`)).toContain("may not");
   await lab.apply(networkPolicy("shop/host", { policyTypes, ingress: [{ from: peers }], egress: [{ to: peers }] }));
   await deny("192.0.2.0/24");
-  await soon(reached).toEqual([true, true]);
+  await lab.settled("h1");
+  expect(await reached()).toEqual([true, true]);
   await deny(`${host}/32`);
   expect(await reached()).toEqual([false, true]);
   await sh("h1", "weave policy rm --cluster host; weave policy rm shop/host");
-  await soon(reached).toEqual([true, true]);
+  await lab.settled("h1");
+  expect(await reached()).toEqual([true, true]);
 });
 
 test("what Kubernetes refuses is refused with its place, and nothing is applied", async () => {
@@ -164,10 +174,67 @@ test("what Kubernetes refuses is refused with its place, and nothing is applied"
   expect((await lab.client("h1").call("GET /v1/policy")).policies).toEqual([]);
 });
 
+test("the admin learns which hosts enforce a policy, and why the others do not", async () => {
+  const ask = async (asker: string, request: RequestOf<"POST /v1/applied">) => {
+    const { applied, hosts } = await lab.client(asker).call("POST /v1/applied", request);
+    return {
+      applied,
+      ...Object.fromEntries(hosts.map(({ name, state, reasons }) => [name, [state, ...reasons].join(": ")])),
+    };
+  };
+  await lab.settled();
+  const lock = await lockTables(lab, "h2", ["inet weave_policy"]);
+  await lab.signal("h3", "SIGSTOP");
+  await lab.apply(onlyWeb);
+  await lab.settled("h1");
+  const records = await lab.client("h1").call("GET /v1/records", { values: ["policy/shop/db"], members: ["h3"] });
+  expect(records.map(({ set }) => set)).toEqual(["values", "members"]);
+  const failed = expect.stringMatching(/^failed: .*weave_policy/);
+  expect(await ask("h1", { records, except: ["h3"], timeoutMs: 30_000 })).toEqual({
+    applied: false,
+    h1: "applied",
+    h2: failed,
+  });
+  expect(await ask("h1", { records, hosts: ["h3"] })).toEqual({
+    applied: false,
+    h3: "pending: its router has not answered",
+  });
+
+  await lab.signal("h3", "SIGCONT");
+  await lab.settled("h1", "h3");
+  // h3 is not an admin, so it gets no reasons.
+  expect(await ask("h3", { records, hosts: ["h2"], timeoutMs: 30_000 })).toEqual({ applied: false, h2: "failed" });
+  const future = records.map((record) => ({ ...record, version: record.version + 1 }));
+  expect(await ask("h1", { records: future, hosts: ["h3"] })).toMatchObject({
+    h3: expect.stringMatching(/^pending: it has not received/),
+  });
+  expect(await lab.exec("h2", "weave", "status", "--ready", "--wait=2")).toMatchObject({
+    status: 1,
+    stdout: expect.stringMatching(/^ +FAILS +changes +the router cannot update .*weave_policy/m),
+    stderr: expect.stringMatching(/^weave: waiting, because /),
+  });
+
+  await lock.stop();
+  expect(await sh("h2", "weave status --ready --wait=60")).toMatch(/^ready\n/);
+  for (const role of ["router", "datapath"] as const) await labKill(lab.name, "h3", role);
+  await soon(() => ask("h1", { records })).toEqual({ applied: false, h1: "applied", h2: "applied", h3: "unreachable" });
+  await labStart(lab.name, "h3", { connected: true });
+  await lab.settled("h1", "h2", "h3");
+  expect(await ask("h1", { timeoutMs: 30_000 })).toEqual({
+    applied: true,
+    h1: "applied",
+    h2: "applied",
+    h3: "applied",
+  });
+  await sh("h1", "weave policy rm shop/db");
+  await lab.reaches(free, db.address);
+});
+
 test("a policy that selects no container says how to label one, and that works", async () => {
   const policy = JSON.stringify(networkPolicy("shop/db", selecting("free")));
   await follow(lab, "h3", await applyFile(policy), { CONTAINER: free.path });
-  await soon(() => applyFile(policy)).toMatch(/^applied shop\/db\n(?! +!)/);
+  await lab.settled();
+  expect(await applyFile(policy)).toMatch(/^applied shop\/db\n(?! +!)/);
   expect(await pings(other, free.address)).toBe(false);
 });
 
@@ -199,7 +266,8 @@ test("a container keeps the mesh's policies although a pod of Kubernetes names i
   expect(await welcome()).toBe("web");
   await makeAdmin(lab, "h2");
   await applyFile(JSON.stringify(networkPolicy("shop/open", { ingress: [{}] })), "h2");
-  await soon(() => sh("h1", "weave policy ls")).toMatch(/follow the mesh's: .*shop\/open/);
+  await lab.settled();
+  expect(await sh("h1", "weave policy ls")).toMatch(/follow the mesh's: .*shop\/open/);
   expect(await says("h1", "weave policy rm shop/db; weave policy rm shop/db")).toContain("Delete it with kubectl");
-  await soon(welcome).toBe("web,other,free");
+  expect(await welcomeNow()).toBe("web,other,free");
 });

@@ -130,7 +130,7 @@ describe("a mesh", () => {
     }
     await lans.plug("h2", "a");
     device = await lans.device("a", "192.168.5.10");
-    await sh("h2", "weave lan add lan0");
+    await lab.client("h2").call("PUT /v1/lan-ports/{port}", { port: "lan0" });
   });
 
   test("a host with an address on the mesh lets in only the origins that its user names", async () => {
@@ -140,7 +140,8 @@ describe("a mesh", () => {
     const admit = (...from: string[]) => lab.client("h3").call("POST /v1/expose", { from });
     expect(await answers()).toEqual([false, false]);
     await sh("h3", "weave expose --from 172.17.0.2/32");
-    await soon(answers).toEqual([true, true]);
+    await lab.settled("h3");
+    expect(await answers()).toEqual([true, true]);
     expect(await sh(docker.from, `dig +short @${exposed} h1c1`)).toBe(victim);
     expect(await sh("h3", "sysctl -n net.ipv4.ip_forward")).toBe("0");
     await admit("172.17.0.0/31", "172.17.0.3/32", "docker", "docker01");
@@ -165,7 +166,7 @@ describe("a mesh", () => {
     await soon(seen).toEqual(Object.keys(open));
     await sh("h3", "weave hide");
     expect(await seen()).toEqual([]);
-    await sh("h3", "weave expose");
+    await lab.client("h3").call("POST /v1/expose", {});
 
     // h4 has no IPv6 address on the mesh.
     await lab.hostAddress("h4");
@@ -267,7 +268,7 @@ describe("a mesh", () => {
     };
     await soon(() => reachedBy("h1c2")).toEqual(Object.keys(served));
     for (const container of ["h2c2", "h3c2"]) expect(await reachedBy(container)).toEqual([]);
-    await sh("h1", "weave expose");
+    await lab.client("h1").call("POST /v1/expose", {});
     await soon(() => reachedBy("h2c2")).toEqual(["group6", "own"]);
     await sh("h1", `weave hide; weave stop; weave launch --expect-policy ${fastPath}`);
     await lab.client("h1").call("PUT /v1/policy/kubernetes", { namespaces: [], pods: [], policies: [] });

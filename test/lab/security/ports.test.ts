@@ -122,7 +122,9 @@ test("a mark that another program overwrites shuts no port", async () => {
 test("after iptables -F the mesh works again, and status says to restart Docker", async () => {
   await sh("iptables --policy FORWARD DROP; iptables --flush");
   await until(() => pings("free", remote.address), { what: "the mesh", timeoutMs: 10_000 });
-  await soon(() => lab.says("h1", "weave status")).toContain("Restart Docker");
+  const warnings = async () => (await lab.client("h1").call("GET /v1/status")).router.warnings.join("\n");
+  await soon(warnings).toContain("Restart Docker");
+  expect(await lab.says("h1", "weave status")).toContain("Restart Docker");
 });
 
 test("no hostile frame passes while the rules are flushed again and again", async () => {

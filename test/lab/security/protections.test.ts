@@ -30,6 +30,7 @@ beforeAll(async () => {
   await sh("h2", "ip link add lan up type bridge; ip address add 192.168.5.2/24 dev lan");
   await sh("h1", "sysctl -w net.ipv4.ip_forward=0");
   await lab.hostAddress("h1");
+  await lab.settled();
   // The plugins can be installed only while the host is ready.
   await lab.cni("h1", { command: "VERSION", config: {} });
 });

@@ -7,7 +7,6 @@ import { execPath } from "node:process";
 import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import type { ReportView } from "../../../api/report.ts";
-import type { StatusView } from "../../../api/status.ts";
 import { SqliteStore } from "../../../base/store.ts";
 import { realCrypto, systemRandom } from "../../../crypto/primitives.ts";
 import { refusalMeanings } from "../../../crypto/refusal.ts";
@@ -97,7 +96,7 @@ describe("a default mesh", () => {
   });
 
   test("a container that sends from what it was not given is named, until that is allowed", async () => {
-    const [container] = await lab.json<readonly { readonly id: string; readonly mac: string }[]>("h1", "ps");
+    const [container] = await lab.client("h1").call("GET /v1/containers");
     const { id, mac } = container as { readonly id: string; readonly mac: string };
     const [floating, otherMac] = [lab.address("h1c1").replace(/\d+$/, "251"), "02:11:22:33:44:55"];
     const reaches = async () =>
@@ -291,13 +290,13 @@ describe("a mesh with a password", () => {
   const { weave, tries, statusOf } = stepsOn(lab);
   const victim = underlayOf("h1");
   const memberProgram = fileURLToPath(new URL("../support/attacks/member-program.ts", import.meta.url));
-  const report = () => lab.json<ReportView>("h1", "report");
+  const report = () => lab.client("h1").call("GET /v1/report");
   const countersOf = ({ internals }: ReportView) =>
     (internals as { mesh: { counters: Readonly<Record<string, number>> } }).mesh.counters;
 
   test("a member neither names nor labels the containers of other hosts", async () => {
     const label = async (host: string, app: string) => {
-      const [container] = await lab.json<readonly { readonly id: string }[]>(host, "ps");
+      const [container] = await lab.client(host).call("GET /v1/containers");
       await lab.ok(host, "weave", "attach", "--namespace=shop", `--label=app=${app}`, container?.id ?? "");
     };
     await label("h1", "db");
@@ -339,7 +338,7 @@ describe("a mesh with a password", () => {
   });
 
   test("a member neither ends a router, nor keeps it from starting, nor fences it", async () => {
-    const pidOf = async () => (await lab.json<StatusView>("h1", "status")).router.pid;
+    const pidOf = async () => (await lab.client("h1").call("GET /v1/status")).router.pid;
     const before = await pidOf();
     const refused = async (what: string, count: (report: ReportView) => number | undefined) => {
       await lab.ok("h3", execPath, memberProgram, what, victim, passwordFile(lab.name));
@@ -357,7 +356,7 @@ describe("a mesh with a password", () => {
     store.write([{ key: "value/0", value: stored }]);
     store.close();
     await labStart(lab.name, "h1", { connected: true });
-    expect((await lab.json<StatusView>("h1", "status")).router.fenced).toBeNull();
+    expect((await lab.client("h1").call("GET /v1/status")).router.fenced).toBeNull();
   });
 
   test("a host with another password, or none, is refused with the reason at both ends", async () => {
