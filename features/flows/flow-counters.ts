@@ -29,7 +29,7 @@ export interface CountedFlow extends FlowKey {
   readonly packets: number;
   readonly bytes: number;
   /**
-   * The time of the flow's last packet, by `performance.now`. A spare (overflow) set knows only the first packet's
+   * The time of the flow's last packet, by the router's clock. A spare (overflow) set knows only the first packet's
    * time.
    */
   readonly lastAt: Millis;

@@ -120,8 +120,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "isCheckedAlike: known === checked -> false": shortcut,
   },
   "features/dns/mesh-names.ts": {
-    "hostsChanged: isAway !== this.#isAway(host) || isAdmin !== this.#deps.isAdmin(host) … -> true": shortcut,
-    "#currentClients: this.#clients?.rows === rows -> false": shortcut,
+    "#checkHosts: isAway !== this.#isAway(host) || isAdmin !== this.#deps.isAdmin(host) … -> true": shortcut,
   },
   "features/containers/record-entry.ts": {
     "recordPages: page.length === 0 -> true": withdraws,
