@@ -24,6 +24,8 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: [],
     packages: ["valibot"],
     shells: {
+      "barrier.ts": [],
+      "controller.ts": [],
       "process-progress.ts": ["node:fs", "node:timers/promises"],
       "store.ts": ["node:sqlite", "node:fs", "node:path"],
       "store-reserve.ts": ["node:sqlite", "node:fs", "node:path"],
