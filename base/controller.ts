@@ -73,11 +73,10 @@ export class Controllers {
     for (const { name, isStarted } of this.#loops) assert(isStarted, `the controller of ${name} was never started`);
   }
 
-  /** @param isKnown tells whether another warning already reports a failure with this reason */
-  warnings(isKnown: (reason: string) => boolean = () => false): readonly Warning[] {
+  warnings(): readonly Warning[] {
     // A router whose identity another host uses has one warning for that, instead of one for each refused write.
     return this.#loops.flatMap(({ name, warningKind, problem, problemCode }) =>
-      problem === undefined || problemCode === "ROUTER_FENCED" || isKnown(problem)
+      problem === undefined || problemCode === "ROUTER_FENCED"
         ? []
         : { kind: warningKind, text: `cannot update ${name}: ${problem}` },
     );

@@ -94,7 +94,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       policy: policy.summary(),
       warnings: [
         ...warningsOfKind("protection", context.kernel.protections.missing()),
-        ...parts.controllers.warnings((reason) => context.kernel.protections.hasFailure(reason)),
+        ...parts.controllers.warnings(),
         ...list.warnings(),
         ...(await refusals()).map(({ text }) => ({ kind: "containers" as const, text })),
       ],

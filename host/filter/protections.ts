@@ -24,11 +24,6 @@ export class Protections {
     return Array.from(this.#failures, ([protection, reason]) => `this host lacks ${protection}: ${reason}`);
   }
 
-  /** Whether a protection is missing because of an error with this message. */
-  hasFailure(reason: string): boolean {
-    return [...this.#failures.values()].includes(reason);
-  }
-
   /** @throws HOST_NOT_PROTECTED if any protection other than `except` is missing */
   assertInForce(except?: string): void {
     if ([...this.#failures.keys()].every((protection) => protection === except)) return;
