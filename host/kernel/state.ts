@@ -22,7 +22,7 @@ export interface Kernel {
   /** The path of the network namespace that it writes to. Undefined for the process's own namespace. */
   readonly netns: string | undefined;
   /** The security-critical state that the kernel currently refuses. */
-  readonly protections: Pick<Protections, "missing" | "hasFailure" | "assertInForce">;
+  readonly protections: Pick<Protections, "missing" | "assertInForce">;
   /** For sysctls that are written in a fixed order with other changes. Declare all others with `set`. */
   readonly sysctls: KeptSysctls;
   readonly refusedPrograms: RefusedPrograms;
