@@ -20,13 +20,11 @@ import { RefusedPrograms } from "../filter/gate.ts";
 import { Protections } from "../filter/protections.ts";
 import { gateTableName } from "../nftables/transaction.ts";
 import { coalesced } from "../serialize.ts";
-import { systemClock } from "../system/clock.ts";
-import { type GateDeps, GateKeeper } from "./gate-keeper.ts";
-import { Routing } from "./routing.ts";
+import type { GateDeps } from "./gate-keeper.ts";
+import { type KernelPlatform, realKernelPlatform } from "./platform.ts";
 import type { Kernel, KernelState, TableSpec } from "./state.ts";
-import { sysctlRestorer } from "./sysctls.ts";
-import { TableWriter, tableId } from "./tables.ts";
-import { announceUnknownChanges, everythingChanged, type KernelChanges, kernelRevision, watchKernel } from "./watch.ts";
+import { type TableWriter, tableId } from "./tables.ts";
+import { everythingChanged, type KernelChanges } from "./watch.ts";
 
 /**
  * The pause between two runs of a watcher, a callback that reacts to changes in the kernel. It limits the cost if
@@ -49,8 +47,9 @@ export class Reconciler implements Kernel, Activity {
   readonly protections = new Protections();
   readonly refusedPrograms = new RefusedPrograms();
   readonly sysctls: KeptSysctls;
-  readonly tables: TableWriter;
-  readonly gate: GateKeeper;
+  readonly tables: Pick<TableWriter, "write">;
+  readonly gate: ReturnType<KernelPlatform["gateOf"]>;
+  readonly #platform: KernelPlatform;
   readonly #owners = new Map<string, Owner>();
   #report: (event: EventOutput) => void = () => {};
   /** Restores the state that other programs changed. Undefined until `start` is called. */
@@ -61,18 +60,20 @@ export class Reconciler implements Kernel, Activity {
   readonly #writes = new Set<Promise<unknown>>();
   readonly #watchers: Activity[] = [];
   /** Runs the watchers. The barrier sees them as a part of this activity. */
-  readonly #controllers = new Controllers({
-    clock: systemClock,
-    event: (output) => this.#report(output),
-    barrier: { track: (watcher) => void this.#watchers.push(watcher) },
-  });
+  readonly #controllers: Controllers;
   #isClosed = false;
 
-  constructor(netns?: string) {
+  constructor(netns?: string, platform = realKernelPlatform) {
     this.netns = netns;
     this.sysctls = new KeptSysctls(netns);
-    this.tables = new TableWriter(netns);
-    this.gate = new GateKeeper(netns, this.protections);
+    this.tables = platform.tablesOf(netns);
+    this.#platform = platform;
+    this.gate = platform.gateOf(netns, this.protections);
+    this.#controllers = new Controllers({
+      clock: platform.clock,
+      event: (output) => this.#report(output),
+      barrier: { track: (watcher) => void this.#watchers.push(watcher) },
+    });
   }
 
   /**
@@ -81,6 +82,7 @@ export class Reconciler implements Kernel, Activity {
    * @throws HOST_REQUIREMENT_MISSING
    */
   start(report: (event: EventOutput) => void): void {
+    const { clock, watchKernel, sysctlRestorer, announceUnknownChanges } = this.#platform;
     this.#report = report;
     const watch = watchKernel();
     this.#restore = coalesced(() => this.restore(watch.take()));
@@ -89,7 +91,12 @@ export class Reconciler implements Kernel, Activity {
       if (!(settings || routes || rules)) return;
       if (!(await restoreSysctls())) throw new Error("the kernel refuses a setting");
     });
-    setInterval(announceUnknownChanges, unannouncedEveryMs).unref();
+    const announceLater = () =>
+      clock.after(unannouncedEveryMs, () => {
+        announceUnknownChanges();
+        announceLater();
+      });
+    announceLater();
   }
 
   /**
@@ -109,7 +116,7 @@ export class Reconciler implements Kernel, Activity {
     });
     this.#reopen = async () => (isOpen ? undefined : reconcile());
     this.watch((changed) => (changed.table(gateTableName) || !isOpen ? reconcile() : undefined));
-    await reconcile().catch(announceUnknownChanges);
+    await reconcile().catch(this.#platform.announceUnknownChanges);
   }
 
   async retry(): Promise<void> {
@@ -143,7 +150,11 @@ export class Reconciler implements Kernel, Activity {
 
   async set(name: string, wanted: KernelState): Promise<void> {
     if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
-    const owner = getOrCreate(this.#owners, name, () => new Owner(this));
+    const owner = getOrCreate(
+      this.#owners,
+      name,
+      () => new Owner(this, this.#platform.routingOf(name, this.netns, this.sysctls)),
+    );
     owner.want(wanted);
     await this.#reconcile(name, owner);
     if (!owner.hasRemovedAddress) return;
@@ -156,6 +167,7 @@ export class Reconciler implements Kernel, Activity {
   }
 
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, leastPauseMs = defaultPauseMs): void {
+    const { clock, watchKernel, kernelRevision } = this.#platform;
     let notify = () => {};
     const watch = watchKernel(() => notify());
     const input: Input<number> = {
@@ -179,14 +191,14 @@ export class Reconciler implements Kernel, Activity {
         if (revision === handled) return;
         const taken = watch.take();
         const changed = handled === undefined ? everythingChanged : taken;
-        const began = performance.now();
+        const began = clock.now();
         handled = undefined;
         try {
           await this.#restore?.();
           if (!this.#isClosed) await reconcile(changed);
           handled = revision;
         } finally {
-          pauseMs = Math.max(leastPauseMs, taken.allTables ? overflowShare * (performance.now() - began) : 0);
+          pauseMs = Math.max(leastPauseMs, taken.allTables ? overflowShare * (clock.now() - began) : 0);
         }
       },
     });
@@ -194,7 +206,7 @@ export class Reconciler implements Kernel, Activity {
   }
 
   changes(concerns: (changed: KernelChanges) => boolean): Input<number> {
-    const watch = watchKernel();
+    const watch = this.#platform.watchKernel();
     let revision = 0;
     let restoredAt = 0;
     return {
@@ -238,14 +250,15 @@ export class Reconciler implements Kernel, Activity {
       const reason = (error as Error).message;
       if (reason !== owner.failure) this.#report(event("warn", "kernel-refused", { owner: name, reason }));
       owner.failure = reason;
-      if (this.#restore !== undefined) owner.retry ??= setTimeout(() => void this.#retry(name, owner), retryMs).unref();
+      if (this.#restore !== undefined)
+        owner.cancelRetry ??= this.#platform.clock.after(retryMs, () => void this.#retry(name, owner));
       throw error;
     }
   }
 
   async #retry(name: string, owner: Owner): Promise<void> {
-    clearTimeout(owner.retry);
-    owner.retry = undefined;
+    owner.cancelRetry?.();
+    owner.cancelRetry = undefined;
     if (!this.#isClosed && owner.failure !== undefined)
       await this.#reconcile(name, owner).catch(() => ignoreError("kernel-state-is-retried"));
   }
@@ -254,13 +267,13 @@ export class Reconciler implements Kernel, Activity {
 /** The declared state of one owner. Its writes run one at a time, and changes that wait are merged into one write. */
 class Owner {
   failure: string | undefined;
-  retry: NodeJS.Timeout | undefined;
+  cancelRetry: (() => void) | undefined;
   /** The number of writes that repaired state which another program had changed. */
   changes = 0;
   hasRemovedAddress = false;
-  readonly routing: Routing;
+  readonly routing: ReturnType<KernelPlatform["routingOf"]>;
   readonly reconcile = coalesced(() => this.#write());
-  readonly #tables: TableWriter;
+  readonly #tables: Reconciler["tables"];
   readonly #protections: Protections;
   #protection: string | undefined;
   #isProtecting = false;
@@ -272,10 +285,10 @@ class Owner {
   readonly #written = new Map<string, TableSpec>();
   readonly #doubted = new Set<string>();
 
-  constructor({ netns, tables, sysctls, protections }: Reconciler) {
+  constructor({ tables, protections }: Reconciler, routing: Owner["routing"]) {
     this.#tables = tables;
     this.#protections = protections;
-    this.routing = new Routing(netns, sysctls);
+    this.routing = routing;
   }
 
   want({ protection, tables = [], ...routing }: KernelState): void {
