@@ -206,12 +206,20 @@ export class Reconciler implements Kernel, Activity {
   }
 
   changes(concerns: (changed: KernelChanges) => boolean): Input<number> {
-    const watch = this.#platform.watchKernel();
+    const { watchKernel, kernelRevision } = this.#platform;
+    const watch = watchKernel();
     let revision = 0;
     let restoredAt = 0;
+    let seen = kernelRevision();
+    const advance = () => {
+      // Ask `concerns` only after a change. One that selects everything would otherwise advance with each reading.
+      const before = seen;
+      seen = kernelRevision();
+      return seen !== before && concerns(watch.take()) ? ++revision : revision;
+    };
     return {
       // Reading the notifications here, and not only after the pause, lets `Controller.applied` see every earlier change.
-      get: () => (concerns(watch.take()) ? ++revision : revision),
+      get: advance,
       watch: (changed) => this.watch((taken) => (concerns(taken) ? changed() : undefined)),
       ready: () => {
         const wanted = revision;
