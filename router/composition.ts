@@ -3,20 +3,25 @@
  * own. The product (launch.ts) and the simulator both use it, each with its own drive, kernel and platform.
  */
 import type { RunPaths } from "../api/paths.ts";
-import { Barrier } from "../base/barrier.ts";
+import { assert } from "../base/assert.ts";
+import { type Activity, Barrier } from "../base/barrier.ts";
 import { Controllers } from "../base/controller.ts";
+import { pushAll } from "../base/lists.ts";
 import type { EventOutput } from "../base/machine.ts";
+import type { SqliteStore } from "../base/store.ts";
 import type { Clock } from "../base/time.ts";
 import { isAboutNodeRoles } from "../features/cluster/node-roles.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
-import type { FeatureContext, MeshContext } from "../features/feature.ts";
+import type { Feature, FeatureContext, MeshContext } from "../features/feature.ts";
+import type { Kernel } from "../host/kernel/state.ts";
 import { startTasks } from "../host/system/periodic.ts";
 import { requestOf } from "./allocations.ts";
+import { barrierFeature } from "./barrier/feature.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
 import type { RouterDrive } from "./drive.ts";
 import { meshContextOf } from "./feature-context.ts";
-import { FeatureList } from "./feature-list.ts";
+import { assertListed, FeatureList } from "./feature-list.ts";
 import { type Features, featuresOf } from "./features.ts";
 import { changeKinds, MeshChanges } from "./mesh-changes.ts";
 import type { Platform } from "./platform.ts";
@@ -26,8 +31,10 @@ interface CompositionParts {
   readonly config: RouterConfig;
   readonly paths: RunPaths;
   readonly core: RouterCore;
-  readonly drive: RouterDrive;
+  readonly drive: RouterDrive & Activity;
+  readonly kernel: Kernel & Activity;
   readonly disk: Pick<FullDisk, "store" | "assertRoom">;
+  readonly store: Pick<SqliteStore, "hasWaitingWrites">;
   readonly clock: Clock;
   readonly report: (event: EventOutput) => void;
   readonly platform: Platform;
@@ -35,14 +42,17 @@ interface CompositionParts {
 
 /** The part of the features' context that depends on the machine and its network. */
 export interface HostContext
-  extends Omit<FeatureContext, keyof MeshContext | "controllers" | "barrier" | "clock" | "store" | "event" | "hooks"> {
+  extends Omit<
+    FeatureContext,
+    keyof MeshContext | "kernel" | "controllers" | "barrier" | "clock" | "store" | "event" | "hooks"
+  > {
   readonly endpoints: EndpointTable;
   /** The addresses of the HTTP proxy, which count as underlay peers. */
   proxyAddresses(): readonly string[];
 }
 
 export class Composition {
-  /** The caller fills it: with the list from `createFeatures`, and its own features before and after that. */
+  /** It is empty until `arrange` is called. */
   readonly list: FeatureList;
   readonly barrier: Barrier;
   readonly controllers: Controllers;
@@ -50,14 +60,18 @@ export class Composition {
   readonly request: RouterDrive["request"];
   readonly #parts: CompositionParts;
   readonly #changes: MeshChanges;
+  /** The features that `createFeatures` has created. Each must get a place in the list. */
+  #created: { readonly features: readonly Feature[]; readonly barrier: Feature } | undefined;
   readonly #tasksEnd = new AbortController();
 
   constructor(parts: CompositionParts) {
-    const { drive, disk, clock, report } = parts;
+    const { drive, kernel, disk, clock, report } = parts;
     const list = new FeatureList(report);
     this.#parts = parts;
     this.list = list;
     this.barrier = new Barrier(clock);
+    this.barrier.track(drive);
+    this.barrier.track(kernel);
     this.controllers = new Controllers({ clock, event: report, barrier: this.barrier });
     this.request = requestOf(drive, disk, clock, () => list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []));
     this.#changes = new MeshChanges(clock, report);
@@ -73,13 +87,14 @@ export class Composition {
 
   /** Builds the features' context. */
   contextOf({ proxyAddresses, ...host }: HostContext): FeatureContext & Pick<HostContext, "endpoints"> {
-    const { config, core, drive, disk, clock, report } = this.#parts;
+    const { config, core, drive, kernel, disk, clock, report } = this.#parts;
     const { request, controllers, barrier, list } = this;
     const mesh = meshContextOf(core, { request, feed: (input) => drive.feed(input) }, config, this.#changes);
     return {
       ...mesh,
       ...host,
       underlayPeers: () => [...mesh.underlayPeers(), ...proxyAddresses()],
+      kernel,
       controllers,
       barrier,
       clock,
@@ -91,8 +106,21 @@ export class Composition {
 
   /** Creates the features of features.ts. Call it once. */
   createFeatures(context: ReturnType<Composition["contextOf"]>): Features {
-    const { config, paths, drive, platform } = this.#parts;
-    return featuresOf(context, { config, paths, drive }, platform);
+    const { config, paths, core, drive, store, platform } = this.#parts;
+    const features = featuresOf(context, { config, paths, drive }, platform);
+    this.#created = { features: features.list, barrier: barrierFeature(context, { core, drive, store }) };
+    return features;
+  }
+
+  /**
+   * Sets the order in which the features begin. The barrier comes last, because it reports work until it has begun.
+   * @param ordered the list from `createFeatures`, with the caller's own features before and after it
+   * @throws AssertionFailure if a feature is left out
+   */
+  arrange(ordered: readonly Feature[]): void {
+    assert(this.#created !== undefined, "the features are arranged before they are created");
+    assertListed(this.#created.features, ordered);
+    pushAll(this.list.all, [...ordered, this.#created.barrier]);
   }
 
   /**

@@ -1,9 +1,15 @@
 /** The features of a router, in order. Each method here calls the method of the same name on every feature. */
 import type { Handlers } from "../api/routes.ts";
+import { assert } from "../base/assert.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Metric } from "../base/metric.ts";
 import { type Warning, warningsOfKind } from "../base/warning-kinds.ts";
 import type { AttachHooks, Feature } from "../features/feature.ts";
+
+/** Fails the launch if a feature was created but has no place in the order, so that it would never begin. */
+export function assertListed(created: Iterable<Feature>, ordered: readonly Feature[]): void {
+  for (const feature of created) assert(ordered.includes(feature), `the feature "${feature.name}" is not in the list`);
+}
 
 export class FeatureList implements AttachHooks {
   readonly all: Feature[] = [];

@@ -14,7 +14,6 @@ import { defaultPort } from "../api/defaults.ts";
 import { assertUnanswered } from "../api/server/http.ts";
 import { parseTarget } from "../base/dial-target.ts";
 import { Variable } from "../base/input.ts";
-import { pushAll } from "../base/lists.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { SqliteStore } from "../base/store.ts";
 import { identityOf } from "../crypto/identity.ts";
@@ -35,7 +34,6 @@ import { underlayDevices, usableAddresses } from "../host/underlay/underlay-devi
 import type { Egress } from "../mesh/egress.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
 import type { HostTlsOptions } from "../mesh/tls.ts";
-import { barrierFeature } from "./barrier/feature.ts";
 import { Composition } from "./composition.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { coreOptions } from "./config/core-options.ts";
@@ -161,14 +159,14 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     paths,
     core,
     drive: driver,
+    kernel,
     disk,
+    store,
     clock,
     report,
     platform: realPlatform,
   });
   const { list, controllers, request } = composition;
-  composition.barrier.track(driver);
-  composition.barrier.track(kernel);
 
   const addressesKnown = Promise.withResolvers<void>();
   const tls = { crypto: realCrypto, identitySeed: state.identitySeed, secrets: () => members.secrets() };
@@ -199,7 +197,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     mac: id,
     mtu,
     port: config.port,
-    kernel,
     spoofing,
     endpoints,
     random: systemRandom,
@@ -249,7 +246,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const servers = new Servers({ ...parts, guard: new PortGuard(context, config) });
   const tellTime = () => driver.feed({ kind: "unix-time", unixMs: Date.now() });
 
-  pushAll(list.all, [
+  composition.arrange([
     {
       name: "configuration",
       warningKind: "configuration",
@@ -313,7 +310,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     tokenFileFeature({ config, paths, isMember: () => members.isMember(key), request, report }, realTokenFilePlatform),
     ...(kube ? [kube.kubernetesFeature(config, driver, servers, context)] : []),
     servers,
-    barrierFeature(context, { core, drive: driver, store }),
   ]);
 
   const powerOff = { ...parts, drive: driver, leavesAtPowerOff: () => members.leavesAtPowerOff(), report };

@@ -5,6 +5,7 @@
  */
 import { type Cidr, cidrSize, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { type Millis, never } from "../../base/time.ts";
+import { type AddressOwner, addressOwner } from "../../features/containers/owners.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
 
 /** A container's interface on one host. */
@@ -13,6 +14,11 @@ export interface Holder {
   readonly container: string;
   /** The container runs on, but the stores have forgotten it. A later request with this name is for the same container. */
   readonly orphan?: string;
+}
+
+/** These containers have no interface, so they reserve their addresses as clients of the API. Others would be released. */
+export function ownerOf(container: string): AddressOwner {
+  return addressOwner(container, "eth0");
 }
 
 /** A freed address is quarantined for 60 s before another container gets it, on any host; by a clock that may run a little fast. */

@@ -28,6 +28,11 @@ export class Disk implements DurableState {
     this.#pending.push(batch);
   }
 
+  /** Makes the batch durable at once, as the features' writes are. */
+  writeNow(batch: readonly DurableWrite[]): void {
+    this.#apply(batch);
+  }
+
   /** The oldest pending batch is durable from now on. */
   sync(): void {
     const batch = this.#pending.shift();
@@ -86,7 +91,7 @@ export class OutputGate<Output extends { readonly kind: string }> {
   readonly #disk: Disk;
   readonly #syncDelay: SyncDelay;
   readonly #release: (output: Output) => void;
-  readonly #waiting: Output[] = [];
+  readonly #waiting: (Output | (() => void))[] = [];
   #syncing = false;
   #paused = false;
   #closed = false;
@@ -115,6 +120,16 @@ export class OutputGate<Output extends { readonly kind: string }> {
     return this.#waiting.length;
   }
 
+  /** Calls `done` when the outputs that wait now have left. */
+  afterWaiting(done: () => void): void {
+    this.#waiting.push(done);
+    this.#drain();
+  }
+
+  get isHolding(): boolean {
+    return this.#syncing || this.#waiting.length > 0;
+  }
+
   /** The host died: nothing leaves any more, and a sync under way is for `Disk.crash` to decide. */
   close(): void {
     this.#closed = true;
@@ -126,8 +141,9 @@ export class OutputGate<Output extends { readonly kind: string }> {
     this.#releasing = true;
     let passed = 0;
     while (!this.#syncing && !this.#closed && !this.#paused && passed < this.#waiting.length) {
-      const output = this.#waiting[passed++] as Output;
-      if (output.kind === "persist") this.#beginSync(output as unknown as PersistOutput);
+      const output = this.#waiting[passed++] as Output | (() => void);
+      if (typeof output === "function") output();
+      else if (output.kind === "persist") this.#beginSync(output as unknown as PersistOutput);
       else this.#release(output);
     }
     if (!this.#closed) this.#waiting.splice(0, passed);

@@ -13,6 +13,7 @@ import type { HostStatus } from "../../mesh/members/members-types.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "../../router/core/core-types.ts";
 import { isWithinNetworks, validateValue } from "../../router/core/shared-values.ts";
 import { createRouterCore, type RouterCore } from "../../router/core.ts";
+import { ownerOf } from "./address-ledger.ts";
 import { routerPort } from "./addressing.ts";
 import { Alarm } from "./alarm.ts";
 import { HostClock } from "./clock.ts";
@@ -49,6 +50,8 @@ export class Host {
   /** Identities that were here before. */
   replaced = 0;
   launches = 0;
+  /** Inputs that its routers have taken. */
+  steps = 0;
   launchedAt: Millis = 0;
   readonly index: number;
   readonly name: string;
@@ -108,6 +111,15 @@ export class Host {
 
   get waitingOutputs(): number {
     return this.#gate?.waiting ?? 0;
+  }
+
+  get isWaitingForDisk(): boolean {
+    return this.#gate?.isHolding ?? false;
+  }
+
+  /** Calls `done` when the outputs that wait for the disk have been carried out. */
+  afterOutputs(done: () => void): void {
+    this.#gate?.afterWaiting(done);
   }
 
   get pendingRequests(): number {
@@ -181,7 +193,7 @@ export class Host {
   #claimHeldAddresses(): void {
     const { prefixLength } = this.launch.range;
     for (const [address, holder] of this.#deps.heldAddresses()) {
-      const owner = { container: holder.container, interface: "eth0" };
+      const owner = ownerOf(holder.container);
       const claim = { kind: "claim", owner, address: { address, prefixLength } } as const;
       const answer: Answer = (reply) => {
         if (reply.ok) this.#deps.onClaimed(holder);
@@ -297,17 +309,19 @@ export class Host {
     this.#inlet.take(input);
   }
 
-  /** As a client of the API: the answer comes once, or never when the router dies first. */
-  request(body: RouterRequest, answer: Answer, timeoutMs: Millis = requestTimeoutMs): void {
+  /** As a client of the API: the answer comes once, or never if the router dies first. Returns a way to give up. */
+  request(body: RouterRequest, answer: Answer, timeoutMs: Millis = requestTimeoutMs): () => void {
     const request = this.#nextRequest++;
     this.#answers.set(request, answer);
     this.#inlet.take({ kind: "request", request, body });
     const { router } = this;
-    this.#deps.time.after(timeoutMs, () => {
+    const giveUp = () => {
       if (this.router !== router || !this.#answers.delete(request)) return;
       this.#inlet.take({ kind: "cancel", request });
       answer({ ok: false, code: "TIMED_OUT", message: "the caller gave up" });
-    });
+    };
+    this.#deps.time.after(timeoutMs, giveUp);
+    return giveUp;
   }
 
   #end(power: "stopped" | "off", keepsSome: boolean): void {
@@ -333,6 +347,7 @@ export class Host {
     const { time, trace } = this.#deps;
     if (input.kind === "wake") this.#wakeWaits = false;
     if (!router) return;
+    this.steps++;
     trace.message(time.now, this.index, input);
     const outputs = router.step(this.#clock.read(time.now), input);
     if (outputs.some(touchesSpace)) this.#deps.onRing();
@@ -381,25 +396,6 @@ export class Host {
       case "fence-lifted":
         this.fenced = output.kind === "fenced";
         return;
-      case "trust":
-      case "neighbour-up":
-      case "neighbour-down":
-      case "ring-known":
-      case "overlay-changed":
-      case "flow-page-wanted":
-      case "flow-page-received":
-      case "probe-announced":
-      case "settings-wanted":
-      case "settings-received":
-        return;
-      case "values-changed":
-      case "owners-changed":
-      case "ipam-changed":
-      case "present-changed":
-      case "contacts-changed":
-      case "members-changed":
-        this.observer?.take(output);
-        return;
       case "describe":
         this.#inlet.take({ kind: "description", description: this.#description });
         return;
@@ -408,6 +404,9 @@ export class Host {
         return;
       case "persist":
         assert(false, "the gate keeps what is to be persisted");
+        return;
+      default:
+        this.observer?.take(output);
     }
   }
 

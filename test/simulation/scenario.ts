@@ -121,11 +121,13 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
   values.keepTelling(scenario.healAt + lastValuesMs);
   time.schedule(scenario.healAt, () => {
     world.heal();
+    for (const { machine } of sites) machine.refusesRulesUntil = 0;
     keepEndingExcuses(world);
   });
   const samples = new RecordSamples();
   time.afterEach = () => {
     if (scenario.features) runPromises();
+    for (const { router } of sites) router?.barrierChecker.afterEvent();
     world.ownership.check();
     if (time.ran % checkEvery !== 0) return;
     checkAlways(world);

@@ -6,6 +6,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { settleMs as inheritedMs } from "../../datapath/tables.ts";
+import { ownerOf } from "./address-ledger.ts";
 import { broadcastCounts, checkDeliveries } from "./broadcast-checker.ts";
 import type { Broadcast, DatapathTwin } from "./datapath-twin.ts";
 import type { Host } from "./host.ts";
@@ -139,7 +140,7 @@ function checkCopies(world: World, source: Host, broadcast: Broadcast): void {
 export function checkAllocation(world: World, container: string): void {
   const waiting = new Set(world.runningHosts);
   for (const host of world.runningHosts) {
-    const owner = { container, interface: "eth0" };
+    const owner = ownerOf(container);
     const subnet = world.operator.confinements.subnetOf(host);
     host.request({ kind: "allocate", owner, subnet }, (reply) => {
       if (reply.ok && "addresses" in reply) {

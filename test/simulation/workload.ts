@@ -8,6 +8,7 @@ import { randomBelow } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { IpamReply } from "../../ipam-crdt/ipam-types.ts";
 import type { RouterRequest } from "../../router/core/core-types.ts";
+import { ownerOf } from "./address-ledger.ts";
 import type { MembersWork } from "./operator.ts";
 import type { World } from "./world.ts";
 
@@ -132,7 +133,7 @@ export class Workload {
 }
 
 function requestOf(piece: ContainerWork): RouterRequest {
-  const owner = { container: piece.container, interface: "eth0" };
+  const owner = ownerOf(piece.container);
   switch (piece.kind) {
     case "attach":
       return { kind: "allocate", owner, subnet: piece.subnet };

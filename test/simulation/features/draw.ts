@@ -5,14 +5,14 @@ import { defaultNetworkName } from "../../../features/networks/network.ts";
 import { between, chance, pick } from "../draw.ts";
 import type { Scenario, Step } from "../scenario.ts";
 import { portNames } from "./machine.ts";
-import { containerNames, destinations, type FeatureWork, networkNames, policyNames } from "./work.ts";
+import { containerNames, destinations, type FeatureWork, networkNames, policyNames, publishedPorts } from "./work.ts";
 
 const apps = ["front", "back"];
 const containerIds = ["f1", "f2", "f3"];
 
 /** Features triple the time of a seed. */
 const hostsMax = 5;
-const worksPerHost = 16;
+const worksPerHost = 22;
 /** The first hosts have met by then. */
 const workFromMs: Millis = 2_000;
 const afterHealingMs: Millis = 5_000;
@@ -44,6 +44,12 @@ function drawWork(random: Random, hosts: number): FeatureWork {
   ];
   const [name, app, from] = [pick(random, containerNames), pick(random, apps), pick(random, apps)];
   const start = { kind: "start-container", host, container, name, app } as const;
+  // Mostly one name for each port, so that a publication meets its approval.
+  const number = pick(random, publishedPorts);
+  const service = {
+    port: number,
+    name: chance(random, 0.8) ? (containerNames[publishedPorts.indexOf(number)] as string) : name,
+  };
   const weighted: readonly (readonly [number, FeatureWork])[] = [
     [3, { kind: "create-network", host, network }],
     [2, { kind: "remove-network", host, network }],
@@ -59,6 +65,14 @@ function drawWork(random: Random, hosts: number): FeatureWork {
     [2, { kind: "bridge", host, port, network: chance(random, 0.8) ? defaultNetworkName : network }],
     [1, { kind: "unbridge", host, port, network }],
     [1, { kind: "unplug", host, port, forMs: between(random, 100, 5_000) }],
+    [3, { kind: "publish", host, ...service, masquerade: chance(random, 0.3) }],
+    [1, { kind: "unpublish", host, port: number }],
+    [3, { kind: "approve-port", host: approval.host, gateway, ...service }],
+    [1, { kind: "revoke-port", host: approval.host, gateway, ...service }],
+    [2, { kind: "expose", host }],
+    [1, { kind: "hide", host }],
+    [2, { kind: "refuse-rules", host, forMs: between(random, 10, 4_000) }],
+    [1, { kind: "churn", host, to: app, forMs: between(random, 20, 150) }],
   ];
   return pick(
     random,

@@ -10,6 +10,7 @@ import type { LanFrames } from "../../../features/lan/lan-socket.ts";
 import type { LanPlatform } from "../../../features/lan/platform.ts";
 import { lanPorts } from "../../../features/lan/settings.ts";
 import { sleeveMark } from "../../../host/devices/bridge.ts";
+import type { Kernel } from "../../../host/kernel/state.ts";
 import type { Link } from "../../../host/netlink/link.ts";
 import type { Rule } from "../../../host/nftables/rules.ts";
 import type { Host } from "../host.ts";
@@ -44,18 +45,19 @@ export class Lan {
     const { machine } = member;
     const portOf = (name: string) => machine.ports.find((port) => port.name === name) as Port;
     const change = (name: string, changes: Partial<Port>) => inKernel(() => machine.changePort(name, changes));
-    const releaseInterface = async (name: string) => {
+    const releaseInterface = async (kernel: Kernel, name: string) => {
       await change(name, { isTaken: false, master: undefined });
-      await inKernel(() => removeTable(machine, portOf(name)));
+      await kernel.set(`LAN port ${name}`, { tables: [{ ...lanTableOf(name), chains: [] }] });
+      portOf(name).sets.clear();
     };
     return {
       getLink: (name) => inKernel(() => linkOf(machine, name)),
       ownAddresses: () => [],
       refusalOf: async () => undefined,
       takeInterface: (_kernel, { name }) => change(name, { isTaken: true }),
-      releaseInterface: (_kernel, name) => releaseInterface(name),
-      async releaseLanPorts(_kernel, kept = []) {
-        for (const { name } of machine.ports) if (!kept.includes(name)) await releaseInterface(name);
+      releaseInterface,
+      async releaseLanPorts(kernel, kept = []) {
+        for (const { name } of machine.ports) if (!kept.includes(name)) await releaseInterface(kernel, name);
       },
       joinBridge: (_kernel, name, master) => change(name, { master }),
       leaveBridge: (name) => change(name, { master: undefined }),
@@ -125,12 +127,6 @@ function linkOf({ ports }: Machine, name: string): Link | undefined {
   const port = ports[index];
   const alias = port?.isTaken ? "weave-lan:up:0:" : undefined;
   return port && ({ index, name, mac: "02:00:00:00:00:01", master: port.master, alias } as Link);
-}
-
-function removeTable(machine: Machine, port: Port): void {
-  const { name } = lanTableOf(port.name);
-  for (const [owner, { tables }] of machine.declared) if (tables?.[0]?.name === name) machine.declared.delete(owner);
-  port.sets.clear();
 }
 
 function isIn({ host }: Member, port: Port, set: string): boolean {

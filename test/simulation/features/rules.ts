@@ -17,13 +17,14 @@ import { pick } from "../draw.ts";
 import { shownOn } from "../operator.ts";
 import { componentsOf } from "../topology-checker.ts";
 import type { World } from "../world.ts";
+import { hostIsHidden, portsLead, sendersAreKnown } from "./access-rules.ts";
 import type { Container } from "./machine.ts";
 import { domain, type FeatureRouter } from "./router.ts";
 import type { Site } from "./site.ts";
-import { containerNames, destinations, networkNames, policyNames } from "./work.ts";
+import { churningPolicy, containerNames, destinations, networkNames, policyNames } from "./work.ts";
 
 /** A host whose features have begun. */
-type Running = Site & { readonly router: FeatureRouter };
+export type Running = Site & { readonly router: FeatureRouter };
 /** Yields what is wrong on one host. `all`: the hosts that it reaches, with itself. */
 type Rule = (site: Running, all: readonly Running[]) => Iterable<string>;
 
@@ -36,11 +37,39 @@ const restart = { downMs: 500, watchedMs: 3_000 };
 const absence = { watchedMs: 100_000, bootMs: 2_000 };
 
 export function checkFeatures(world: World, sites: readonly Site[]): void {
-  const rules = [addressesAreOwn, networksAgree, bridgesMatch, namesResolve, policiesHold, routesLead, lanHasForwarder];
+  const rules = [
+    addressesAreOwn,
+    networksAgree,
+    bridgesMatch,
+    namesResolve,
+    policiesHold,
+    routesLead,
+    lanHasForwarder,
+    hostIsHidden,
+    portsLead,
+    sendersAreKnown,
+    hasSettled,
+  ];
   const end = world.time.now + patienceMs;
   while (world.time.now < end && brokenRules(world, sites, rules).length > 0)
     world.time.runUntil(world.time.now + checkEveryMs);
   for (const rule of brokenRules(world, sites, rules)) world.violate(rule);
+  checkBarriersReturn(world, sites);
+}
+
+/** At rest the barrier reports neither pending work nor a failure. */
+export function checkBarriersReturn(world: World, sites: readonly Site[]): void {
+  const waiting = new Set(
+    world.violations.length > 0 ? [] : sites.filter(({ router, host }) => router && !host.ejected),
+  );
+  for (const site of waiting)
+    site.host.run(async () => {
+      const result = await site.router?.barrierChecker.call();
+      waiting.delete(site);
+      if (result?.pending.length !== 0 || result.failed.length > 0)
+        world.violate(`at rest the barrier of ${site.host.name} reports ${JSON.stringify(result)}`);
+    });
+  world.runUntil(() => waiting.size === 0, patienceMs);
 }
 
 /** A host keeps the names and labels of the others while it reaches none of them, also over its own reboot. */
@@ -64,11 +93,11 @@ export function checkAbsence(world: World, sites: readonly Site[]): void {
 }
 
 function* forgotten({ router }: Running, { name, app, address, attachment }: Placed): Iterable<string> {
-  const records = router.names.server.index.seenFrom([attachment.network]).named(`${name}.${domain}`) ?? [];
+  const records = router.features.names.server.index.seenFrom([attachment.network]).named(`${name}.${domain}`) ?? [];
   // The reader's own replica may come first.
   if (records.length === 0) yield `does not resolve ${name}`;
-  if (router.directory.at(address)?.labelled?.labels["app"] !== app) yield `lacks the label of ${address}`;
-  if (router.policy.verdict(address, address, { protocol: "TCP", port: 80 }).from.pod === null)
+  if (router.features.directory.at(address)?.labelled?.labels["app"] !== app) yield `lacks the label of ${address}`;
+  if (router.features.policy.verdict(address, address, { protocol: "TCP", port: 80 }).from.pod === null)
     yield `does not let policies select ${address}`;
 }
 
@@ -101,13 +130,16 @@ function kernelStateOf(site: Site, all: readonly Site[]): Readonly<Record<string
   const dropped = addressesOf(site).flatMap((to) =>
     all.flatMap(addressesOf).flatMap((from) => (passes(rules, from, to) ? [] : `${from}>${to}`)),
   );
-  const tables = [...machine.declared.values()].flatMap(({ tables = [] }) => tables.filter(({ chains }) => chains[0]));
+  // A router starts to count flows with empty counters, so it replaces those rules.
+  const tables = [...machine.tables].filter(([, { section }]) => section !== "flows");
   return {
     bridges: [...machine.bridges].join(),
+    ...Object.fromEntries(tables.map(([id, table]) => [`table ${id}`, JSON.stringify(table)])),
     tables: tables
-      .map(({ name, section }) => section ?? name)
+      .map(([id]) => id)
       .toSorted()
       .join(),
+    addresses: JSON.stringify(machine.addresses()),
     "dropped connections": dropped.join(),
     routes: JSON.stringify([machine.routes?.address, machine.routes?.hostRoutes]),
     "forwarding ports": site.lan
@@ -117,11 +149,11 @@ function kernelStateOf(site: Site, all: readonly Site[]): Readonly<Record<string
   };
 }
 
-function addressOf({ addresses }: Attachment): string {
+export function addressOf({ addresses }: Attachment): string {
   return formatIpv4((addresses[0] as Cidr).address);
 }
 
-function passes(rules: Whole, from: string, to: string): boolean {
+export function passes(rules: Whole, from: string, to: string): boolean {
   return lets(rules, { from, to, protocol: "TCP", port: 80 });
 }
 
@@ -141,9 +173,11 @@ function brokenRules(world: World, sites: readonly Site[], rules: readonly Rule[
  */
 function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<string> {
   const [first] = all as readonly [Running];
-  const listed = router.networks.list();
+  const listed = router.features.networks.list();
   for (const name of networkNames) {
-    const [here, there] = [listed, first.router.networks.list()].map((list) => list.find((one) => one.name === name));
+    const [here, there] = [listed, first.router.features.networks.list()].map((list) =>
+      list.find((one) => one.name === name),
+    );
     const users = all.filter((site) => usedNetworks(site).has(numberOf(name))).map(signedNameOf);
     if ((here === undefined) !== (there === undefined))
       yield `only one of it and ${first.host.name} has the network ${name}`;
@@ -152,8 +186,8 @@ function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<
     if (here === undefined || here.warnings.length > 0) continue;
     if (there !== undefined && here.subnet !== there.subnet)
       yield `network ${name} has another subnet on ${first.host.name}, without a warning`;
-    const { subnet } = router.networks.get(name);
-    for (const other of router.networks.separate())
+    const { subnet } = router.features.networks.get(name);
+    for (const other of router.features.networks.separate())
       if (other.name !== name && (other.number === here.number || overlaps(rangeOf(other.subnet), rangeOf(subnet))))
         yield `network ${name} at ${formatCidr(subnet)} collides with ${other.name}, without a warning`;
   }
@@ -195,7 +229,7 @@ interface Placed extends Container {
   readonly isDoubtful: boolean;
 }
 
-function containersOf({ router }: Running, all: readonly Running[]): readonly Placed[] {
+export function containersOf({ router }: Running, all: readonly Running[]): readonly Placed[] {
   const { addressOwners } = router.context.ipam();
   return all.flatMap((site) =>
     Array.from(site.machine.containers.values(), (container) => {
@@ -220,7 +254,7 @@ function* addressesAreOwn(site: Running, all: readonly Running[]): Iterable<stri
   }
 }
 
-function withOwnAddress(all: readonly Placed[]): readonly Placed[] {
+export function withOwnAddress(all: readonly Placed[]): readonly Placed[] {
   return all.filter((one) => !one.isDoubtful && all.every((other) => other === one || other.address !== one.address));
 }
 
@@ -229,7 +263,7 @@ function* namesResolve(site: Running, all: readonly Running[]): Iterable<string>
   const containers = containersOf(site, all);
   for (const network of [defaultNetwork, ...networkNames.map(numberOf)])
     for (const name of containerNames) {
-      const records = site.router.names.server.index.seenFrom([network]).named(`${name}.${domain}`) ?? [];
+      const records = site.router.features.names.server.index.seenFrom([network]).named(`${name}.${domain}`) ?? [];
       const found = records.flatMap(({ addresses, isAway }) => (isAway ? [] : addresses));
       const named = containers.filter((one) => one.name === name && one.attachment.network === network);
       for (const { address, isDoubtful } of named)
@@ -244,14 +278,19 @@ interface Selecting {
   readonly podSelector: { readonly matchLabels: { readonly app: string } };
 }
 
-/** The rules in the kernel pass a connection to a container of this host exactly if the policies allow it. */
-function* policiesHold(site: Running, all: readonly Running[]): Iterable<string> {
-  const policies = policyNames.flatMap((name) => {
-    const spec = policySpecs.read(site.router.context.values.get(policySpecs.nameOf({ id: `default/${name}` })));
+/** Returns the policies among the shared values, as the labels that they select. */
+export function policiesOf({ context }: FeatureRouter): readonly { readonly to: string; readonly from: string }[] {
+  return [...policyNames, churningPolicy].flatMap((name) => {
+    const spec = policySpecs.read(context.values.get(policySpecs.nameOf({ id: `default/${name}` })));
     if (spec === undefined) return [];
     const { podSelector, ingress } = spec as Selecting & { readonly ingress: [{ readonly from: [Selecting] }] };
     return { to: podSelector.matchLabels.app, from: ingress[0].from[0].podSelector.matchLabels.app };
   });
+}
+
+/** The rules in the kernel pass a connection to a container of this host exactly if the policies allow it. */
+function* policiesHold(site: Running, all: readonly Running[]): Iterable<string> {
+  const policies = policiesOf(site.router);
   const rules = wholeOf(site.machine.policyRules.values());
   const containers = withOwnAddress(containersOf(site, all));
   for (const to of containers.filter((one) => one.site === site)) {
@@ -300,6 +339,12 @@ function* lanHasForwarder(site: Running, all: readonly Running[]): Iterable<stri
   if (usablePorts(site.router).length > 0 && count !== 1) yield `its LAN has ${count} ports that forward`;
 }
 
-function usablePorts({ lan }: FeatureRouter): ReturnType<FeatureRouter["lan"]["list"]> {
-  return lan.list().filter(({ state }) => state !== "unusable");
+function usablePorts({ api }: FeatureRouter) {
+  const ports = api["GET /v1/lan-ports"]({}, new AbortController().signal);
+  return (ports as Awaited<typeof ports>).filter(({ state }) => state !== "unusable");
+}
+
+/** At rest no controller keeps failing. This does not call the barrier, which would do the work that a router forgot. */
+export function* hasSettled({ router }: Pick<Running, "router">): Iterable<string> {
+  for (const { name, reason } of router.context.barrier.failures()) yield `it still cannot update ${name}: ${reason}`;
 }

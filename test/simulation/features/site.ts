@@ -1,7 +1,13 @@
 /** One host with features: its kernel, the features of its router while that runs, and the commands of its users. */
-import type { Handlers } from "../../../api/routes.ts";
+import { formatIpv4 } from "../../../base/address.ts";
+import { WeaveError } from "../../../base/error.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { EndpointRow } from "../../../features/containers/endpoint-row.ts";
 import type { Joining } from "../../../features/containers/life-cycle/requests.ts";
+import { hostAddressIn } from "../../../features/containers/owners.ts";
 import { netnsOfName } from "../../../host/netns.ts";
+import type { DockerApi } from "../../../host/runtimes/docker.ts";
+import type { PodmanProgram } from "../../../host/runtimes/podman.ts";
 import type { RouterOutput } from "../../../router/core/core-types.ts";
 import type { RouterCore } from "../../../router/core.ts";
 import { copyValues, exchangeValues, type Writable } from "../../../router/state/value-copies.ts";
@@ -9,13 +15,29 @@ import { Disk } from "../durable.ts";
 import type { Host } from "../host.ts";
 import type { HostObserver } from "../host-deps.ts";
 import type { World } from "../world.ts";
+import { addressesAreGuarded, isHidden, targetOf } from "./access-rules.ts";
 import type { Lan } from "./lan.ts";
 import { Machine } from "./machine.ts";
-import { domain, FeatureRouter, type Runtimes } from "./router.ts";
-import type { FeatureWork } from "./work.ts";
+import { domain, FeatureRouter } from "./router.ts";
+import { churningPolicy, type FeatureWork } from "./work.ts";
 
 type Start = Extract<FeatureWork, { readonly kind: "start-container" }>;
 
+/** The parts that a host with models of runtimes adds to its routers (`runtimes/`). */
+interface Runtimes {
+  dockerFor(router: FeatureRouter): DockerApi;
+  podmanFor(router: FeatureRouter): PodmanProgram;
+  /** Called for each row that enters the table, before the endpoint machine's next step. */
+  changed(before: EndpointRow | undefined, after: EndpointRow): void;
+  isBusy(): boolean;
+}
+
+type Command = Exclude<FeatureWork, { readonly kind: "unplug" | "refuse-rules" }>;
+
+/** How long the supervisor waits before it repeats a failed launch. */
+const relaunchMs: Millis = 500;
+/** Less than a write to the kernel takes. */
+const churnEveryMs: Millis = 2;
 const namespace = "default";
 const ethwe = "ethwe";
 
@@ -32,13 +54,13 @@ function synced(disk: Disk): Writable {
 
 export class Site implements HostObserver {
   readonly host: Host;
-  machine = new Machine();
+  machine = this.#newMachine();
   router: FeatureRouter | undefined;
   /** Only on the host that has the models of the runtimes. */
   runtimes: Runtimes | undefined;
   readonly lan: Lan;
   readonly world: World;
-  /** Containers for which a command runs. */
+  /** The subjects of running commands. A user waits for one command before giving the next for the same subject. */
   #busy = new Set<string>();
 
   constructor(world: World, lan: Lan, host: Host) {
@@ -47,6 +69,18 @@ export class Site implements HostObserver {
     this.world = world;
     this.host = host;
     host.observer = this;
+  }
+
+  /** Whether a command or a runtime is at work. The barrier does not wait for these: their callers do. */
+  get isBusy(): boolean {
+    return this.#busy.size > 0 || (this.runtimes?.isBusy() ?? false);
+  }
+
+  #newMachine(): Machine {
+    return new Machine((part) => {
+      this.router?.barrierChecker.changed(part);
+      for (const text of addressesAreGuarded(this.machine)) this.world.violate(`${this.host.name} ${text}`);
+    });
   }
 
   /** As `router/launch.ts`. */
@@ -62,13 +96,22 @@ export class Site implements HostObserver {
   }
 
   launched(core: RouterCore): void {
-    const router = new FeatureRouter(this.world, this.lan, this, core);
+    const router = new FeatureRouter(this, core);
     this.router = router;
-    router.begin().catch((error: Error) => this.world.violate(`${this.host.name} cannot launch: ${error.stack}`));
+    router.begin().catch((error: Error) => {
+      // Only refused rules may end a launch, because the router must not run without them.
+      if (!(error instanceof WeaveError && error.code === "HOST_NFTABLES_REFUSED"))
+        return this.world.violate(`${this.host.name} cannot launch: ${error.stack}`);
+      this.world.count("launch refused");
+      router.clock.after(relaunchMs, () => {
+        this.host.kill();
+        this.host.start();
+      });
+    });
   }
 
   take(output: RouterOutput): void {
-    this.router?.take(output);
+    this.router?.drive.take(output);
   }
 
   /** A runtime removes a container whose attach got no answer. */
@@ -77,7 +120,7 @@ export class Site implements HostObserver {
     this.router = undefined;
     for (const id of this.#busy) this.machine.removeContainer(id);
     this.#busy = new Set();
-    if (!hasPower) this.machine = new Machine();
+    if (!hasPower) this.machine = this.#newMachine();
   }
 
   /** Without a router only a container can stop, and a cable can be pulled. */
@@ -85,42 +128,45 @@ export class Site implements HostObserver {
     const { router } = this;
     if (!router && work.kind === "stop-container") this.machine.removeContainer(work.container);
     if (work.kind === "unplug") this.#unplug(work.port, work.forMs);
-    if (work.kind === "unplug" || !router?.isReady || this.host.leaving) return;
+    if (work.kind === "refuse-rules") this.#refuseRules(work.forMs);
+    if (work.kind === "unplug" || work.kind === "refuse-rules" || !router?.isReady || this.host.leaving) return;
     // A node runs pods, which get neither names nor labels from it.
     if (work.kind === "start-container" && this.world.operator.clusters.of(this.host) !== undefined) return;
-    const [busy, container] = [this.#busy, "container" in work ? work.container : undefined];
-    if (container !== undefined && busy.has(container)) return;
-    if (container !== undefined) busy.add(container);
+    const [busy, subject] = [this.#busy, subjectOf(work)];
+    if (busy.has(subject)) return;
+    busy.add(subject);
     this.host.run(() => {
       this.world.log(`USE ${JSON.stringify(work)}`);
+      router.barrierChecker.received();
       this.#command(router, work)
         .then(() => this.world.count(work.kind))
         .catch((error: unknown) => router.failed(work.kind, error))
-        .finally(() => busy.delete(container ?? ""));
+        .finally(() => {
+          busy.delete(subject);
+          router.barrierChecker.received();
+        });
     });
   }
 
-  async #command(router: FeatureRouter, work: Exclude<FeatureWork, { readonly kind: "unplug" }>): Promise<unknown> {
-    const api = router.list.handlers() as Handlers;
+  async #command(router: FeatureRouter, work: Command): Promise<unknown> {
+    const { api, features } = router;
     const { signal } = new AbortController();
     switch (work.kind) {
       case "create-network":
-        return router.networks.create(work.network);
+        return features.networks.create(work.network);
       case "remove-network":
-        return router.networks.remove(work.network);
+        return features.networks.remove(work.network);
       case "start-container":
         await this.#stop(router, work.container);
         return this.#start(router, work);
       case "stop-container":
         return this.#stop(router, work.container);
-      case "apply-policy": {
-        const selecting = (app: string) => ({ podSelector: { matchLabels: { app } } });
-        const spec = { ...selecting(work.to), ingress: [{ from: [selecting(work.from)] }] };
-        const metadata = { namespace, name: work.policy };
-        return router.policy.apply([{ apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata, spec }]);
-      }
+      case "apply-policy":
+        return features.policy.apply([policyOf(work.policy, work.to, work.from)]);
+      case "churn":
+        return this.#churn(router, work.to, work.forMs);
       case "withdraw-policy":
-        return router.policy.withdraw({ namespace, name: work.policy });
+        return features.policy.withdraw({ namespace, name: work.policy });
       case "add-route":
         return api["PUT /v1/routes"]({ network: work.destination, twoWay: false }, signal);
       case "remove-route":
@@ -134,10 +180,63 @@ export class Site implements HostObserver {
         );
       }
       case "bridge":
-        return router.lan.bridge({ port: work.port, network: work.network, shareDhcp: false });
+        return api["PUT /v1/lan-ports/{port}"]({ port: work.port, network: work.network, shareDhcp: false }, signal);
       case "unbridge":
-        return router.lan.unbridge(work.port);
+        return api["DELETE /v1/lan-ports/{port}"]({ port: work.port }, signal);
+      default:
+        return this.#changeAccess(router, work, signal);
     }
+  }
+
+  /** A command that closes something must not return before it is closed. */
+  async #changeAccess({ api, context }: FeatureRouter, work: Command, signal: AbortSignal): Promise<void> {
+    const { world, machine, host } = this;
+    const network = "weave";
+    if (work.kind === "publish") {
+      const request = { name: work.name, network, ports: String(work.port), masquerade: work.masquerade };
+      await api["PUT /v1/published"]({ ...request, mayMove: true, mayBeAbsent: true }, signal);
+    }
+    if (work.kind === "unpublish") {
+      await api["DELETE /v1/published"]({ ports: String(work.port) }, signal);
+      if (targetOf(machine, work.port)) world.violate(`${host.name} forwards port ${work.port} after weave publish rm`);
+    }
+    if (work.kind === "approve-port" || work.kind === "revoke-port") {
+      const request = {
+        name: work.name,
+        network,
+        ports: String(work.port),
+        host: world.host(work.gateway).identity.id,
+      };
+      await api[`${work.kind === "approve-port" ? "PUT" : "DELETE"} /v1/published/approvals`](request, signal);
+    }
+    if (work.kind === "expose" || work.kind === "hide") {
+      await api[`POST /v1/${work.kind}`]({ addresses: [] }, signal);
+      const held = hostAddressIn(context.ipam());
+      const address = held && formatIpv4(held.address);
+      if (address !== undefined && machine.hasAddress(address) && isHidden(machine, address) !== (work.kind === "hide"))
+        world.violate(`weave ${work.kind} returns on ${host.name} before its guard has changed`);
+    }
+  }
+
+  /** Calls the barrier while a policy keeps changing. The policy is withdrawn at the end. */
+  async #churn({ features, clock, barrierChecker }: FeatureRouter, to: string, forMs: Millis): Promise<void> {
+    const changes: Promise<unknown>[] = [];
+    for (let round = 0; round * churnEveryMs < forMs; round++) {
+      changes.push(
+        Promise.allSettled([features.policy.apply([policyOf(churningPolicy, to, `app${round}`, round + 1)])]),
+      );
+      await clock.sleep(churnEveryMs);
+      if (round === 0) void barrierChecker.call();
+    }
+    await Promise.all(changes);
+    await features.policy.withdraw({ namespace, name: churningPolicy });
+  }
+
+  #refuseRules(forMs: Millis): void {
+    const { world, host, machine } = this;
+    if (world.healed) return;
+    world.log(`${host.name}: the kernel refuses rules for ${forMs} ms`);
+    machine.refusesRulesUntil = world.time.now + forMs;
   }
 
   #unplug(port: string, forMs: number): void {
@@ -150,7 +249,7 @@ export class Site implements HostObserver {
   /** As `Containers.join`, without a lease: the ledger of addresses expects a quarantine after each release. */
   async #start(router: FeatureRouter, work: Start): Promise<void> {
     const { container: id, app, name } = work;
-    const [{ machine }, { kernel, lifeCycle }] = [this, router.containers];
+    const [{ machine }, { kernel, lifeCycle }] = [this, router.features.containers];
     const joining: Joining = {
       id,
       netns: netnsOfName(id),
@@ -163,7 +262,7 @@ export class Site implements HostObserver {
     machine.veths.addNamespace(joining.netns);
     try {
       const request = { kind: "attach", joining, namespace: await kernel.namespaceAt(joining.netns) } as const;
-      const attachment = await router.networks.during(work.network, (network) =>
+      const attachment = await router.features.networks.during(work.network, (network) =>
         lifeCycle.run({ ...request, network }),
       );
       machine.containers.set(id, { ...work, attachment });
@@ -175,6 +274,19 @@ export class Site implements HostObserver {
 
   async #stop(router: FeatureRouter, id: string): Promise<void> {
     this.machine.removeContainer(id);
-    await router.containers.leave({ container: id, interface: ethwe });
+    await router.features.containers.leave({ container: id, interface: ethwe });
   }
+}
+
+function subjectOf(work: Command): string {
+  if ("container" in work) return work.container;
+  if (work.kind === "expose" || work.kind === "hide") return "exposure";
+  return work.kind === "publish" || work.kind === "unpublish" ? `port ${work.port}` : JSON.stringify(work);
+}
+
+/** Containers with the label `to` accept connections only from those with the label `from`. */
+function policyOf(name: string, to: string, from: string, port?: number) {
+  const selecting = (app: string) => ({ podSelector: { matchLabels: { app } } });
+  const spec = { ...selecting(to), ingress: [{ from: [selecting(from)], ...(port && { ports: [{ port }] }) }] };
+  return { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { namespace, name }, spec };
 }

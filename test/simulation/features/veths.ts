@@ -1,15 +1,17 @@
 /** A model of one host's veth pairs and of its containers' network namespaces. It outlives the router. */
+import { isDeepStrictEqual } from "node:util";
 import { formatIpv4 } from "../../../base/address.ts";
 import type { ContainerKernel } from "../../../features/containers/container-kernel.ts";
 import type { EgressKernel } from "../../../features/docker/egress-ports.ts";
 import { type Attachment, hostInterfaceName } from "../../../host/containers/attachment.ts";
+import { portIdentityOf } from "../../../host/containers/port.ts";
 import { egressBridge } from "../../../host/devices/network-devices.ts";
 import { sharedRouteChanges } from "../../../host/kernel/shared-routes.ts";
-import type { KernelState } from "../../../host/kernel/state.ts";
+import type { KernelState, TableSpec } from "../../../host/kernel/state.ts";
 import type { LinkSummary } from "../../../host/netlink/link-message.ts";
 import { ownProtocol, type Route } from "../../../host/netlink/route.ts";
 import { notANamespace } from "../../../host/netns.ts";
-import type { EgressPorts } from "../../../host/spoofing/egress-rules.ts";
+import { type AntiSpoofing, egressInterfacesOf } from "../../../host/spoofing/spoof.ts";
 
 export interface Netns {
   /** As an inode's number, it is used again when the namespace has ended. */
@@ -18,6 +20,8 @@ export interface Netns {
   /** The main table. */
   routes: (Route & { readonly protocol: number })[];
   readonly sysctls: Record<string, string>;
+  /** Its nftables tables, by name. */
+  readonly tables: Map<string, TableSpec>;
 }
 
 export interface Veth {
@@ -45,13 +49,12 @@ export class Veths {
   /** By port. */
   readonly pairs = new Map<string, Veth>();
   readonly namespaces = new Set<Netns>();
-  /** The ports that the anti-spoofing rules name. */
-  readonly allowed = new Set<string>();
-  egressRules: EgressPorts = { ours: [], foreign: [] };
+  readonly #changed: (part: string) => void;
   readonly #announce: () => void;
   #lastIndex = bridgeIndex;
 
-  constructor(announce: () => void) {
+  constructor(announce: () => void, changed: (part: string) => void) {
+    this.#changed = changed;
     this.#announce = announce;
   }
 
@@ -59,7 +62,7 @@ export class Veths {
     const used = new Set(Array.from(this.namespaces, ({ number }) => number));
     let number = 0;
     while (used.has(number)) number++;
-    const netns = { number, paths, routes: [], sysctls: {} };
+    const netns = { number, paths, routes: [], sysctls: {}, tables: new Map() };
     this.namespaces.add(netns);
     return netns;
   }
@@ -99,18 +102,16 @@ export class Veths {
     this.pairs.delete(port);
   }
 
-  /** As `reconcileAttachments` at a launch. Returns the recorded ports that are gone. */
-  adopt(
-    recorded: readonly Attachment[],
-    egressRules: (present: readonly Attachment[]) => EgressPorts,
-  ): readonly string[] {
+  /** As `reconcileAttachments` at a launch. `ended` has the recorded ports that are gone. */
+  adopt(recorded: readonly Attachment[]) {
     const present = recorded.filter(({ hostInterface }) => this.pairs.has(hostInterface));
-    this.allowed.clear();
-    for (const { hostInterface } of present) this.allowed.add(hostInterface);
+    const identities = new Map(present.map((attachment) => [attachment.hostInterface, portIdentityOf(attachment)]));
     for (const { port, network } of this.pairs.values())
-      if (network !== undefined && !this.allowed.has(port)) this.remove(port);
-    this.egressRules = egressRules(present);
-    return recorded.flatMap(({ hostInterface }) => (this.allowed.has(hostInterface) ? [] : hostInterface));
+      if (network !== undefined && !identities.has(port)) this.remove(port);
+    return {
+      ended: recorded.flatMap(({ hostInterface }) => (identities.has(hostInterface) ? [] : hostInterface)),
+      restorePorts: (spoofing: AntiSpoofing) => spoofing.restorePorts(identities, egressInterfacesOf(present)),
+    };
   }
 
   containerKernel(inKernel: InKernel): ContainerKernel {
@@ -122,29 +123,35 @@ export class Veths {
     const namespaceAt = (netns: string) =>
       inKernel(() => this.namespaceAt(netns) && { netns, identity: identityOf(existing(netns)) });
     return {
-      attachContainer: (_spoofing, request) =>
-        inKernel(() => {
-          const { network, mac = "", waitsAs, addresses } = request;
-          const port = hostInterfaceName(request.containerId, request.interface);
-          const netns = waitsAs === undefined ? existing(request.netns) : undefined;
-          const [device, address] = [waitsAs ?? request.interface, formatIpv4(addresses[0]?.address ?? 0)];
-          // As `attachAgain`, it replaces a pair whose inner end is not in that namespace.
-          if (netns === undefined || this.pairs.get(port)?.netns !== netns) this.remove(port);
-          if (!this.pairs.has(port)) this.add({ port, network, mac, address, device, netns, isGated: true });
-          this.allowed.add(port);
-          return { ...request, routes: undefined, hostInterface: port, mac };
-        }, mayFail),
-      detachContainers: (_spoofing, containers) =>
-        inKernel(() => {
-          for (const port of containers.map((gone) => hostInterfaceName(gone.containerId, gone.interface))) {
-            this.remove(port);
-            this.allowed.delete(port);
-          }
-          return containers.length;
-        }, mayFail),
-      changePortIdentity: () => inKernel(() => {}, mayFail),
-      // Only containers with the label weave.egress need these, and no simulated one has it.
-      peerIndexesOf: () => inKernel(() => []),
+      // As the real function, it writes the rules first, and leaves nothing of a new port after a failure.
+      attachContainer: async (spoofing, request) => {
+        const { network, mac = "", waitsAs, addresses } = request;
+        const port = hostInterfaceName(request.containerId, request.interface);
+        const attachment = { ...request, routes: undefined, hostInterface: port, mac };
+        try {
+          await spoofing.allowPort(port, portIdentityOf(attachment));
+          await inKernel(() => {
+            const netns = waitsAs === undefined ? existing(request.netns) : undefined;
+            const [device, address] = [waitsAs ?? request.interface, formatIpv4(addresses[0]?.address ?? 0)];
+            // As `attachAgain`, it replaces a pair whose inner end is not in that namespace.
+            if (netns === undefined || this.pairs.get(port)?.netns !== netns) this.remove(port);
+            if (!this.pairs.has(port)) this.add({ port, network, mac, address, device, netns, isGated: true });
+          }, mayFail);
+          return attachment;
+        } catch (error) {
+          if (!this.pairs.has(port)) await spoofing.forgetPorts([port]);
+          throw error;
+        }
+      },
+      detachContainers: async (spoofing, containers) => {
+        const ports = containers.map((gone) => hostInterfaceName(gone.containerId, gone.interface));
+        await inKernel(() => ports.map((port) => this.remove(port)), mayFail);
+        await spoofing.forgetPorts(ports);
+        return ports.length;
+      },
+      changePortIdentity: (spoofing, _before, after) => spoofing.allowPort(after.hostInterface, portIdentityOf(after)),
+      peerIndexesOf: (ports) =>
+        inKernel(() => [...this.pairs.values()].flatMap(({ port, index }) => (ports.includes(port) ? index + 1 : []))),
       ethernetsIn: (netns) => inKernel(() => this.within(existing(netns)).map(({ device }) => device)),
       interfacesIn: (netns, attached) =>
         inKernel(() =>
@@ -201,7 +208,13 @@ export class Veths {
     return [{ ...link, kind: "bridge", index: bridgeIndex, name: egressBridge }, ...ends];
   }
 
-  #write(netns: Netns, { sysctls, sharedRoutes }: KernelState): void {
+  #write(netns: Netns, { sysctls, sharedRoutes, tables = [] }: KernelState): void {
+    for (const table of tables) {
+      const before = netns.tables.get(table.name);
+      if (table.chains.length === 0) netns.tables.delete(table.name);
+      else netns.tables.set(table.name, table);
+      if (!isDeepStrictEqual(before, netns.tables.get(table.name))) this.#changed(`container's table ${table.name}`);
+    }
     Object.assign(netns.sysctls, sysctls);
     if (sharedRoutes === undefined) return;
     const { missing, stale } = sharedRouteChanges(netns.routes, sharedRoutes);

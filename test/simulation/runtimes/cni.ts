@@ -19,7 +19,7 @@ export class CniModel extends Runtime {
       labelled: { name, namespace: "default", labels: { app } },
     };
     try {
-      await this.call("ADD", (_api, signal, router) => router.containers.join(joining, signal));
+      await this.call("ADD", (_api, signal, router) => router.features.containers.join(joining, signal));
     } catch (error) {
       await this.disconnect(container, network);
       throw error;
@@ -29,7 +29,7 @@ export class CniModel extends Runtime {
   /** Without a router the plugin's executable removes the interface itself. */
   protected async disconnect({ id, netns }: ModelContainer, network: string): Promise<void> {
     const owner = { container: id, interface: `eth-${network}` };
-    await this.call("DEL", (_api, _signal, router) => router.containers.leave(owner)).catch(ignoreFailure);
+    await this.call("DEL", (_api, _signal, router) => router.features.containers.leave(owner)).catch(ignoreFailure);
     const left = netns && this.veths.within(netns).find(({ device }) => device === owner.interface);
     if (left) this.veths.remove(left.port);
   }

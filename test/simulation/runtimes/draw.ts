@@ -29,7 +29,13 @@ export function drawRuntimeScenario(seed: number): Scenario {
   const at = () => 1_000 * randomBelow(random, workForMs / 1_000) + randomBelow(random, 300);
   const commands = Array.from({ length: 50 }, () => [at(), drawCommand(random)] as const);
   const faults = Array.from({ length: 12 }, () => [at(), drawFault(random)] as const);
-  return runtimeScenario(seed, [...commands, ...faults]);
+  // Before release 28, Docker needs a paused start for an allowlist, which the model lacks.
+  const mayHaveAllowlist = ({ runtime }: Command) => runtime === "podman" || (runtime === "docker" && seed % 2 === 0);
+  const labelled = commands.map(([afterMs, command]) => {
+    const hasAllowlist = command.kind === "run" && mayHaveAllowlist(command) && randomBelow(random, 3) === 0;
+    return [afterMs, hasAllowlist ? { ...command, hasAllowlist } : command] as const;
+  });
+  return runtimeScenario(seed, [...labelled, ...faults]);
 }
 
 function drawCommand(random: Random): Command {

@@ -7,18 +7,30 @@ import { defaultNetwork } from "../../../host/devices/network-devices.ts";
 import { lets } from "../../policy/interpret.ts";
 import type { Machine } from "../features/machine.ts";
 import { domain, type FeatureRouter } from "../features/router.ts";
+import { hasSettled } from "../features/rules.ts";
 import type { Veth } from "../features/veths.ts";
 import type { ModelContainer } from "./runtime.ts";
-import { networkNames, routedNetwork } from "./work.ts";
+import { allowedName, networkNames, routedNetwork } from "./work.ts";
 
 /** Whether the port's frames get as far as the policies. */
 function isOpen(machine: Machine, { port, network, isGated }: Veth): boolean {
   const isIn = (section: string) => machine.table(section)?.sets?.[0]?.elements?.some(({ key }) => key === port);
-  if (network !== undefined) return machine.veths.allowed.has(port) && !isIn("closed");
+  const isAllowed = allowedPorts(machine).includes(port);
+  if (network !== undefined) return isAllowed && !isIn("closed");
   // The hold lists the ports that it does not hold.
-  if (isIn("held") === false) return false;
+  return isIn("held") !== false && (!isGated || isAllowed);
+}
+
+/** The ports from which the anti-spoofing rules accept frames. */
+function allowedPorts(machine: Machine): readonly string[] {
+  return machine.keysOf("spoofing", "macs").map((key) => String((key as readonly string[])[0]));
+}
+
+/** Whether the rules of the label `weave.egress` judge the port's packets. */
+function isRestricted(machine: Machine, { port, address }: Veth): boolean {
   return (
-    !isGated || machine.veths.egressRules.ours.some((egress) => egress.port === port && egress.addresses.length > 0)
+    machine.keysOf("allowlist", "ports").includes(port) &&
+    machine.keysOf("allowlist", "senders4", "inet").includes(address)
   );
 }
 
@@ -45,6 +57,7 @@ export function* brokenAlways(machine: Machine, containers: readonly ModelContai
     for (const veth of vethsOf(machine, container).filter((own) => isOpen(machine, own))) {
       const what = `the port of ${container.name} with ${veth.address} is open`;
       if (container.app === "db" && !isProtected(machine, veth)) yield `${what} without its policy`;
+      if (container.hasAllowlist && !isRestricted(machine, veth)) yield `${what} without its allowlist`;
       const hasRoute = container.netns?.routes.some(({ destination }) => destination === routedNetwork);
       if (container.hasRoute && !hasRoute && (veth.network ?? defaultNetwork) === defaultNetwork)
         yield `${what} without its route`;
@@ -62,8 +75,10 @@ export function* brokenAtRest(
 ): Iterable<string> {
   for (const container of containers) {
     yield* brokenInside(machine, container);
+    yield* wrongAllowlist(machine, container, containers);
     if (!container.name.startsWith("cni")) yield* wrongNames(machine, container, reader);
   }
+  yield* hasSettled({ router });
   yield* leaks(machine, containers, router, reader);
 }
 
@@ -84,14 +99,37 @@ function* brokenInside(machine: Machine, container: ModelContainer): Iterable<st
     yield `${name} sends multicast by [${multicast.join()}]`;
 }
 
+/** An allowlist permits the named container on a network that they share, and nothing else by name. */
+function* wrongAllowlist(
+  machine: Machine,
+  container: ModelContainer,
+  all: readonly ModelContainer[],
+): Iterable<string> {
+  const { name, hasAllowlist = false, netns } = container;
+  const veths = vethsOf(machine, container);
+  if (veths.some((veth) => isRestricted(machine, veth)) && !hasAllowlist)
+    yield `${name} has the allowlist of another container`;
+  if (veths.length === 0 || !hasAllowlist) return;
+  if (!netns?.tables.has("weave_interfaces")) yield `${name} lacks the rules of its allowlist in its namespace`;
+  const permitted = veths.flatMap(({ port }) => machine.keysOf("allowlist", `${port}_addresses4`, "inet"));
+  const expected = all
+    .flatMap((other) => (other.name === allowedName ? vethsOf(machine, other) : []))
+    .flatMap(({ network, address }) => (veths.some((own) => own.network === network) ? address : []));
+  if (
+    permitted.some((address) => !expected.includes(String(address))) ||
+    (expected.length > 0 && permitted.length === 0)
+  )
+    yield `the allowlist of ${name} permits [${permitted.join()}], and not [${expected.join()}]`;
+}
+
 function* wrongNames(machine: Machine, container: ModelContainer, reader: FeatureRouter): Iterable<string> {
   const { name, id, isHealthy, app } = container;
   for (const network of networkNames.map(numberOf)) {
-    const records = reader.names.server.index.seenFrom([network]).named(`${name}.${domain}`) ?? [];
+    const records = reader.features.names.server.index.seenFrom([network]).named(`${name}.${domain}`) ?? [];
     const found = records.flatMap(({ addresses }) => addresses);
     const own = vethsOf(machine, container).flatMap((veth) => (veth.network === network ? veth.address : []));
     if (found.join() !== own.join()) yield `the name ${name} resolves to [${found.join()}], and not to [${own.join()}]`;
-    for (const entry of own.map((address) => reader.directory.at(address)))
+    for (const entry of own.map((address) => reader.features.directory.at(address)))
       if (entry?.id !== id || entry.labelled?.labels["app"] !== app || Boolean(entry.isUnhealthy) === isHealthy)
         yield `another host has the wrong labels or health of ${name}`;
   }
@@ -110,16 +148,19 @@ function* leaks(
     .allocations.flatMap(({ owner, addresses }) =>
       isKept(owner) ? [] : addresses.map(({ address }) => formatIpv4(address)),
     );
-  const { allowed, pairs, egressRules } = machine.veths;
+  const egressPorts = ["egress_ports", "foreign"].flatMap((set) => machine.keysOf("spoofing", set).map(String));
   const present = {
     address: allocated,
-    veth: [...pairs.keys()],
+    veth: [...machine.veths.pairs.keys()],
     row: [...router.table.all(), ...machine.rowFiles.read()].map(({ hostInterface }) => hostInterface),
-    "anti-spoofing rule": [...allowed, ...egressRules.ours.map(({ port }) => port), ...egressRules.foreign],
-    name: reader.directory
+    "anti-spoofing rule": [...allowedPorts(machine), ...egressPorts],
+    "allowlist rule": machine.keysOf("allowlist", "ports").map(String),
+    name: reader.features.directory
       .of(router.context.self)
       .flatMap(({ kind, id, addresses }) => (kind === "host" ? [] : [id, ...addresses])),
-    "stored container": (["docker", "podman"] as const).flatMap((runtime) => router.containers.stored.idsOf(runtime)),
+    "stored container": (["docker", "podman"] as const).flatMap((runtime) =>
+      router.features.containers.stored.idsOf(runtime),
+    ),
     table: ["closed", "held"].filter((section) => machine.table(section)),
     "policy rule": veths.length === 0 && machine.policyRules.size > 0 ? ["of a removed container"] : [],
   };
@@ -127,7 +168,7 @@ function* leaks(
     for (const item of items) if (!inUse.has(item)) yield `the ${kind} ${item} has leaked`;
   for (const { network, address } of veths)
     if (network !== undefined && !allocated.includes(address)) yield `the address ${address} is in use, and is free`;
-  const { operations, retries } = router.containers.lifeCycle.status();
+  const { operations, retries } = router.features.containers.lifeCycle.status();
   if (operations + retries > 0) yield `the endpoint machine keeps ${operations} operations and ${retries} retries`;
-  for (const warning of router.containers.warnings()) yield `a warning stays: ${warning}`;
+  for (const warning of router.features.containers.warnings()) yield `a warning stays: ${warning}`;
 }

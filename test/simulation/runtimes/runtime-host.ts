@@ -5,15 +5,8 @@
 
 import type { Millis } from "../../../base/time.ts";
 import type { EndpointRow } from "../../../features/containers/endpoint-row.ts";
-import { overlayOfRouter } from "../../../features/containers/overlay.ts";
-import { DockerAdapter } from "../../../features/docker/adapter.ts";
-import { answerDocker } from "../../../features/docker/answer.ts";
-import { realDockerPlatform } from "../../../features/docker/platform.ts";
-import { dockerOverlay } from "../../../features/docker/plugin.ts";
-import type { Feature } from "../../../features/feature.ts";
-import { podmanFeature } from "../../../features/podman/feature.ts";
 import { Lan } from "../features/lan.ts";
-import { domain, type FeatureRouter } from "../features/router.ts";
+import { checkBarriersReturn } from "../features/rules.ts";
 import { Site } from "../features/site.ts";
 import { runPromises } from "../promises.ts";
 import type { World } from "../world.ts";
@@ -48,8 +41,9 @@ export class RuntimeHost {
       cni: new CniModel(site, "cni"),
     };
     site.runtimes = {
-      store: new Map(),
-      featuresOf: (router) => this.#featuresOf(router),
+      dockerFor: (router) => this.#models.docker.apiFor(router),
+      podmanFor: (router) => this.#models.podman.programFor(router),
+      isBusy: () => Object.values(this.#models).some(({ commands, calls }) => commands + calls > 0),
       changed: (...rows) => this.#crashIfDue(...rows),
     };
     world.time.schedule(2_000, () => {
@@ -58,6 +52,7 @@ export class RuntimeHost {
     });
     world.time.afterEach = () => {
       runPromises();
+      for (const { router } of [site, this.#reader]) router?.barrierChecker.afterEvent();
       if (world.violations.length === 0)
         for (const rule of brokenAlways(site.machine, this.#containers())) world.violate(rule);
     };
@@ -104,6 +99,7 @@ export class RuntimeHost {
     const end = world.time.now + restWithinMs;
     while (world.violations.length === 0 && world.time.now < end && broken().length > 0) world.run(1_100);
     if (world.violations.length === 0) for (const rule of broken()) world.violate(rule);
+    checkBarriersReturn(world, [this.#site, this.#reader]);
   }
 
   #containers() {
@@ -127,38 +123,5 @@ export class RuntimeHost {
       else this.#world.time.after(crash.afterMs, kill);
       return;
     }
-  }
-
-  /** As `router/features.ts`, without the parts of `HostDocker` that concern DNS and Docker's own rules. */
-  #featuresOf(router: FeatureRouter): readonly Feature[] {
-    const { context, containers, networks, table, policy } = router;
-    const withoutHost = {
-      exposure: { gateway: () => {} } as never,
-      ingress: { applied: async () => {} } as never,
-      ready: undefined as never,
-    };
-    const overlay = overlayOfRouter({ ...context, containers, networks, table, policy, ...withoutHost });
-    const egressKernel = this.#site.machine.veths.egressKernel(router.inKernel);
-    const platform = { ...realDockerPlatform, api: this.#models.docker.apiFor(router), egress: egressKernel };
-    const adapter = new DockerAdapter(platform, context.store);
-    const docker = dockerOverlay(context, overlay, { platform, adapter, server: undefined, swept: () => {} });
-    const podmanProgram = this.#models.podman.programFor(router);
-    return [
-      {
-        name: "docker",
-        begin: () => docker.egressPorts.begin(),
-        tasks: docker.follower.tasks,
-        handlers: {
-          "POST /{call}": async ({ call, ...request }, signal) => ({
-            ...(await answerDocker(call, request, docker, signal)),
-          }),
-        },
-      },
-      podmanFeature(overlay, domain, {
-        program: podmanProgram,
-        namespaceOf: async ({ netns }) => netns,
-        restoreNameServer: async () => {},
-      }),
-    ];
   }
 }

@@ -11,7 +11,7 @@ import { queuesByName } from "../../../host/serialize.ts";
 import type { FeatureRouter } from "../features/router.ts";
 import type { Site } from "../features/site.ts";
 import type { Netns, Veths } from "../features/veths.ts";
-import { type Command, type Repeat, routedNetwork, type Settings } from "./work.ts";
+import { allowedName, type Command, type Repeat, routedNetwork, type Settings } from "./work.ts";
 
 export interface ModelContainer extends Settings {
   readonly id: string;
@@ -34,6 +34,8 @@ export abstract class Runtime {
   readonly containers = new Map<string, ModelContainer>();
   /** The commands that run or wait. */
   commands = 0;
+  /** The calls that the router has not answered. A late copy of a call belongs to no command. */
+  calls = 0;
   disorderUntil: Millis = 0;
   repeat: Repeat | undefined;
   /** The copy of an earlier call that waits for further calls. */
@@ -63,6 +65,7 @@ export abstract class Runtime {
   async command(command: Command): Promise<void> {
     const { world } = this.site;
     this.commands++;
+    this.site.router?.barrierChecker.received();
     try {
       await this.lock(command.container, () => this.#carryOut(command));
       world.count(`${command.runtime} ${command.kind}`);
@@ -71,6 +74,7 @@ export abstract class Runtime {
       else world.violate(`the model threw ${(error as Error).stack}`);
     }
     this.commands--;
+    this.site.router?.barrierChecker.received();
   }
 
   async #carryOut(command: Command): Promise<void> {
@@ -209,15 +213,17 @@ export abstract class Runtime {
     for (let waited = 0; !this.site.router?.isReady && waited < patienceMs; waited += 100) await this.sleep(100);
     const { router } = this.site;
     if (!router?.isReady) throw new CallFailed("no router runs");
+    router.barrierChecker.received();
     const ended = router.ended.then(() => Promise.reject(new CallFailed("the router has ended")));
+    this.calls++;
     try {
-      const answer = await Promise.race([
-        ended,
-        send(router.list.handlers() as Handlers, new AbortController().signal, router),
-      ]);
+      const answer = await Promise.race([ended, send(router.api, new AbortController().signal, router)]);
       return this.site.router === router ? answer : await ended;
     } catch (error) {
       throw error instanceof WeaveError ? new CallFailed(error.message) : error;
+    } finally {
+      this.calls--;
+      router.barrierChecker.received();
     }
   }
 
@@ -232,7 +238,11 @@ export abstract class Runtime {
 
   protected subscribe(router: FeatureRouter, take: (event: Fields) => void): Subscription {
     const { promise: ended, resolve } = Promise.withResolvers<string>();
-    const subscriber = (event: Fields) => void (this.site.router === router && take(event));
+    const subscriber = (event: Fields) => {
+      if (this.site.router !== router) return;
+      router.barrierChecker.received();
+      take(event);
+    };
     this.#subscribers.set(subscriber, resolve);
     const end = () => {
       this.#subscribers.delete(subscriber);
@@ -243,6 +253,7 @@ export abstract class Runtime {
 
   /** The events that are on their way are lost. */
   endEvents(): void {
+    this.site.router?.barrierChecker.received();
     for (const end of this.#subscribers.values()) end("has ended");
     this.#subscribers.clear();
   }
@@ -293,8 +304,12 @@ export abstract class Runtime {
   }
 }
 
-export function labelsOf({ app, hasRoute }: Settings): Readonly<Record<string, string>> {
-  return { app, ...(hasRoute && { "weave.route": routedNetwork }) };
+export function labelsOf({ app, hasRoute, hasAllowlist }: Settings): Readonly<Record<string, string>> {
+  return {
+    app,
+    ...(hasRoute && { "weave.route": routedNetwork }),
+    ...(hasAllowlist && { "weave.egress": `${routedNetwork},${allowedName}` }),
+  };
 }
 
 /** For the calls whose failure a runtime only logs. */

@@ -10,6 +10,8 @@ export const networkNames = ["weave", "back"] as const;
 export const apps = ["db", "web"] as const;
 /** The value of the label `weave.route`. */
 export const routedNetwork = "192.168.5.0/24";
+/** The container to which the label `weave.egress` allows connections, besides `routedNetwork`. */
+export const allowedName = "podman0";
 export const chosenMac = "02:00:00:00:00:42";
 
 export interface Settings {
@@ -17,6 +19,8 @@ export interface Settings {
   readonly networks: readonly string[];
   readonly hasRoute: boolean;
   readonly hasHealthCheck: boolean;
+  /** Whether it has the label `weave.egress`. */
+  readonly hasAllowlist?: boolean | undefined;
   /** Docker's `--ip` on the network `weave`. */
   readonly address?: string | undefined;
   /** Whether the container has Docker's `--mac-address`, with the value `chosenMac`. */
