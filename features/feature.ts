@@ -54,14 +54,6 @@ export interface Feature extends Partial<AttachHooks> {
   /** Returns the feature's Prometheus metrics. It is called for each scrape. */
   metrics?(): Promise<readonly Metric<void>[]>;
 
-  /** Called when hosts have changed or withdrawn the shared values with these names. */
-  update?(names: ReadonlySet<string>): void;
-  /** Called when addresses of the mesh have changed their owning host (`IpamStatus.addressOwners`). */
-  ownersChanged?(): void;
-  /** Called when hosts have become reachable or unreachable (`MeshContext.present`). */
-  presentChanged?(): void;
-  /** Called when hosts have joined or left, or when their rights have changed, such as the node role. */
-  membersChanged?(): void;
   /** Called for each message from the datapath process. */
   processMessage?(message: FromProcess): void;
   /** Called when the connection to the datapath process has ended. The next process begins with the message `state`. */

@@ -112,9 +112,9 @@ export class SharedValueMap<Name extends string, Value> {
   constructor(kind: SharedValue<Name, Value>, deps: SharingDeps) {
     this.#kind = kind;
     this.#deps = deps;
-    this.update(Array.from(deps.values.all(), ([name]) => name));
+    this.#index(Array.from(deps.values.all(), ([name]) => name));
     deps.watchValues((names) => {
-      const keys = this.update(names);
+      const keys = this.#index(names);
       if (keys.length === 0) return;
       this.#revision.advance();
       for (const changed of this.#watchers) changed(keys);
@@ -126,8 +126,8 @@ export class SharedValueMap<Name extends string, Value> {
     this.#watchers.push(changed);
   }
 
-  /** Updates the index of `all`; call it from `Feature.update`. Returns the keys of the changed values of this kind. */
-  update(names: Iterable<string>): readonly KeyOf<Name>[] {
+  /** Updates the index of `all`. Returns the keys of the changed values of this kind. */
+  #index(names: Iterable<string>): readonly KeyOf<Name>[] {
     return [...names].flatMap((name) => {
       const key = this.#kind.keyOf(name);
       if (key === undefined) return [];

@@ -10,7 +10,6 @@ import { pushAll } from "../base/lists.ts";
 import type { EventOutput } from "../base/machine.ts";
 import type { SqliteStore } from "../base/store.ts";
 import type { Clock } from "../base/time.ts";
-import { isAboutNodeRoles } from "../features/cluster/node-roles.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
 import type { Feature, FeatureContext, MeshContext } from "../features/feature.ts";
 import type { Kernel } from "../host/kernel/state.ts";
@@ -76,13 +75,6 @@ export class Composition {
     this.request = requestOf(drive, disk, clock, () => list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []));
     this.#changes = new MeshChanges(clock, report);
     drive.on(changeKinds, (output) => this.#changes.take(output));
-    drive.on("values-changed", ({ names }) => {
-      list.notify((feature) => feature.update?.(names));
-      if ([...names].some(isAboutNodeRoles)) list.notify((feature) => feature.membersChanged?.());
-    });
-    drive.on("owners-changed", () => list.notify((feature) => feature.ownersChanged?.()));
-    drive.on("present-changed", () => list.notify((feature) => feature.presentChanged?.()));
-    drive.on("members-changed", () => list.notify((feature) => feature.membersChanged?.()));
   }
 
   /** Builds the features' context. */

@@ -1,7 +1,7 @@
 /** Features begin one after the other, and none begins after one that failed. */
 import { expect, test } from "vitest";
 import type { Feature } from "../features/feature.ts";
-import { FeatureList } from "./feature-list.ts";
+import { assertListed, FeatureList } from "./feature-list.ts";
 
 function listOf(log: string[], ...features: readonly Feature[]): FeatureList {
   const list = new FeatureList(({ facts }) => log.push(String(facts["module"])));
@@ -37,9 +37,17 @@ test("a failure ends the launch", async () => {
 test("a feature that throws costs the others neither their notification nor their status line", async () => {
   const log: string[] = [];
   const fail = () => expect.fail("broken");
-  const working = { name: "b", ownersChanged: () => log.push("b notified"), statusLine: () => "fine" };
-  const list = listOf(log, { name: "a", ownersChanged: fail, statusLine: fail }, working, { name: "c" });
-  list.notify((feature) => feature.ownersChanged?.());
+  const working = { name: "b", processDown: () => log.push("b notified"), statusLine: () => "fine" };
+  const list = listOf(log, { name: "a", processDown: fail, statusLine: fail }, working, { name: "c" });
+  list.notify((feature) => feature.processDown?.());
   expect(log).toEqual(["a", "b notified"]);
   expect(await list.statusLines()).toEqual({ a: "unknown: broken", b: "fine" });
+});
+
+test("a feature that is created but not listed ends the launch", () => {
+  const [listed, forgotten] = [{ name: "a" }, { name: "b" }];
+  assertListed([listed], [listed, { name: "c" }]);
+  expect(() => assertListed([listed, forgotten], [listed, { name: "b" }])).toThrow(
+    'the feature "b" is not in the list',
+  );
 });

@@ -81,10 +81,8 @@ test("a restart sends nothing, one more container little, and no container is mi
   const changes: number[] = [];
   office.directory.watch(({ added, removed }) => changes.push(added.length - removed.length));
   let bytes = 0;
-  office.features.push({
-    update(names) {
-      bytes += mesh.values.get([...names].join())?.length ?? 0;
-    },
+  office.context.watchValues((names) => {
+    bytes += mesh.values.get([...names].join())?.length ?? 0;
   });
   for (const row of rows) await home.put(row);
   expect(changes).toEqual(rows.map(() => 1));

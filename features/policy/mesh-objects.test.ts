@@ -20,11 +20,11 @@ function twoHosts() {
   const mesh = new MemoryMesh();
   const logged: EventOutput["facts"][] = [];
   const hosts = [a, b].map((key) => {
-    const { context, directory, features, put, table, record } = mesh.launch(key);
+    const { context, directory, put, table, record } = mesh.launch(key);
     const objects = new Objects("mesh", () => []);
     const of = new MeshObjects(objects, { ...context, directory, event: ({ facts }) => logged.push(facts) });
     directory.watch((change) => of.readContainers(change));
-    features.push({ update: (names) => of.read(names) });
+    context.watchValues((names) => of.read(names));
     const start = (id: string, address: string, more: Partial<EndpointRow> = {}) =>
       put(rowOf(id, address, { ...web, ...more }));
     const stop = (id: string, name = "ethwe") => {

@@ -62,7 +62,7 @@ async function guardedDatabase(first: Facts) {
   );
   const reader = new MeshObjects(objects, { ...here.context, directory: here.directory, event: () => {} });
   here.directory.watch((change) => reader.readContainers(change));
-  here.features.push({ update: (names) => reader.read(names) });
+  here.context.watchValues((names) => reader.read(names));
   await here.put(rowOf("db", db4, { labelled: { namespace: "shop", labels: {} } }));
   there.allocations.push({ owner: hostOwner, addresses: [parseAddressWithPrefix("10.40.0.4/12") as Cidr] });
   await there.record.publish(hostOwner.container);

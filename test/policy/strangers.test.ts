@@ -22,7 +22,7 @@ async function guardedDatabase() {
   const [objects, compiler] = [new Objects("mesh", () => []), new Compiler()];
   const reader = new MeshObjects(objects, { ...here.context, directory: here.directory, event: () => {} });
   here.directory.watch((change) => reader.readContainers(change));
-  here.features.push({ update: (names) => reader.read(names) });
+  here.context.watchValues((names) => reader.read(names));
   await here.put(rowOf("db", db4, labelled("db")));
   objects.place(new Map([[uidOf(a, "db"), [db4, db6]]]));
   objects.setPodRanges(["10.32.0.0/12", "fd00::/96"]);

@@ -9,7 +9,7 @@ import type { DurableWrite } from "../../../base/machine.ts";
 import { seededRandom } from "../../../base/random.ts";
 import { hostInterfaceName } from "../../../host/containers/attachment.ts";
 import { systemClock } from "../../../host/system/clock.ts";
-import type { Feature, FeatureContext } from "../../feature.ts";
+import type { FeatureContext } from "../../feature.ts";
 import { ContainerNames } from "../container-names.ts";
 import { Directory } from "../directory.ts";
 import type { EndpointRow } from "../endpoint-row.ts";
@@ -107,7 +107,6 @@ export class MemoryMesh {
   >();
   readonly #moved = new Map<string, PeerKey>();
   #owners = this.#newOwners();
-  readonly #running = new Map<PeerKey, Omit<Feature, "name">[]>();
 
   /** Replaces the host's router. With the same `files` it is a restart. */
   launch(self: PeerKey, files = rowFilesInMemory(), stored = new Map<string, Uint8Array>()) {
@@ -131,9 +130,7 @@ export class MemoryMesh {
     const isExposed = new ExposedFlag(context.store);
     const record = new HostRecord({ ...context, isExposed }, table, storedNames, containers);
     const directory = new Directory(context, record);
-    const features: Omit<Feature, "name">[] = [];
     void directory.begin();
-    this.#running.set(self, features);
     const put = (row: EndpointRow) => {
       table.commit(row);
       return record.publish(row.containerId);
@@ -152,7 +149,6 @@ export class MemoryMesh {
       record,
       directory,
       names,
-      features,
       put,
     };
   }
@@ -160,13 +156,11 @@ export class MemoryMesh {
   set(name: string, value: Uint8Array | undefined): void {
     this.values.set(name, value);
     for (const { watchers } of this.#routers.values()) for (const changed of watchers) changed(new Set([name]));
-    this.notify((feature) => feature.update?.(new Set([name])));
   }
 
   async move(address: string, owner: PeerKey): Promise<void> {
     this.#moved.set(address, owner);
     this.#owners = this.#newOwners();
-    this.notify((feature) => feature.ownersChanged?.());
     this.revisions.owners.advance();
     await this.settled();
   }
@@ -174,7 +168,6 @@ export class MemoryMesh {
   /** Tells the routers that `members`, `clusters` or `admins` have changed. */
   membersChanged(): void {
     this.revisions.members.advance();
-    this.notify((feature) => feature.membersChanged?.());
   }
 
   /** Waits until all routers have applied everything, or have failed to. */
@@ -182,10 +175,6 @@ export class MemoryMesh {
     const barriers = Array.from(this.#routers.values(), ({ barrier }) => barrier);
     while (!barriers.every((barrier) => barrier.isIdle()))
       for (const barrier of barriers) await barrier.settled(10_000);
-  }
-
-  notify(call: (feature: Omit<Feature, "name">) => void): void {
-    for (const feature of [...this.#running.values()].flat()) call(feature);
   }
 
   #newOwners() {
