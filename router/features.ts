@@ -1,4 +1,14 @@
-/** The list of features. `features/README.md` shows how to add one. */
+/**
+ * Creates the features, connects them, and lists them in the order in which they begin. `features/README.md` shows how
+ * to add one. The product and the simulator both run this file, each with its own platform.
+ *
+ * No connection can be left out unnoticed:
+ *
+ * - A feature gets what it needs as required parameters, from features that are created above it.
+ * - Where two features need each other, the earlier one gets a `late` hook. A hook that is not set ends the launch.
+ * - A feature that others use is in `shared`, and ends the launch if it is missing from the list. The others are created
+ *   in the list itself.
+ */
 
 import type { RunPaths } from "../api/paths.ts";
 import type { ReadyView } from "../api/status.ts";
@@ -47,10 +57,10 @@ import { AcceptedRoutes } from "../features/subnet-routes/accepted-routes.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
-import type { ImageLabels } from "../host/runtimes/container-labels.ts";
 import { wasReplaced } from "../mesh/members/member-records.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterDrive } from "./drive.ts";
+import { assertListed } from "./feature-list.ts";
 import { hostNameFeature } from "./joining/host-name.ts";
 import { publishedPorts } from "./map/published-ports.ts";
 import { ownTrafficFeature } from "./network/own-traffic.ts";
@@ -64,30 +74,31 @@ export type Features = ReturnType<typeof featuresOf>;
 
 const refusedFreshMs = 1_000;
 
-/** Creates all features. Returns them as an ordered list, and by name those that the router's own handlers use. */
+/** Creates all features. Returns them as an ordered list, and by name those that others use. */
 export function featuresOf(
   context: Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointTable },
   { config, paths, drive }: { readonly config: RouterConfig; readonly paths: RunPaths; readonly drive: RouterDrive },
   platform: Platform,
 ) {
   const status = () => drive.status();
-  // For true cycles: `const hook = late.add<T>("the ...")`, then `hook.set(...)` when the value exists.
   const late = new LateValues();
+  const lateContainers = late.add<Containers>("the containers");
   const latePolicy = late.add<HostPolicy>("the policies");
   const lateRoutes = late.add<ReturnType<typeof routesFeature>>("the routes");
   const lateFlows = late.add<HostFlows>("the flows");
   const lateAllowlists = late.add<HostAllowlists>("the allowlists");
   const lateNodeRole = late.add<NodeRole>("the node role");
-  // First the features that others depend on. Each receives only features that are created above it.
+
+  // Networks, this host's containers, and the directory of all hosts' containers.
   const networks = new Networks(context, config, platform.networks);
+  const networkDeclarations = networks.declaring;
   const table = context.endpoints;
   const storedNames = new StoredNames(context.store);
-  const imageLabels = late.add<ImageLabels>("the labels of images");
   const stored = new StoredContainers(
     {
       ...context,
       unixMs: platform.containers.unixMs,
-      imageLabels: (runtime, image) => imageLabels.get()(runtime, image),
+      imageLabels: (runtime, image) => lateContainers.get().imageLabels(runtime, image),
     },
     table,
   );
@@ -99,7 +110,10 @@ export function featuresOf(
     config.dns.domain,
     platform.containers,
   );
-  imageLabels.set(containers.imageLabels);
+  lateContainers.set(containers);
+  const namespaces = containers.namespaces;
+
+  // DNS and policies. A DNS response waits until the rules that depend on it are in force.
   const names = namesFeature(context, config.dns, {
     networks,
     directory,
@@ -128,6 +142,8 @@ export function featuresOf(
     platform.restAfterWork,
   );
   latePolicy.set(policy);
+
+  // The host as a part of the mesh: its address, the guard around it, and routes to other networks.
   // A Kubernetes node on which weave is only the secondary pod network is treated like any other host here.
   const isNode = config.expectPolicy;
   const access = { ...context, networks, isExposed, platform: platform.hostAccess };
@@ -158,11 +174,16 @@ export function featuresOf(
       containerRoutes: containers.hostRoutes,
       isNode,
       hasServices: config.isNode,
-      dns: { domain: config.dns.domain, takeoversOf: (gateway, name) => names.takeoversOf(routeOwner, name, gateway) },
+      dns: {
+        domain: config.dns.domain,
+        takeoversOf: (gateway, name) => names.takeoversOf(routeOwner, name, gateway),
+      },
     },
     platform.routes,
   );
   lateRoutes.set(routes);
+
+  // The container runtimes. Their plugins all work through `overlay`.
   const ready = async (): Promise<ReadyView> =>
     readiness(status(), context.clock.now(), {
       bridge: await platform.bridgeProblem(),
@@ -181,6 +202,8 @@ export function featuresOf(
     },
     platform.docker,
   );
+
+  // Flows, and the allowlists of the label weave.egress, whose verdicts they show.
   const overview = new Overview({ ...context, status, directory, networks }, platform.overview);
   const flows = new HostFlows(
     {
@@ -207,15 +230,17 @@ export function featuresOf(
     refusedName: (row, name) => flows.refusedName(row, name),
   });
   lateAllowlists.set(allowlists);
-  const refusedSenders = new RefusedSenders({ ...context, table, networks, platform: platform.containers });
+
+  // Published ports, and the features that change several of the above.
   const publishing = {
     names: names.server.index,
     domain: config.dns.domain,
-    namespaces: containers.namespaces,
+    namespaces,
     isNode: config.isNode,
     platform: platform.publish,
   };
   const publish = publishFeature({ ...context, ...publishing, table, record, directory, ingress, networks });
+  const returnRoutes = publish.returnRoutes;
   const meshFile = new MeshFileFeature({
     ...context,
     networks,
@@ -237,11 +262,36 @@ export function featuresOf(
     },
   });
   lateNodeRole.set(nodeRole);
+
+  // What this host reports about its containers.
+  const refusedSenders = new RefusedSenders({ ...context, table, networks, platform: platform.containers });
   const refused = cached(refusedFreshMs, () => context.clock.now(), platform.containers.readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());
 
-  late.assertSet();
+  const shared = {
+    networks,
+    networkDeclarations,
+    record,
+    directory,
+    containers,
+    namespaces,
+    names,
+    policy,
+    ingress,
+    hostAddress,
+    exposure,
+    routes,
+    docker,
+    overview,
+    flows,
+    allowlists,
+    publish,
+    returnRoutes,
+    meshFile,
+    nodeRole,
+    refusedSenders,
+  };
 
   // Features begin in this order, and their hooks run in it. The order is a safety property.
   const list: readonly Feature[] = [
@@ -275,8 +325,8 @@ export function featuresOf(
       return domain === undefined ? undefined : { domain, zones: [...routes.resolvers().keys()] };
     }),
     exposure,
-    networks.declaring,
-    publish.returnRoutes,
+    networkDeclarations,
+    returnRoutes,
     record,
     // Allowlists can name containers, so they begin after the directory is complete.
     allowlists,
@@ -287,10 +337,7 @@ export function featuresOf(
     hostNameFeature(context, config),
     limitReportFeature(context),
     routes,
-    sourcesFeature(
-      { ...context, table, announced: routes.announcements, returnRoutes: publish.returnRoutes },
-      platform.sources,
-    ),
+    sourcesFeature({ ...context, table, announced: routes.announcements, returnRoutes }, platform.sources),
     // This feature ends the host's role as a Kubernetes node if that was revoked while no router ran. That changes
     // other features, so it begins after them.
     nodeRole,
@@ -306,21 +353,16 @@ export function featuresOf(
     cniFeature(overlay, platform.cni),
     podmanFeature(overlay, names.servedDomain(), platform.podman),
     // This feature writes into containers' namespaces, so it follows all features that declare state there.
-    containers.namespaces,
+    namespaces,
   ];
+  late.assertSet();
+  assertListed(Object.values(shared), list);
   return {
+    ...shared,
     list,
-    networks,
-    policy,
-    containers,
-    directory,
-    names,
-    docker,
-    flows,
     refusals,
     ownReport,
     published: () => publishedPorts(table.all(), publish.publications()),
-    overview,
     ready,
   };
 }
