@@ -20,7 +20,10 @@ function launch(present: readonly string[] = [], more: Partial<EndpointRow> = {}
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const { table } = new MemoryMesh().launch(a);
-  const veths = new Veths(() => {});
+  const veths = new Veths(
+    () => {},
+    () => {},
+  );
   const netns = veths.addNamespace("/proc/7/ns/net");
   const toHost = { table: mainTable, device: "eth0", gateway: linkLocalAddress, protocol: ownProtocol };
   netns.routes = present.map((destination) => ({ ...toHost, destination }));
