@@ -138,7 +138,7 @@ describe("the wire", () => {
     expect(decodeMessage(encodeMessage(answer as never))).toMatchObject({ state: "pending" });
   });
 
-  test("no forged reasons make the asker throw", () => {
+  test("no forged reasons make the requester throw", () => {
     const { admin, target } = hostsOf();
     const question = decodeMessage(ask(admin, target));
     const nonce = question?.kind === "appliedQuestion" ? question.nonce : expect.fail("no question");

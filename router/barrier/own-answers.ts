@@ -3,7 +3,7 @@
  *
  * An idle router has applied all records that it has. A router under continuous changes is never idle. So when it is
  * first asked about records that it has, it starts a pass of the local barrier in the background, and remembers the
- * question. Once that pass has ended, a repetition of the question gets its result. All askers share the passes.
+ * question. Once that pass has ended, a repetition of the question gets its result. All requesters share the passes.
  */
 import type { RecordVersionView } from "../../api/barrier.ts";
 import type { Barrier } from "../../base/barrier.ts";
@@ -21,13 +21,13 @@ interface OwnAnswersDeps {
   readonly present: () => ReadonlySet<PeerKey>;
 }
 
-/** How many questions of each asker are remembered. A forgotten question only needs one more pass. */
+/** How many questions of each requester are remembered. A forgotten question only needs one more pass. */
 const rememberedMax = 64;
 const passMsMax: Millis = 60_000;
 
 export class OwnAnswers {
   readonly #deps: OwnAnswersDeps;
-  /** For each asker, and the hash of each of its questions: the number of the first pass that covers the records. */
+  /** By requester and by the hash of a question: the number of the first pass that covers its records. */
   readonly #passesNeeded = new Map<PeerKey, Map<string, number>>();
   /** The numbers of the latest pass that has begun, that has ended in time, and that has also found no failure. */
   readonly #passes = { begun: 0, ended: 0, succeeded: 0 };
@@ -38,7 +38,7 @@ export class OwnAnswers {
   }
 
   /** Call this between two steps of the router's core, when the controllers' inputs match its records. */
-  answer(asker: PeerKey, records: readonly RecordVersionView[]): AppliedOutcome {
+  answer(requester: PeerKey, records: readonly RecordVersionView[]): AppliedOutcome {
     const { barrier, has } = this.#deps;
     const missing = records.find((record) => !has(record));
     if (missing !== undefined) {
@@ -47,7 +47,7 @@ export class OwnAnswers {
     }
     const busy = barrier.busy();
     const failures = barrier.failures().map(({ name, reason }) => `cannot update ${name}: ${reason}`);
-    const needed = busy.length === 0 ? 0 : this.#passNeeded(asker, records);
+    const needed = busy.length === 0 ? 0 : this.#passNeeded(requester, records);
     if (failures.length > 0 && needed <= this.#passes.ended) return { state: "failed", reasons: failures };
     // After a pass with a failure, the successful retry may have caused more work, so that pass does not count here.
     if (needed <= this.#passes.succeeded) return { state: "applied", reasons: [] };
@@ -55,8 +55,8 @@ export class OwnAnswers {
     return { state: "pending", reasons: [...busy.map((name) => `it is still updating ${name}`), ...failures] };
   }
 
-  #passNeeded(asker: PeerKey, records: readonly RecordVersionView[]): number {
-    const questions = getOrCreate(this.#passesNeeded, asker, () => new Map<string, number>());
+  #passNeeded(requester: PeerKey, records: readonly RecordVersionView[]): number {
+    const questions = getOrCreate(this.#passesNeeded, requester, () => new Map<string, number>());
     const hash = toHex(this.#deps.crypto.sha256(utf8Encode(JSON.stringify(records))));
     const needed = questions.get(hash) ?? this.#passes.begun + 1;
     setLatest(questions, hash, needed, rememberedMax);
@@ -71,6 +71,7 @@ export class OwnAnswers {
     if (pending.length === 0) this.#passes.ended = pass;
     if (pending.length + failed.length === 0) this.#passes.succeeded = pass;
     const present = this.#deps.present();
-    for (const asker of this.#passesNeeded.keys()) if (!present.has(asker)) this.#passesNeeded.delete(asker);
+    for (const requester of this.#passesNeeded.keys())
+      if (!present.has(requester)) this.#passesNeeded.delete(requester);
   }
 }

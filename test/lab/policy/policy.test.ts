@@ -175,8 +175,8 @@ test("what Kubernetes refuses is refused with its place, and nothing is applied"
 });
 
 test("the admin learns which hosts enforce a policy, and why the others do not", async () => {
-  const ask = async (asker: string, request: RequestOf<"POST /v1/applied">) => {
-    const { applied, hosts } = await lab.client(asker).call("POST /v1/applied", request);
+  const ask = async (requester: string, request: RequestOf<"POST /v1/applied">) => {
+    const { applied, hosts } = await lab.client(requester).call("POST /v1/applied", request);
     return {
       applied,
       ...Object.fromEntries(hosts.map(({ name, state, reasons }) => [name, [state, ...reasons].join(": ")])),
