@@ -165,7 +165,9 @@ export function featuresOf(
       ingress,
       // A Kubernetes node takes no second address for routes. That address could become the source of the node's own
       // packets, and policies would not recognize it as the node's.
-      hostAddress: isNode ? { take: () => exposure.nodeAddress(), setNeededByRoutes() {} } : hostAddress,
+      hostAddress: isNode
+        ? { take: () => exposure.nodeAddress(), setNeededByRoutes: () => hostAddress.setNeededByRoutes(false) }
+        : hostAddress,
       accepted,
       addresses: {
         assertIndependentOf: (network) => exposure.assertIndependentOf(network),
