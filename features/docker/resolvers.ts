@@ -45,7 +45,7 @@ const lateStartShownMs = 600_000;
  */
 export class DockerResolvers implements NamespaceOwner<string> {
   readonly name = "the redirection of DNS queries";
-  /** Advances when the kernel refuses the redirection in a container for the first time. */
+  /** Advances when the kernel begins or ceases to refuse the redirection in a container. */
   readonly refusals = new Revision();
   readonly #stops = new BackgroundJobs("the DNS server inside Docker's containers");
   readonly #server: DnsServer;
@@ -137,10 +137,11 @@ export class DockerResolvers implements NamespaceOwner<string> {
   async written(key: string | undefined, _: unknown, { isWritten, refusal = "" }: WriteResult): Promise<void> {
     if (key === undefined) return;
     const hadFailed = this.#failures.delete(key);
-    if (isWritten) return;
-    this.#failures.set(key, refusal);
-    await this.#bySandbox(key, () => this.#server.transport.stopIn(key));
-    if (!hadFailed) this.refusals.advance();
+    if (!isWritten) {
+      this.#failures.set(key, refusal);
+      await this.#bySandbox(key, () => this.#server.transport.stopIn(key));
+    }
+    if (hadFailed === isWritten) this.refusals.advance();
   }
 
   /** Whether some queries of this interface's container reach the mesh only by the redirection on the host. */
