@@ -15,6 +15,7 @@ import type {
 } from "../../api/policy.ts";
 import { anonymousClient, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { formatIpv4 } from "../../base/address.ts";
+import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { derived } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
@@ -82,8 +83,7 @@ export class HostPolicy {
   readonly #memberAddresses: MemberAddresses;
   readonly #established: ReturnType<PolicyDeps["platform"]["establishedOf"]>;
   readonly #connectionCheck: ConnectionCheck;
-  /** The deletions of removed containers' conntrack entries that have not finished yet. */
-  readonly #forgetting = new Set<Promise<unknown>>();
+  readonly #forgetting = new BackgroundJobs("the connections of removed containers");
 
   constructor({ isExpected, rest }: PolicyOptions, deps: PolicyDeps) {
     this.#deps = deps;
@@ -111,11 +111,7 @@ export class HostPolicy {
     this.#clusterRules = new DomainRules(this.#cluster, pods, deps, listener);
     this.#meshRules = new DomainRules(this.#mesh, containers, deps, listener);
     this.resolvedRules = this.#createResolvedRules();
-    deps.barrier.track({
-      name: "the connections of removed containers",
-      problem: undefined,
-      pending: () => (this.#forgetting.size > 0 ? Promise.all(this.#forgetting) : undefined),
-    });
+    deps.barrier.track(this.#forgetting);
   }
 
   async begin(): Promise<void> {
@@ -457,11 +453,9 @@ export class HostPolicy {
   #forgetConnections(removed: readonly EndpointRow[]): void {
     if (removed.length === 0 || !(this.#clusterRules.isFiltering || this.#meshRules.isFiltering)) return;
     const { platform, event: report } = this.#deps;
-    const done: Promise<unknown> = Promise.all(
-      removed.flatMap(judgedAddresses).map((address) => platform.forgetConnections(address)),
-    )
-      .catch((error: Error) => report(event("warn", "connections-not-forgotten", { reason: error.message })))
-      .finally(() => this.#forgetting.delete(done));
-    this.#forgetting.add(done);
+    const done = Promise.all(removed.flatMap(judgedAddresses).map((address) => platform.forgetConnections(address)));
+    this.#forgetting.add(
+      done.catch((error: Error) => report(event("warn", "connections-not-forgotten", { reason: error.message }))),
+    );
   }
 }
