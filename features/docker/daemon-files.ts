@@ -1,3 +1,8 @@
+/**
+ * Reads the options and files of a running dockerd that its API does not report. Their layout is private, so each use
+ * has a fallback.
+ */
+
 import * as v from "valibot";
 import { read } from "../../base/json/read.ts";
 import { fieldsOf, optionalListOf, optionalObject } from "../../base/json/schema.ts";

@@ -13,8 +13,7 @@ import { formatIpv4, parseIpv4 } from "../../base/address.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { uncountedPort } from "../../host/filter/dns-ports.ts";
-import type { Kernel } from "../../host/kernel/state.ts";
-import { chainsFrom, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
+import { chainsFrom, type Kernel, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import {
   assign,

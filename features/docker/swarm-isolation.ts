@@ -1,3 +1,10 @@
+/**
+ * Keeps containers on docker_gwbridge that are not weave's, such as Swarm's, apart from each other, if the router has
+ * created that bridge without Docker's own isolation (docs/design/kernel.md#br_netfilter). It does what Docker's option
+ * `enable_icc=false` does, but switches br_netfilter on only for this bridge. The rule names no port, so it also holds
+ * for containers that start while no router runs.
+ */
+
 import type { BackgroundJobs } from "../../base/background-jobs.ts";
 import { egressBridge } from "../../host/devices/network-devices.ts";
 import { type Kernel, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";

@@ -6,8 +6,7 @@
 
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import { anyBridge } from "../../host/devices/network-devices.ts";
-import type { Kernel } from "../../host/kernel/state.ts";
-import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
+import { type ChainSpec, type Kernel, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { hasChain } from "../../host/nftables/listing.ts";
 import {
   accept,
