@@ -35,10 +35,16 @@ import type { Reported } from "../containers/descriptions.ts";
 import type { FeatureContext } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
-import { DaemonFiles } from "./daemon-files.ts";
+import { DaemonFiles, type FileReader } from "./daemon-files.ts";
 import { type DockerNetwork, findNetwork, isWeaves, KnownNetworks, parseNetwork } from "./known-networks.ts";
-import type { DockerPlatform } from "./platform.ts";
 import { serversAskedInside, withoutLoopback } from "./upstream-servers.ts";
+
+/** The part of `DockerPlatform` that the adapter uses. */
+interface AdapterPlatform {
+  readonly api: DockerApi;
+  readonly files: FileReader;
+  readonly hostNameServers: () => readonly string[];
+}
 
 /** A container during Docker's call `Join`. Its aliases, its health and its ports are not known yet. */
 export interface StartingContainer extends ContainerSpec {
@@ -112,7 +118,7 @@ export class DockerAdapter implements RuntimeAdapter {
   /** Docker's major version. Undefined until the router has asked the current dockerd. */
   #release: number | undefined;
 
-  constructor({ api, files, hostNameServers }: DockerPlatform, store: FeatureContext["store"]) {
+  constructor({ api, files, hostNameServers }: AdapterPlatform, store: FeatureContext["store"]) {
     this.#api = api;
     this.files = new DaemonFiles(() => api.find(), files);
     this.#hostNameServers = hostNameServers;
