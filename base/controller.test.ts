@@ -96,7 +96,7 @@ describe("a controller", () => {
     ]);
     await pass(20_000);
     expect(attempts).toEqual([0, 500, 1_500, 3_500, 7_500, 12_500, 17_500]);
-    expect(events.map(({ name }) => name)).toEqual(["not-applied"]);
+    expect(events.map(({ name }) => name)).toEqual(["not-applied", "applied-again"]);
     expect(controllers.warnings()).toEqual([]);
   });
 

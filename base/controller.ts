@@ -199,6 +199,7 @@ class Loop<Values> implements Controller, Activity {
       if (ready !== undefined) await ready;
       this.#assertOpen();
       await this.#spec.apply(this.#attempted);
+      if (this.problem !== undefined) this.#deps.event(event("info", "applied-again", { what: this.name }));
       this.problem = undefined;
       this.#retryMs = retryMs.first;
     } catch (error) {
