@@ -13,8 +13,9 @@ export interface Activity {
   /**
    * Returns undefined if it has nothing to do. Otherwise it skips any pause, and returns a promise that settles when
    * the work that is due now has succeeded or failed. The promise must not wait for work that arrives later.
+   * @param round the number of rounds that this call of the barrier has completed
    */
-  pending(): Promise<unknown> | undefined;
+  pending(round: number): Promise<unknown> | undefined;
 }
 
 /** The router has applied everything if both lists are empty. */
@@ -44,7 +45,7 @@ export class Barrier {
 
   /** Whether no activity has work to do. Activities may still have failed: see `failures`. */
   isIdle(): boolean {
-    return this.#pendingWork().size === 0;
+    return this.#pendingWork(0).size === 0;
   }
 
   /** Returns the names of the activities that have work to do. */
@@ -70,7 +71,7 @@ export class Barrier {
     const cancel = this.#clock.after(timeoutMs, () => timeout.resolve("timeout"));
     const seen = new Set<Activity>();
     for (let rounds = 0; ; rounds++) {
-      const work = this.#pendingWork();
+      const work = this.#pendingWork(rounds);
       for (const activity of work.keys()) seen.add(activity);
       if (work.size === 0 || rounds >= visitsMax * seen.size) break;
       const round = Promise.all(Array.from(work, ([activity, done]) => done.then(() => work.delete(activity))));
@@ -82,10 +83,10 @@ export class Barrier {
   }
 
   /** The promises never reject: an activity reports its failure as its `problem`. */
-  #pendingWork(): Map<Activity, Promise<unknown>> {
+  #pendingWork(round: number): Map<Activity, Promise<unknown>> {
     const work = new Map<Activity, Promise<unknown>>();
     for (const activity of this.#activities) {
-      const done = activity.pending();
+      const done = activity.pending(round);
       if (done !== undefined) work.set(activity, Promise.allSettled([done]));
     }
     return work;

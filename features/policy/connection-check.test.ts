@@ -30,17 +30,17 @@ test("connections are checked once, when the policies have stopped changing", as
   expect(endForbidden).toHaveBeenCalledOnce();
 });
 
-test("the barrier waits for the pause and the check, and later changes do not starve it", async () => {
+test("the barrier does not hasten a check, and continuous changes starve neither", async () => {
   const { barrier, check, endForbidden, change } = await launch();
   check.schedule();
   let checksAtReturn: number | undefined;
   void barrier.settled(60_000).then(() => {
     checksAtReturn = endForbidden.mock.calls.length;
   });
-  await change();
+  for (let second = 0; second < 9; second++) await change();
   expect([checksAtReturn, endForbidden.mock.calls]).toEqual([undefined, []]);
-  await change();
-  expect(checksAtReturn).toBe(1);
+  for (let second = 0; second < 12; second++) await change();
+  expect(checksAtReturn).toBeGreaterThan(0);
 });
 
 test("the barrier does not wait on a host whose containers no policy selects", async () => {

@@ -2,7 +2,7 @@
 import type { Controller } from "../../base/controller.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { Revision } from "../../base/input.ts";
-import type { Millis } from "../../base/time.ts";
+import { type Millis, never } from "../../base/time.ts";
 import type { FeatureContext } from "../feature.ts";
 
 /**
@@ -11,6 +11,8 @@ import type { FeatureContext } from "../feature.ts";
  * connection that the final state allows.
  */
 const pauseMs: Millis = 2_000;
+/** The longest wait for such a pause. Continuous changes must not keep a forbidden connection alive. */
+const delayMsMax: Millis = 10_000;
 const name = "the check that ends forbidden connections";
 
 interface Deps extends Pick<FeatureContext, "clock" | "controllers" | "barrier"> {
@@ -25,6 +27,8 @@ export class ConnectionCheck {
   readonly #due = new Revision();
   /** Cancels the timer of the pause. Undefined while no check is scheduled. */
   #cancelPause: (() => void) | undefined;
+  /** The time by which the scheduled check must begin. */
+  #latestAt: Millis = never;
   /** Set while the barrier waits for the end of the pause. */
   #awaited: PromiseWithResolvers<void> | undefined;
 
@@ -36,23 +40,22 @@ export class ConnectionCheck {
       inputs: { due: this.#due },
       apply: ({ due }) => due > 0 && endForbidden(),
     });
-    // The barrier waits for this pause instead of skipping it, because a check cannot be undone.
-    const pending = () => {
-      if (this.#cancelPause === undefined || !hasSubjects()) return undefined;
+    // The barrier waits for this pause instead of skipping it, because a check cannot be undone. A record schedules
+    // the check when it reaches the disk, in the barrier's first round at the latest. Later pauses are for newer records.
+    const pending = (round: number) => {
+      if (round > 1 || this.#cancelPause === undefined || !hasSubjects()) return undefined;
       this.#awaited ??= Promise.withResolvers();
       return this.#awaited.promise;
     };
     barrier.track({ name, problem: undefined, pending });
   }
 
-  /**
-   * Schedules a check for when the policies have stopped changing. A pause that the barrier waits for is not extended,
-   * so that continuous changes cannot starve the barrier.
-   */
+  /** Schedules a check for when the policies have stopped changing. */
   schedule(): void {
-    if (this.#awaited !== undefined) return;
+    const now = this.#clock.now();
+    this.#latestAt = Math.min(this.#latestAt, now + delayMsMax);
     this.#cancelPause?.();
-    this.#cancelPause = this.#clock.after(pauseMs, () => this.#endPause());
+    this.#cancelPause = this.#clock.after(Math.min(pauseMs, this.#latestAt - now), () => this.#endPause());
   }
 
   /** Checks at once. It never rejects: the controller reports and retries a failure. */
@@ -64,6 +67,7 @@ export class ConnectionCheck {
   #endPause(): void {
     this.#cancelPause?.();
     this.#cancelPause = undefined;
+    this.#latestAt = never;
     this.#due.advance();
     this.#awaited?.resolve();
     this.#awaited = undefined;

@@ -133,8 +133,8 @@ export class Reconciler implements Kernel, Activity {
   }
 
   /** Every watcher first restores the declared state, so this also covers notifications that have not been read yet. */
-  pending(): Promise<unknown> | undefined {
-    const work = [...this.#writes, ...this.#watchers.flatMap((watcher) => watcher.pending() ?? [])];
+  pending(round: number): Promise<unknown> | undefined {
+    const work = [...this.#writes, ...this.#watchers.flatMap((watcher) => watcher.pending(round) ?? [])];
     return work.length > 0 ? Promise.allSettled(work) : undefined;
   }
 
