@@ -11,15 +11,9 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { abridged } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import { dockerPartOf, type EgressInterface, namePrefix, sandboxOf } from "../../host/containers/attachment.ts";
-import type { pinForwardingEntries } from "../../host/devices/bridge.ts";
 import { egressBridge } from "../../host/devices/network-devices.ts";
-import type { gateDevice } from "../../host/filter/gate.ts";
-import type { forgetConnections } from "../../host/filter/tracked-connections.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
-import type { linkSummaries } from "../../host/kernel/watch.ts";
-import type { Link } from "../../host/netlink/link.ts";
 import type { LinkSummary } from "../../host/netlink/link-message.ts";
-import type { resolveNeighbours } from "../../host/netlink/neighbour.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { heldPortsTable } from "../../host/spoofing/egress-rules.ts";
 import { egressInterfacesOf } from "../../host/spoofing/spoof.ts";
@@ -27,20 +21,8 @@ import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { DockerAdapter } from "./adapter.ts";
-import { SwarmIsolation, type SwarmKernel } from "./swarm-isolation.ts";
-
-type Veth = Pick<Link, "name" | "mac" | "parent">;
-
-/** The operations on docker_gwbridge and its ports, beyond `FeatureContext.kernel`. */
-export interface EgressKernel extends SwarmKernel {
-  ensureEgressBridge(): Promise<void>;
-  readonly linkSummaries: typeof linkSummaries;
-  getLink(name: string): Promise<Veth | undefined>;
-  readonly gateDevice: typeof gateDevice;
-  readonly pinForwardingEntries: typeof pinForwardingEntries;
-  readonly resolveNeighbours: typeof resolveNeighbours;
-  readonly forgetConnections: typeof forgetConnections;
-}
+import type { EgressKernel, Veth } from "./platform.ts";
+import { SwarmIsolation } from "./swarm-isolation.ts";
 
 interface Deps extends Pick<FeatureContext, "kernel" | "spoofing" | "clock" | "barrier"> {
   readonly overlay: Pick<Overlay, "endpoints" | "containers">;

@@ -6,7 +6,7 @@ import { readText } from "../../host/files/text-file.ts";
 import { gateDevice } from "../../host/filter/gate.ts";
 import { forgetConnections } from "../../host/filter/tracked-connections.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
-import { getLink } from "../../host/netlink/link.ts";
+import { getLink, type Link } from "../../host/netlink/link.ts";
 import { resolveNeighbours } from "../../host/netlink/neighbour.ts";
 import { listChains } from "../../host/nftables/listing.ts";
 import { type DockerApi, dockerApi } from "../../host/runtimes/docker.ts";
@@ -21,10 +21,23 @@ import type { FileReader } from "./daemon-files.ts";
 import { readDockerDns } from "./docker-dns.ts";
 import { areDockersRulesMissing } from "./docker-rules.ts";
 import { ensureEgressBridge } from "./egress-bridge.ts";
-import type { EgressKernel } from "./egress-ports.ts";
 import { changeHostsFile } from "./hosts-file.ts";
 import { raiseBarrier } from "./start-barrier.ts";
+import type { SwarmKernel } from "./swarm-isolation.ts";
 import { hostNameServers } from "./upstream-servers.ts";
+
+export type Veth = Pick<Link, "name" | "mac" | "parent">;
+
+/** The operations on docker_gwbridge and its ports, beyond `FeatureContext.kernel`. */
+export interface EgressKernel extends SwarmKernel {
+  ensureEgressBridge(): Promise<void>;
+  readonly linkSummaries: typeof linkSummaries;
+  getLink(name: string): Promise<Veth | undefined>;
+  readonly gateDevice: typeof gateDevice;
+  readonly pinForwardingEntries: typeof pinForwardingEntries;
+  readonly resolveNeighbours: typeof resolveNeighbours;
+  readonly forgetConnections: typeof forgetConnections;
+}
 
 export interface DockerPlatform {
   readonly api: DockerApi;

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatIpv4 } from "../../../base/address.ts";
 import type { ContainerKernel } from "../../../features/containers/container-kernel.ts";
-import type { EgressKernel } from "../../../features/docker/egress-ports.ts";
+import type { EgressKernel } from "../../../features/docker/platform.ts";
 import { type Attachment, hostInterfaceName } from "../../../host/containers/attachment.ts";
 import { portIdentityOf } from "../../../host/containers/port.ts";
 import { egressBridge } from "../../../host/devices/network-devices.ts";
