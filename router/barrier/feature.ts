@@ -8,7 +8,10 @@ import { MeshBarrier } from "./mesh-barrier.ts";
 import { OwnAnswers } from "./own-answers.ts";
 import { RecordVersions } from "./record-versions.ts";
 
-type Context = Pick<FeatureContext, "self" | "barrier" | "clock" | "crypto" | "present" | "members" | "peerKeyOf">;
+type Context = Pick<
+  FeatureContext,
+  "self" | "barrier" | "clock" | "crypto" | "present" | "members" | "isAdmin" | "peerKeyOf"
+>;
 
 interface Parts {
   readonly core: RouterCore;
@@ -34,7 +37,11 @@ export function barrierFeature(context: Context, { core, drive, store }: Parts):
   const versions = new RecordVersions(core.machines);
   const mesh = new MeshBarrier({
     ...context,
-    own: new OwnAnswers({ ...context, has: (record) => versions.has(record) }),
+    own: new OwnAnswers({
+      ...context,
+      has: (record) => versions.has(record),
+      isTrusted: (requester) => requester === context.self || context.isAdmin(requester),
+    }),
     roundTripMs: () => core.machines.mesh.roundTripMs(),
     feed: (input) => drive.feed(input),
   });

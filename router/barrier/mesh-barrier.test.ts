@@ -24,6 +24,9 @@ class Host {
   readonly barrier: MeshBarrier;
   readonly received = new Variable(1);
   inKernel = 0;
+  /** Whether it takes the other hosts for admins. */
+  isTrusting = true;
+  readonly controllers: Controllers;
   /** Why the first controller fails. */
   failure: string | undefined;
   /** How long this host takes to handle a message. */
@@ -40,6 +43,7 @@ class Host {
     this.#survey = new Survey(deps, identity);
     const barrier = new Barrier(clock);
     const controllers = new Controllers({ clock, event: () => {}, barrier });
+    this.controllers = controllers;
     const plan = new Variable(0);
     const follow = (name: string, input: Variable<number>, use: (value: number) => void) =>
       controllers
@@ -58,7 +62,14 @@ class Host {
       plan.set(value);
     });
     const present = () => mesh.present;
-    const own = new OwnAnswers({ barrier, crypto, present, has: (record) => record.version <= this.received.get() });
+    const own = new OwnAnswers({
+      barrier,
+      clock,
+      crypto,
+      present,
+      isTrusted: () => this.isTrusting,
+      has: (record) => record.version <= this.received.get(),
+    });
     const feed = (input: SurveyInput) => this.feed(input);
     this.barrier = new MeshBarrier({ self: this.key, clock, own, present, roundTripMs: () => 10, feed });
   }
@@ -163,6 +174,26 @@ test("after a failure, a host is applied only when the work that its retry cause
   host.failure = undefined;
   const askOnce = async () => (await mesh.run(mesh.ask([host], [version(2)], 0)))[0]?.state;
   for (let asked = 1; (await askOnce()) !== "applied"; asked++) expect(asked).toBeLessThan(1_000);
+  expect(host.inKernel).toBe(2);
+});
+
+test("a member that is not an admin gets its answer, but cannot keep a host from pausing", async () => {
+  const { mesh, host } = await idleMesh();
+  const changes = new Variable(0);
+  let runs = 0;
+  const spec = { name: "the costly part", warningKind: "other", inputs: { changes }, pauseMs: 3_600_000 } as const;
+  await host.controllers.add({ ...spec, apply: () => runs++ }).start();
+  host.isTrusting = false;
+  // Asking an idle host is free.
+  for (let asked = 0; asked < 50; asked++)
+    expect(await mesh.run(mesh.ask([host], [version(1)], 0))).toMatchObject([{ state: "applied" }]);
+  for (let change = 1; change <= 200; change++) {
+    changes.set(change);
+    await mesh.run(mesh.ask([host], [version(1)], 0));
+  }
+  expect(runs).toBeLessThan(35);
+  host.received.set(2);
+  expect(await mesh.run(mesh.ask([host], [version(2)], 10_000))).toMatchObject([{ state: "applied" }]);
   expect(host.inKernel).toBe(2);
 });
 

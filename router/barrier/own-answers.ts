@@ -4,26 +4,34 @@
  * An idle router has applied all records that it has. A router under continuous changes is never idle. So when it is
  * first asked about records that it has, it starts a pass of the local barrier in the background, and remembers the
  * question. Once that pass has ended, a repetition of the question gets its result. All requesters share the passes.
+ *
+ * Asking the barrier makes it skip the pauses that limit the cost of frequent changes. A hostile member could cause such
+ * changes and keep asking, so members that are not admins have a budget for that.
  */
 import type { RecordVersionView } from "../../api/barrier.ts";
 import type { Barrier } from "../../base/barrier.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { getOrCreate, setLatest } from "../../base/maps.ts";
-import type { Millis } from "../../base/time.ts";
+import type { Clock, Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { AppliedOutcome } from "../../gossip/survey/survey-types.ts";
 
 interface OwnAnswersDeps {
   readonly barrier: Barrier;
+  readonly clock: Pick<Clock, "now">;
   readonly crypto: Pick<Crypto, "sha256">;
   readonly has: (record: RecordVersionView) => boolean;
+  /** Whether the requester may skip pauses without a limit. */
+  readonly isTrusted: (requester: PeerKey) => boolean;
   readonly present: () => ReadonlySet<PeerKey>;
 }
 
 /** How many questions of each requester are remembered. A forgotten question only needs one more pass. */
 const rememberedMax = 64;
 const passMsMax: Millis = 60_000;
+/** How often an untrusted requester may skip pauses: `burst` times at once, and then once in `everyMs`. */
+const skips = { burst: 30, everyMs: 5_000 } as const;
 
 export class OwnAnswers {
   readonly #deps: OwnAnswersDeps;
@@ -31,6 +39,8 @@ export class OwnAnswers {
   readonly #passesNeeded = new Map<PeerKey, Map<string, number>>();
   /** The numbers of the latest pass that has begun, that has ended in time, and that has also found no failure. */
   readonly #passes = { begun: 0, ended: 0, succeeded: 0 };
+  /** By untrusted requester: the time at which its budget of skips is full again. */
+  readonly #refilledAt = new Map<PeerKey, Millis>();
   #isPassRunning = false;
 
   constructor(deps: OwnAnswersDeps) {
@@ -45,14 +55,28 @@ export class OwnAnswers {
       const reason = `it has not received the record "${missing.key}", or does not accept its author`;
       return { state: "pending", reasons: [reason] };
     }
-    const busy = barrier.busy();
+    const busy = this.#findBusy(requester);
     const failures = barrier.failures().map(({ name, reason }) => `cannot update ${name}: ${reason}`);
-    const needed = busy.length === 0 ? 0 : this.#passNeeded(requester, records);
+    const needed = busy?.length === 0 ? 0 : this.#passNeeded(requester, records);
     if (failures.length > 0 && needed <= this.#passes.ended) return { state: "failed", reasons: failures };
     // After a pass with a failure, the successful retry may have caused more work, so that pass does not count here.
     if (needed <= this.#passes.succeeded) return { state: "applied", reasons: [] };
+    if (busy === undefined) return { state: "pending", reasons: [] };
     if (!this.#isPassRunning) void this.#runPass();
     return { state: "pending", reasons: [...busy.map((name) => `it is still updating ${name}`), ...failures] };
+  }
+
+  /** Returns the names of the activities that have work, or undefined if the requester may not skip their pauses now. */
+  #findBusy(requester: PeerKey): readonly string[] | undefined {
+    const { barrier, clock, isTrusted } = this.#deps;
+    if (isTrusted(requester)) return barrier.busy();
+    const now = clock.now();
+    const refilledAt = Math.max(now, this.#refilledAt.get(requester) ?? now) + skips.everyMs;
+    // A running pass shows that the router is busy, so a caller that waits for it spends nothing.
+    if (this.#isPassRunning || refilledAt - now > skips.burst * skips.everyMs) return undefined;
+    const busy = barrier.busy();
+    if (busy.length > 0) this.#refilledAt.set(requester, refilledAt);
+    return busy;
   }
 
   #passNeeded(requester: PeerKey, records: readonly RecordVersionView[]): number {
@@ -73,5 +97,7 @@ export class OwnAnswers {
     const present = this.#deps.present();
     for (const requester of this.#passesNeeded.keys())
       if (!present.has(requester)) this.#passesNeeded.delete(requester);
+    const now = this.#deps.clock.now();
+    for (const [requester, at] of this.#refilledAt) if (at <= now) this.#refilledAt.delete(requester);
   }
 }
