@@ -50,7 +50,7 @@ export class Barrier {
 
   /** Returns the names of the activities that have work to do. */
   busy(): readonly string[] {
-    return Array.from(this.#pendingWork().keys(), ({ name }) => name);
+    return Array.from(this.#pendingWork(0).keys(), ({ name }) => name);
   }
 
   failures(): BarrierResult["failed"] {
