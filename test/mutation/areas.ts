@@ -208,7 +208,6 @@ export const areas: Readonly<Record<string, Area>> = {
         "#isApproved",
       ],
       "features/subnet-routes/accepted-routes.ts": ["whyUnaccepted", "isCovered"],
-      "base/public-address.ts": ["isPrivateNetwork"],
       "features/subnet-routes/offers.ts": ["judgeOffers", "isAccepted", "hasRange", "isUsual", "refusalOf"],
       "features/publish/ports.ts": ["portsText", "idOf", "covers", "approvalsAmong"],
       "features/publish/publisher.ts": ["granted", "approvalsOf", "#isApproved", "#mayGet"],
@@ -224,6 +223,10 @@ export const areas: Readonly<Record<string, Area>> = {
       "features/publish/publisher.test.ts",
       "features/subnet-routes/offers.test.ts",
     ],
+  },
+  "ip-set": {
+    code: { "base/ip-set.ts": ["covers"] },
+    tests: ["base/ip-set.property.test.ts"],
   },
   "node-role": {
     code: {

@@ -108,12 +108,12 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
       "The router signs only whole numbers, so the proof of any other end is wrong.",
   },
   "features/containers/directory.ts": {
-    "update: host === this.#deps.self -> false":
+    "#readPages: host === this.#deps.self -> false":
       "#signedBy reads this host's entries from its table, and never from its pages.",
-    "update: this.#deps.values.get(name) === undefined -> false": memory,
-    "update: pages.size === 0 -> false": memory,
-    "update: hosts.size > 0 -> true": shortcut,
-    "ownersChanged: addressOwners === this.#owners -> false": shortcut,
+    "#readPages: this.#deps.values.get(name) === undefined -> false": memory,
+    "#readPages: pages.size === 0 -> false": memory,
+    "#readPages: hosts.size > 0 -> true": shortcut,
+    "#readOwners: addressOwners === this.#owners -> false": shortcut,
     "#read: known !== undefined && !checksAll -> false": shortcut,
     "#read: after.size === 0 -> false": memory,
     "#index: others.length === 0 -> false": memory,
