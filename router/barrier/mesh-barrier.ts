@@ -63,7 +63,7 @@ export class MeshBarrier {
     const { clock } = this.#deps;
     const roundMs = spacingMs * hosts.length;
     const wait = { deadline: clock.now() + timeoutMs, pauseMsMax: Math.max(pauseMs.max, roundMs), signal };
-    // Even without records one question is sent, which tells whether the host has settled.
+    // Even without records one question is sent, which tells whether the host answers and has no failure.
     const pages = Array.from({ length: Math.ceil(records.length / recordsPerQuestionMax) || 1 }, (_, page) =>
       records.slice(page * recordsPerQuestionMax, (page + 1) * recordsPerQuestionMax),
     );

@@ -27,13 +27,13 @@ export function addCommands(program: Command): void {
       ["status connections", "why a host is not connected"],
       ["status multicast", "groups, their listeners and rates"],
       ["status ipam --json", ""],
-      ["status --ready --wait 30", "wait up to 30 s until packets pass and names work"],
+      ["status --ready --wait 30", "wait up to 30 s until packets pass, names work and changes are applied"],
     ],
   })
     .option("--ready", "only check whether packets pass and names work. Exit status 0: yes; 1: no; 7: no router runs")
     .option(
       "--wait <SECONDS>",
-      "like --ready, but wait for it, and until the router has applied all changes that it has received",
+      "wait until the host is ready and the router has applied all changes that it has received",
     )
     .action(lazily(async () => (await import("../status/status.ts")).status));
 
