@@ -159,6 +159,7 @@ describe("a controller", () => {
     controllers.close();
     input.advance();
     await expect(controller.applied()).rejects.toMatchObject({ code: "API_ROUTER_ENDING" });
+    await add({ inputs: {}, apply: () => runs++ }).start();
     await pass(1_000);
     expect([runs, timers()]).toEqual([1, 0]);
   });

@@ -55,6 +55,7 @@ const retryMs = { first: 500, max: 5_000 } as const;
 export class Controllers {
   readonly #deps: ControllerDeps;
   readonly #loops: Loop<unknown>[] = [];
+  #isClosed = false;
 
   constructor(deps: ControllerDeps) {
     this.#deps = deps;
@@ -65,6 +66,7 @@ export class Controllers {
     const loop = new Loop(spec, this.#deps);
     this.#loops.push(loop as Loop<unknown>);
     this.#deps.barrier.track(loop);
+    if (this.#isClosed) loop.close();
     return loop;
   }
 
@@ -84,6 +86,7 @@ export class Controllers {
 
   /** Stops all controllers. A run that has begun continues, but no other begins. */
   close(): void {
+    this.#isClosed = true;
     for (const loop of this.#loops) loop.close();
   }
 }
