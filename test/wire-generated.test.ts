@@ -3,15 +3,12 @@ import { execFileSync } from "node:child_process";
 import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, describe, expect, it } from "vitest";
 
 const generated = mkdtempSync(join(tmpdir(), "weave-wire-"));
 const protos = globSync("{*,*/*}/wire.proto");
 
 describe("the generated wire code", () => {
-  beforeAll(() => {
-    execFileSync("sh", ["base/generate-wire.sh"], { env: { ...process.env, WIRE_FOLDER: generated } });
-  }, 120_000);
   afterAll(() => rmSync(generated, { recursive: true }));
 
   it("exists for every module that has a `.proto` file", () => {
@@ -19,6 +16,7 @@ describe("the generated wire code", () => {
   });
 
   it.each(protos)("of %s is up to date", (proto) => {
+    execFileSync("sh", ["base/generate-wire.sh", proto], { env: { ...process.env, WIRE_FOLDER: generated } });
     for (const ending of [".js", ".d.ts"]) {
       const file = basename(dirname(proto)) + ending;
       expect(

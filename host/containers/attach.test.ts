@@ -182,7 +182,9 @@ test("a container that broadcasts without end is limited to its share, and other
   await attachOn(host, requestFor(b, 2));
   // An unsolicited answer from the container's own address, which anti-spoofing lets pass.
   const arp = `ffffffffffff${mac}08060001080006040002${mac}0a200001ffffffffffff0a200001`.replaceAll(":", "");
-  const storm = `import socket
+  // The limit is a rate, which a sender that waits for a busy processor does not reach. So it gets real-time priority.
+  const storm = `import contextlib, os, socket
+with contextlib.suppress(PermissionError): os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
 s=socket.socket(socket.AF_PACKET,socket.SOCK_RAW);s.bind(("ethwe",0))
 for _ in range(60000): s.send(bytes.fromhex("${arp}"))`;
   expect((await a.run("python3", "-c", storm)).status).toBe(0);

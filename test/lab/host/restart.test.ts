@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { recoveryPhraseFile } from "../../../api/paths.ts";
 import { hasBoringSsl } from "../../../datapath/testing/aead.ts";
 import { readHardwareAes } from "../../../host/system/hardware-aes.ts";
-import { launchArguments } from "../../../weave-cli/lab/host-process.ts";
+import { awaitRouter, startRouter } from "../../../weave-cli/lab/host-process.ts";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import {
@@ -140,9 +140,11 @@ describe("ciphers", () => {
 
   /** The router alone: its datapath process, sessions and containers stay. */
   async function restart(host: string, ...flags: readonly string[]): Promise<void> {
-    await lab.lab("kill", host);
-    const state = await readLab(lab.name);
-    lab.start(host, "weave", ...launchArguments(state, hostNamed(state, host)), ...flags);
+    await labKill(lab.name, host, "router");
+    const state = { ...(await readLab(lab.name)), launchFlags: flags };
+    await startRouter(state, hostNamed(state, host));
+    // This waits for as long as the router makes progress, so a slow start does not count against later deadlines.
+    await awaitRouter(state, hostNamed(state, host));
   }
 
   test("hosts use the best one, and change to the only one that a restarted router accepts", async () => {
