@@ -1,7 +1,7 @@
 /**
- * `node bundle.ts TREE`: bundles our sources into the package folder TREE. The programs become plain JavaScript that
- * includes the npm packages they use. The inventory (inventory.ts) lists all contents, including Node if TREE has a
- * copy of it. The output is the same, whatever directory the build runs in.
+ * `node bundle.ts TREE [--no-inventory]`: bundles our sources into the package folder TREE. The programs become plain
+ * JavaScript that includes the npm packages they use. The inventory (inventory.ts) lists all contents, including Node if
+ * TREE has a copy of it. The output is the same, whatever directory the build runs in.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -29,14 +29,17 @@ interface Manifest {
 }
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const [tree = ""] = process.argv.slice(2);
+const [tree = "", flag] = process.argv.slice(2);
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as Manifest;
 
-const bundled = [...(await bundle())].map((name) => npmPart(name));
+const names = await bundle();
 writeManifest();
-const packages = join(tree, "node_modules");
-const installed = existsSync(packages) ? readdirSync(packages).map((name) => npmPart(name, packages)) : [];
-writeInventory(tree, manifest.version, [...bundled, ...installed, ...pageParts(), ...linkedParts(), boringSslPart()]);
+if (flag !== "--no-inventory") {
+  const bundled = [...names].map((name) => npmPart(name));
+  const packages = join(tree, "node_modules");
+  const installed = existsSync(packages) ? readdirSync(packages).map((name) => npmPart(name, packages)) : [];
+  writeInventory(tree, manifest.version, [...bundled, ...installed, ...pageParts(), ...linkedParts(), boringSslPart()]);
+}
 
 /**
  * Writes the bundled programs to the package folder, and returns the names of the npm packages whose code they contain.

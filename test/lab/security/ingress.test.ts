@@ -13,7 +13,7 @@ import type { ScratchNamespace } from "../../../host/testing/scratch-namespace.t
 import { sendDatagram } from "../support/attacks/forged-datagram.ts";
 import { type ContainerLab, containerLab, type Member, soon } from "../support/container-lab.ts";
 import { peerOf } from "../support/datapath/fast-path-lab.ts";
-import { trustedUnderlay, until } from "../support/mesh-lab.ts";
+import { trustedUnderlay, until, weave } from "../support/mesh-lab.ts";
 import { type Device, lanLab } from "../support/topologies/lan-lab.ts";
 import { carrierBecomes } from "../support/topologies/segments.ts";
 import { capture, macOf } from "../support/traffic/tap-capture.ts";
@@ -101,7 +101,9 @@ const recording = `set seen { type inet_service; flags dynamic; }
 describe("a mesh", () => {
   // To h1, h2 has the sleeve, h3 VXLAN, h4 a relay and h5 only TCP.
   const fastPath = "--fast-path=trusted=10.99.0.1/32,10.99.0.3/32";
-  const lab = containerLab({ hosts: 5, ipv6: true, containers: 2, launchers: () => ({}), launchFlags: [fastPath] });
+  // h1 runs from the sources, as in a clone. The hosts of other labs run the bundled programs.
+  const launchers = () => ({ h1: weave });
+  const lab = containerLab({ hosts: 5, ipv6: true, containers: 2, launchers, launchFlags: [fastPath] });
   const { sh } = lab;
   const lans = lanLab(lab);
   let docker: Awaited<ReturnType<typeof dockersContainer>>;

@@ -24,7 +24,7 @@ import { labDown } from "../../../weave-cli/lab/down.ts";
 import { entryInto, type LabExecRequest, labRun } from "../../../weave-cli/lab/exec.ts";
 import { clientOf } from "../../../weave-cli/lab/host-process.ts";
 import type { LabContainerView, LabView } from "../../../weave-cli/lab/list.ts";
-import { hostsOf, labFolder, readLab } from "../../../weave-cli/lab/state.ts";
+import { hostsOf, labFolder, readLab, writeLab } from "../../../weave-cli/lab/state.ts";
 import { labUp } from "../../../weave-cli/lab/up.ts";
 import { awaitSettled } from "./settled.ts";
 
@@ -92,6 +92,8 @@ export interface MeshLab {
 
 /** The command at the repository's root. */
 export const weave = join(installation, "weave");
+/** The `weave` that hosts run: the bundled one in vitest's lab projects (bundle.ts), and otherwise the clone's. */
+const launcher = process.env["WEAVE_TEST_LAUNCHER"] ?? weave;
 /** A word of `weave lab up`: the kernel carries the packets between hosts, without encryption. */
 export const trustedUnderlay = "--flag=--fast-path=trusted=10.99.0.0/16";
 /** Long: another file's lab or a build may be using the processors. */
@@ -115,7 +117,7 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
   };
   const lab = async (...words: string[]) => {
     const [first = "", ...rest] = words;
-    const { stdout } = await run(weave, ["lab", first, "--name", name, ...rest], { timeoutMs: labMsMax });
+    const { stdout } = await run(launcher, ["lab", first, "--name", name, ...rest], { timeoutMs: labMsMax });
     return stdout;
   };
   const containers = () => view().hosts.flatMap((host) => host.containers);
@@ -139,6 +141,8 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
   };
 
   hooks.beforeAll(async () => {
+    const names = Array.from({ length: options.hosts ?? 3 }, (_, at) => `h${at + 1}`);
+    const launchers = { ...Object.fromEntries(names.map((host) => [host, launcher])), ...options.launchers?.() };
     if (options.bare !== undefined) {
       await buildLab({
         name,
@@ -146,6 +150,7 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
         containers: 0,
         topology: "full",
         encrypt: true,
+        launchers,
         ...options.bare,
       });
       return;
@@ -155,7 +160,6 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
       const { hosts = 3, containers = 1, topology = "full", password = false } = options;
       const launchFlags = [...ipv6, ...(options.launchFlags ?? [])];
       const encrypt = options.open !== true;
-      const launchers = options.launchers?.() ?? {};
       up = await labUp({ name, hosts, containers, topology, encrypt, password, launchFlags, launchers });
       return;
     }
@@ -163,6 +167,8 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
     words.push(`--topology=${options.topology ?? "full"}`, ...(options.open === true ? ["--open"] : []));
     words.push(...ipv6.map((flag) => `--flag=${flag}`));
     up = JSON.parse(await lab("up", ...words, ...(options.words ?? []), "--json")) as LabView;
+    // Otherwise a router that this process restarts would run from the sources.
+    await writeLab({ ...(await readLab(name)), launchers });
   }, labMsMax);
 
   hooks.afterAll(async () => {
