@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [static, tests, slow]
+        stage: [static, tests, slow --shard 1/2, slow --shard 2/2]
     container:
       # Debian 12 with git and npm.
       image: node:24-bookworm
@@ -39,7 +39,7 @@ jobs:
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         if: always()
         with:
-          name: reports-${{ matrix.stage }}-attempt-${{ github.run_attempt }}
+          name: reports-check-${{ strategy.job-index }}-attempt-${{ github.run_attempt }}
           path: |
             build/tests-*.json
             build/*.log

@@ -15,9 +15,10 @@ jobs:
       fail-fast: false
       matrix:
         suite:
-          - ./test/run --full --part units --fuzz-seconds 300
-          - ./test/run --full --part sanitizers
-          - ./test/run --full --part labs
+          - ./test/run --full --shard 1/4 --fuzz-seconds 300
+          - ./test/run --full --shard 2/4 --fuzz-seconds 300
+          - ./test/run --full --shard 3/4 --fuzz-seconds 300
+          - ./test/run --full --shard 4/4 --fuzz-seconds 300
           - ./test/run --new-seeds
           - ./test/run --package
           - ./test/run --kubernetes

@@ -10,7 +10,6 @@ import { spawn } from "node:child_process";
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
-import { afterAll } from "vitest";
 import { buildHooks } from "./hooks.ts";
 
 /** A command of the router (process-messages.ts), or a step that thread_bench.cc adds. */
@@ -25,10 +24,9 @@ interface Result {
 }
 
 const program = process.env["WEAVE_THREAD_BENCH"] ?? join(dirname(buildHooks()), "thread-bench");
+// The test files of a process share the bench. It exits with that process, when its standard input closes.
 const bench = spawn(program, { stdio: ["pipe", "pipe", "inherit"] });
 const lines = createInterface({ input: bench.stdout })[Symbol.asyncIterator]();
-// `./test/mutate` loads this file once for several test files, and the bench ends with that process.
-if (process.env["WEAVE_THREAD_BENCH"] === undefined) afterAll(() => void bench.stdin.end());
 
 async function nextLine(): Promise<string> {
   const line = await lines.next();

@@ -68,10 +68,7 @@ export async function runTests(): Promise<never> {
     console.log([`${status}  ${fullName}`, ...failureMessages].join("\n"));
     assertionResults.push({ fullName, status, failureMessages });
   }
-  const numFailedTests = assertionResults.filter(({ status }) => status === "failed").length;
   const testResults = [{ name: process.env["VM"], assertionResults }];
-  console.log(
-    `report ${JSON.stringify({ numPassedTests: tests.length - numFailedTests, numFailedTests, testResults })}`,
-  );
+  console.log(`report ${JSON.stringify({ testResults })}`);
   process.exit();
 }

@@ -13,29 +13,33 @@ const read = (path: string) => readFileSync(join(root, path), "utf8");
 describe("the workflows", () => {
   const workflow = (name: string) => parse(read(`.github/workflows/${name}.yml`));
 
+  /** Returns the commands with each set of shards as one command. Fails if a shard is missing. */
+  function joinShards(commands: readonly string[]): readonly string[] {
+    const shard = / --shard (\S+)/;
+    return [...Map.groupBy(commands, (command) => command.replace(shard, ""))].map(([whole, parts]) => {
+      const expected = parts.map((_, at) => `${at + 1}/${parts.length}`);
+      expect(parts.map((part) => shard.exec(part)?.[1] ?? "1/1")).toEqual(expected);
+      return whole;
+    });
+  }
+
   test("run each stage of .ci/run on each change", () => {
     const stages = /^stages=\((.*)\)$/m.exec(read(".ci/run"))?.[1]?.split(" ");
-    expect(workflow("changes").jobs.check.strategy.matrix.stage).toEqual(stages);
+    expect(joinShards(workflow("changes").jobs.check.strategy.matrix.stage)).toEqual(stages);
   });
 
   test("run every other suite at night", () => {
     const { on, jobs } = workflow("nightly");
-    const flags = [...read("test/run").matchAll(/^ {4}(--[a-z-]+)\)\s+projects=/gm)].map(([, flag]) => flag);
+    const flags = [...read("test/run").matchAll(/^ {4}(--[a-z-]+)\)\s+suite=/gm)].map(([, flag]) => flag);
     // .ci/run has the tests of these two.
     const suites = flags.filter((flag) => flag !== "--quick" && flag !== "--slow").map((flag) => `./test/run ${flag}`);
     expect(suites).toContain("./test/run --conformance");
-    const commands: readonly string[] = jobs.check.strategy.matrix.suite;
+    const commands = joinShards(jobs.check.strategy.matrix.suite);
     const withoutJob = [...suites, "./test/long-run", "./test/scale/run", "./test/mutate"].filter(
       (suite) => !commands.some((job) => job.startsWith(suite)),
     );
     expect(withoutJob).toEqual([]);
     expect(on.schedule).toHaveLength(1);
-  });
-
-  test("run each part of --full at night", () => {
-    const parts = /^full_parts=\((.*)\)$/m.exec(read("test/run"))?.[1]?.split(" ");
-    const commands: readonly string[] = workflow("nightly").jobs.check.strategy.matrix.suite;
-    expect(commands.flatMap((command) => /--full --part (\S+)/.exec(command)?.[1] ?? [])).toEqual(parts);
   });
 
   test.for([
@@ -79,10 +83,7 @@ describe("a skipped test", () => {
     ];
     const testResults = [{ name: join(root, file), status: "passed", assertionResults }];
     const report = join(folder, "report.json");
-    writeFileSync(
-      report,
-      JSON.stringify({ numPassedTests: 1, numFailedTests: 0, numFailedTestSuites: 0, testResults }),
-    );
+    writeFileSync(report, JSON.stringify({ testResults }));
     const env = { ...process.env, WEAVE_TEST_FULL: full };
     const { status, stdout } = spawnSync(process.execPath, ["test/runner/summary.ts", report], { cwd: root, env });
     return [status, String(stdout).trim().split("\n").at(-1)];

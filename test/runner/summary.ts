@@ -1,5 +1,5 @@
 /**
- * Adds up vitest's JSON reports into the closing line `N passed, N failed, N skipped`. A report that is missing or ran
+ * Adds up reports into the closing line `N passed, N failed, N skipped`. A report that is missing or ran
  * no test counts as a failure, and so does a skipped test that `skips.ts` does not list: a green line must mean that tests ran.
  * Failed tests are named before that line, because the end of a long log may be all that is kept.
  */
@@ -7,22 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { reasonToSkip } from "../skips.ts";
-
-interface Report {
-  readonly numPassedTests: number;
-  readonly numFailedTests: number;
-  readonly numFailedTestSuites: number;
-  readonly testResults: readonly {
-    readonly name: string;
-    readonly status: string;
-    readonly message: string;
-    readonly assertionResults: readonly {
-      readonly fullName: string;
-      readonly status: string;
-      readonly failureMessages: readonly string[] | null;
-    }[];
-  }[];
-}
+import type { Report } from "./report.ts";
 
 function sayFailed(what: string, message = ""): void {
   const lines = stripVTControlCharacters(message).split("\n");
@@ -35,6 +20,7 @@ const isFullRun = (reportFile: string) => process.env["WEAVE_TEST_FULL"] === "1"
 
 let passed = 0;
 let failed = 0;
+let resumed = 0;
 const skipReasons: string[] = [];
 for (const file of process.argv.slice(2)) {
   if (!existsSync(file)) {
@@ -43,10 +29,15 @@ for (const file of process.argv.slice(2)) {
     continue;
   }
   const report = JSON.parse(readFileSync(file, "utf8")) as Report;
-  for (const { name, status, message, assertionResults } of report.testResults) {
-    const tests = assertionResults.filter((test) => test.status === "failed");
-    for (const test of tests) sayFailed(`${relative(".", name)}: ${test.fullName}`, test.failureMessages?.[0]);
-    if (status === "failed" && tests.length === 0) sayFailed(relative(".", name), message);
+  const countedBefore = passed + failed;
+  for (const { name, status, message, isResumed, assertionResults } of report.testResults) {
+    const failures = assertionResults.filter((test) => test.status === "failed");
+    for (const test of failures) sayFailed(`${relative(".", name)}: ${test.fullName}`, test.failureMessages?.[0]);
+    if (status === "failed" && failures.length === 0) sayFailed(relative(".", name), message);
+    failed += Math.max(failures.length, status === "failed" ? 1 : 0);
+    const passes = assertionResults.filter((test) => test.status === "passed").length;
+    passed += passes;
+    if (isResumed === true) resumed += passes;
     // After a failed set-up vitest skips the file's tests. That failure is counted already.
     if (status === "failed") continue;
     for (const test of assertionResults.filter((test) => test.status !== "passed")) {
@@ -62,12 +53,13 @@ for (const file of process.argv.slice(2)) {
       failed++;
     }
   }
-  passed += report.numPassedTests;
-  failed += report.numFailedTests;
-  if (report.numFailedTests === 0 && report.numFailedTestSuites > 0) failed += report.numFailedTestSuites;
-  if (report.numPassedTests + report.numFailedTests === 0) failed++;
+  if (passed + failed === countedBefore && report.isShard !== true) {
+    sayFailed(`${file} has no test that ran`);
+    failed++;
+  }
 }
 for (const [reason, { length }] of Map.groupBy(skipReasons, (reason) => reason))
   console.log(`skipped ${length}: ${reason}`);
+if (resumed > 0) console.log(`${resumed} of the passes are from earlier runs on this tree`);
 console.log(`${passed} passed, ${failed} failed, ${skipReasons.length} skipped`);
 process.exitCode = failed > 0 ? 1 : 0;
