@@ -15,8 +15,8 @@ const usage = `usage: ./test/simulate [--seeds FROM..TO | --seed S] [--hosts N] 
 Plays random scenarios on the real router core under virtual time: delay, jitter, loss, reorder, duplication, bandwidth,
 cuts, one-way cuts, partitions, clogs, kills, power cuts with torn and lost writes, clocks that skew and step, suspended
 and starved hosts, clones, restored snapshots, hosts that are gone for good. Also invitations,
-ejections, and admins that are lost or dismissed. Small scenarios also run the real features against a model of the
-kernel: networks, names, policies, routes and LAN ports. Some have homes behind NATs, which lose every public host.
+ejections, and admins that are lost or dismissed. Small scenarios also run all features against a model of the
+kernel, which may refuse their rules, and check that the barrier never returns early. Some have homes behind NATs, which lose every public host.
 
 A share of the scenarios also has these kinds of fault:
   symmetric-nat      a home gets a router that uses another port for each destination

@@ -8,6 +8,7 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import { tapped } from "./broadcast-tap.ts";
 import { checkAlways } from "./checkers.ts";
 import type { Fault } from "./faults.ts";
+import { isAboutBarrier } from "./features/barrier-checker.ts";
 import { Lan } from "./features/lan.ts";
 import { checkAbsence, checkFeatures, checkRestart } from "./features/rules.ts";
 import { Site } from "./features/site.ts";
@@ -147,7 +148,7 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
   terms.checkSettled();
   values.check();
   const withFeatures = (check: typeof checkFeatures) => {
-    if (scenario.features && world.violations.length === 0) check(world, sites);
+    if (scenario.features && world.violations.every(isAboutBarrier)) check(world, sites);
   };
   withFeatures(checkFeatures);
   withFeatures(checkRestart);

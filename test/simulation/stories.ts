@@ -13,6 +13,8 @@ const port = portNames[0] as string;
 const address = { ...range, address: range.address + 9 };
 const limited = { connectionLimit: 4 };
 const destination = "192.168.1.0/24";
+const web = { name: "web", port: 80 };
+const restricted = { app: "web", networks: ["weave"], hasRoute: false, hasHealthCheck: false, hasAllowlist: true };
 const oneEach = (at: number, hosts: readonly number[]) => hosts.flatMap((host) => attaches(at, host, 1));
 const detaches = (at: number, host: number, count: number) =>
   Array.from({ length: count }, (_, i): Step => ({ at, work: { kind: "detach", host, container: `c${i}` } }));
@@ -134,6 +136,49 @@ export const stories = {
     { at: 7_000, use: { kind: "stop-container", host: 1, container: "f2" } },
     { at: 8_000, use: { kind: "withdraw-policy", host: 0, policy: "first" } },
   ]),
+  "access from outside": scenarioOf({ hosts: alike(2), features: true, healAt: 24_000 }, [
+    { at: 4_000, use: { kind: "start-container", host: 1, container: "f1", network, name: "web", app: "front" } },
+    { at: 5_000, use: { kind: "publish", host: 0, ...web, masquerade: false } },
+    { at: 5_000, use: { kind: "add-route", host: 1, destination } },
+    { at: 6_000, use: { kind: "expose", host: 1 } },
+    { at: 7_000, use: { kind: "hide", host: 1 } },
+    // The barrier is called after only some of the changes.
+    ...Array.from({ length: 12 }, (_, round): readonly Step[] => {
+      const [at, isGranted] = [8_000 + 1_000 * round, round % 2 === 0];
+      return [
+        { at, use: { kind: isGranted ? "approve-route" : "revoke-route", host: 0, gateway: 1, destination } },
+        { at: at + 500, use: { kind: isGranted ? "approve-port" : "revoke-port", host: 0, gateway: 0, ...web } },
+      ];
+    }).flat(),
+    { at: 20_500, use: { kind: "refuse-rules", host: 1, forMs: 1_500 } },
+    { at: 21_000, use: { kind: "approve-port", host: 0, gateway: 0, ...web } },
+  ]),
+  "a policy that keeps changing": scenarioOf({ hosts: alike(2), features: true, healAt: 8_000 }, [
+    { at: 4_000, use: { kind: "start-container", host: 0, container: "f1", network, name: "web", app: "front" } },
+    { at: 6_000, use: { kind: "churn", host: 0, to: "front", forMs: 600 } },
+  ]),
+  "an allowlist": runtimeScenario(2, [
+    [0, { kind: "run", runtime: "docker", container: "docker0", ...restricted }],
+    [2_000, { kind: "run", runtime: "podman", container: "podman0", ...restricted }],
+  ]),
+  "an egress port that vanishes without a router": runtimeScenario(2, [
+    [0, { kind: "run", runtime: "docker", container: "docker0", ...restricted, hasAllowlist: false }],
+    [2_000, { kind: "crash", port: "own", phase: "leaving", afterMs: 0, forMs: 4_000 }],
+    [2_010, { kind: "remove", runtime: "docker", container: "docker0" }],
+  ]),
+  // Each round refuses a later change of a launch that finds the row of an ended container.
+  "refusals during launches": runtimeScenario(
+    2,
+    Array.from({ length: 8 }, (_, round) => {
+      const [at, subject] = [4_000 * round, { runtime: "cni", container: `cni${round}` } as const];
+      return [
+        [at, { kind: "crash", port: "own", phase: "open", afterMs: 200, forMs: 1_000 }],
+        [at + 10, { kind: "run", ...subject, ...restricted, hasAllowlist: false }],
+        [at + 700, { kind: "vanish", ...subject }],
+        [at + 800, { kind: "refusal", after: round }],
+      ] as const;
+    }).flat(),
+  ),
   "a LAN port without its router": scenarioOf({ hosts: alike(2), features: true, healAt: 30_000 }, [
     { at: 3_000, use: { kind: "bridge", host: 0, port, network } },
     { at: 8_000, use: { kind: "bridge", host: 1, port, network } },

@@ -26,11 +26,15 @@ type Facts = Map<string, () => boolean>;
 
 /** A call skips the controllers' pauses, and finds work of which no one was notified. So most changes get none. */
 const shareOfChanges = 0.2;
+/** Each host receives every host's changes, so in larger meshes the share falls. */
+const fullShareHostsMax = 4;
 const timeoutMs: Millis = 10_000;
 /** Longer than any pause or burst. Later changes may come from deadlines, which the barrier does not wait for. */
 const watchedMs: Millis = 900;
 /** These parts also follow hellos and probes, which the checker does not see. */
 const followsPackets = /lan|LAN|route/;
+
+export const isAboutBarrier = (violation: string): boolean => /the barrier of|its barrier was/.test(violation);
 
 export class BarrierChecker {
   readonly #site: Site;
@@ -58,9 +62,15 @@ export class BarrierChecker {
     this.#idleAt = undefined;
     this.#inputs++;
     this.afterEvent();
-    if (!this.#router.isReady || this.#isCallDue || !chance(this.#random, shareOfChanges)) return;
+    const share = shareOfChanges * Math.min(1, fullShareHostsMax / world.hosts.length) ** 2;
+    if (!this.#router.isReady || this.#isCallDue || !chance(this.#random, share)) return;
     this.#isCallDue = true;
     world.time.after(0, () => this.#router.drive.isAlive && host.run(() => void this.call()));
+  }
+
+  /** Call it when the router asks a runtime. */
+  polled(): void {
+    this.#idleAt = undefined;
   }
 
   /** Drops the facts that no longer follow from the inputs. */
@@ -76,7 +86,7 @@ export class BarrierChecker {
     const { world, host } = this.#site;
     const sinceMs = world.time.now - (this.#idleAt ?? Number.NEGATIVE_INFINITY);
     if (sinceMs < watchedMs && !followsPackets.test(part))
-      world.violate(
+      this.#violate(
         `${host.name} changes its ${part} without an input, ${sinceMs.toFixed(1)} ms after its barrier was idle`,
       );
   }
@@ -92,11 +102,17 @@ export class BarrierChecker {
     this.#calls.delete(facts);
     if (!this.#router.drive.isAlive || result.pending.length + result.failed.length > 0) return result;
     for (const [fact, holds] of facts)
-      if (!holds()) world.violate(`the barrier of ${host.name} returns before its kernel ${fact}`);
+      if (!holds()) this.#violate(`the barrier of ${host.name} returns before its kernel ${fact}`);
     const isIdle = barrier.isIdle();
     world.count(isIdle ? "barrier returned idle" : "barrier returned busy");
     if (isIdle && !this.#site.isBusy) this.#idleAt = world.time.now;
     return result;
+  }
+
+  /** Reports only the first violation, so that the rules at rest can still say whether the kernel ever catches up. */
+  #violate(rule: string): void {
+    const { world } = this.#site;
+    if (!world.violations.some(isAboutBarrier)) world.violate(rule);
   }
 
   #facts(): Facts {

@@ -229,6 +229,8 @@ export abstract class Runtime {
 
   /** The answer to a question of the router, as it was at one moment. A router that has ended gets none. */
   protected async answer<Answer>(router: FeatureRouter, read: () => Answer | Promise<Answer>): Promise<Answer> {
+    // A poll of the runtime is a new input. The barrier must wait for a question that was asked before it returned.
+    router.barrierChecker.polled();
     await this.pause();
     const answer = await read();
     await this.pause();
