@@ -94,6 +94,7 @@ export function rangeOverlapFeature(context: FeatureContext, config: RouterConfi
       range: derived({ owners: revisions.owners }, () => ipam().range ?? proposed, isDeepStrictEqual),
       host: kernel.changes(({ host }) => host),
     },
+    pauseMs: 5_000,
     async apply({ range }) {
       if (range === undefined || (formatCidr(range) === found.range && found.routes === "")) return;
       found = { range: formatCidr(range), routes: await overlapWith(range) };
