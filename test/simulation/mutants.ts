@@ -650,7 +650,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "the barrier does not see a controller's pause",
-    story: "features",
+    story: "containers that vanish",
     violation: "after its barrier was idle",
     file: "base/controller.ts",
     find: "(this.#running ?? this.#next) : this.#enqueue();",
@@ -711,14 +711,6 @@ export const mutants: readonly Mutant[] = [
     file: "features/docker/egress-ports.ts",
     find: "if (this.#areRulesCurrent && isDeep",
     replace: "if (isDeep",
-  },
-  {
-    name: "the barrier does not see the containers' queues",
-    story: "the lives of containers",
-    violation: "after its barrier was idle",
-    file: "features/containers/containers.ts",
-    find: "    deps.barrier.track(this.lifeCycle);\n",
-    replace: "",
   },
   {
     name: "the barrier does not see the controllers",

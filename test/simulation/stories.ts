@@ -166,16 +166,27 @@ export const stories = {
     [2_000, { kind: "crash", port: "own", phase: "leaving", afterMs: 0, forMs: 4_000 }],
     [2_010, { kind: "remove", runtime: "docker", container: "docker0" }],
   ]),
+  // The second container of each pair vanishes while the router pauses after the first.
+  "containers that vanish": runtimeScenario(
+    2,
+    Array.from({ length: 16 }, (_, number) => {
+      const subject = { runtime: "cni", container: `cni${number}` } as const;
+      return [
+        [100 * number, { kind: "run", ...subject, ...restricted, hasAllowlist: false }],
+        [4_000 + 1_500 * Math.floor(number / 2) + 150 * (number % 2), { kind: "vanish", ...subject }],
+      ] as const;
+    }).flat(),
+  ),
   // Each round refuses a later change of a launch that finds the row of an ended container.
   "refusals during launches": runtimeScenario(
     2,
-    Array.from({ length: 8 }, (_, round) => {
-      const [at, subject] = [4_000 * round, { runtime: "cni", container: `cni${round}` } as const];
+    Array.from({ length: 11 }, (_, round) => {
+      const [at, subject] = [4_000 * round, { runtime: "docker", container: `docker${round}` } as const];
       return [
-        [at, { kind: "crash", port: "own", phase: "open", afterMs: 200, forMs: 1_000 }],
+        [at, { kind: "crash", port: "own", phase: "leaving", afterMs: 0, forMs: 2_000 }],
         [at + 10, { kind: "run", ...subject, ...restricted, hasAllowlist: false }],
-        [at + 700, { kind: "vanish", ...subject }],
-        [at + 800, { kind: "refusal", after: round }],
+        [at + 700, { kind: "remove", ...subject }],
+        [at + 1_500, { kind: "refusal", after: round }],
       ] as const;
     }).flat(),
   ),

@@ -91,8 +91,11 @@ export class Machine {
 
   /** @param contents undefined removes the table */
   setTable(table: TableSpec, contents: TableSpec | undefined): void {
+    const before = this.tables.get(tableId(table));
     if (contents === undefined) this.tables.delete(tableId(table));
     else this.tables.set(tableId(table), contents);
+    // A new revision only renews timeouts, which is periodic work.
+    if (before && contents && isDeepStrictEqual({ ...before, revision: 0 }, { ...contents, revision: 0 })) return;
     this.#changed(`table ${table.section ?? table.name}`);
   }
 
