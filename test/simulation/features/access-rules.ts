@@ -10,8 +10,8 @@ import { returnRoutesTable } from "../../../features/publish/return-route-rules.
 import { netnsOfName } from "../../../host/netns.ts";
 import type { Interval, Rule } from "../../../host/nftables/rules.ts";
 import type { Machine } from "./machine.ts";
-import type { FeatureRouter } from "./router.ts";
-import { addressOf, containersOf, type Running, withOwnAddress } from "./rules.ts";
+import { addressOf, containersOf, withOwnAddress } from "./truth.ts";
+import type { RouterView, RunningView } from "./views.ts";
 import { publishedPorts } from "./work.ts";
 
 const { signal } = new AbortController();
@@ -52,7 +52,7 @@ export function isRoutedSource(machine: Machine, network: string): boolean {
 }
 
 /** Returns the approvals of published ports among the shared values. */
-export function approvalsOf({ context }: FeatureRouter) {
+export function approvalsOf({ context }: RouterView) {
   return [...context.values.all()].flatMap(([valueName]) => {
     const key = publishApprovals.keyOf(valueName);
     const [, name, port] = key?.id.split("/") ?? [];
@@ -61,7 +61,7 @@ export function approvalsOf({ context }: FeatureRouter) {
 }
 
 /** Returns the ports that the host publishes. */
-function publicationsOf({ api }: FeatureRouter) {
+function publicationsOf({ api }: RouterView) {
   const answer = api["GET /v1/published"]({}, signal);
   return (answer as Awaited<typeof answer>).published;
 }
@@ -74,7 +74,7 @@ export function* addressesAreGuarded(machine: Machine): Iterable<string> {
 }
 
 /** The bridge has the host's address, and the guard hides it unless the host is exposed. */
-export function* hostIsHidden({ machine, router }: Running): Iterable<string> {
+export function* hostIsHidden({ machine, router }: RunningView): Iterable<string> {
   const held = hostAddressIn(router.context.ipam());
   const onBridge = machine.addresses().flatMap(({ label, address }) => (label?.endsWith(":host") ? ipOf(address) : []));
   const address = held && formatIpv4(held.address);
@@ -86,7 +86,7 @@ export function* hostIsHidden({ machine, router }: Running): Iterable<string> {
 }
 
 /** A published port leads to a container with its name if there is one and the port may be published, and nowhere else. */
-export function* portsLead(site: Running, all: readonly Running[]): Iterable<string> {
+export function* portsLead(site: RunningView, all: readonly RunningView[]): Iterable<string> {
   const { machine, router, world } = site;
   const published = publicationsOf(router);
   const containers = containersOf(site, all);
@@ -123,7 +123,7 @@ export function* portsLead(site: Running, all: readonly Running[]): Iterable<str
 }
 
 /** Exactly the attached containers may send, and their connections are counted. */
-export function* sendersAreKnown({ machine }: Running): Iterable<string> {
+export function* sendersAreKnown({ machine }: RunningView): Iterable<string> {
   const allowed = machine.keysOf("spoofing", "addresses4").map((key) => (key as readonly string[]).join(" "));
   const attached = machine.attached().map((attachment) => `${attachment.hostInterface} ${addressOf(attachment)}`);
   if (allowed.toSorted().join() !== attached.toSorted().join())

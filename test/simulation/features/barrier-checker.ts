@@ -16,9 +16,8 @@ import { routeApprovals } from "../../../features/subnet-routes/approval.ts";
 import { changeKinds } from "../../../router/mesh-changes.ts";
 import { chance } from "../draw.ts";
 import { approvalsOf, hasPublishedPort, isRoutedSource } from "./access-rules.ts";
-import type { FeatureRouter } from "./router.ts";
-import { addressOf, passes, policiesOf } from "./rules.ts";
-import type { Site } from "./site.ts";
+import { addressOf, passes, policiesOf } from "./truth.ts";
+import type { RouterView, SiteView } from "./views.ts";
 import { destinations, publishedPorts } from "./work.ts";
 
 /** What the kernel must do, in words, with the test for it. */
@@ -37,8 +36,8 @@ const followsPackets = /lan|LAN|route/;
 export const isAboutBarrier = (violation: string): boolean => /the barrier of|its barrier was/.test(violation);
 
 export class BarrierChecker {
-  readonly #site: Site;
-  readonly #router: FeatureRouter;
+  readonly #site: SiteView;
+  readonly #router: RouterView;
   readonly #random: Random;
   /** For each call that has not returned, the facts that have followed from the inputs ever since it was made. */
   readonly #calls = new Set<Facts>();
@@ -49,7 +48,7 @@ export class BarrierChecker {
   /** When the barrier was last found idle, if no input has arrived since. */
   #idleAt: Millis | undefined;
 
-  constructor(site: Site, router: FeatureRouter) {
+  constructor(site: SiteView, router: RouterView) {
     this.#site = site;
     this.#router = router;
     this.#random = site.world.random(`barrier ${site.host.index} ${site.host.launches}`);

@@ -16,8 +16,7 @@ import type { DockerApi } from "../../../host/runtimes/docker.ts";
 import type { PodmanProgram } from "../../../host/runtimes/podman.ts";
 import type { Platform } from "../../../router/platform.ts";
 import { unixStartMs } from "../host-options.ts";
-import { type FeatureRouter, kernelMs } from "./router.ts";
-import type { Site } from "./site.ts";
+import { kernelMs, type RouterView, type SiteView } from "./views.ts";
 
 /** Beside runtimes, policies take effect this late, so that a port which does not wait for them is open first. */
 const slowRulesMs: Millis = 40;
@@ -33,7 +32,7 @@ const absentPodman: PodmanProgram = {
 };
 
 /** `router` is still under construction, so the platform may use it only when it is called. */
-export function simulatedPlatform(site: Site, router: FeatureRouter, watchKernel: Platform["watchKernel"]): Platform {
+export function simulatedPlatform(site: SiteView, router: RouterView, watchKernel: Platform["watchKernel"]): Platform {
   const { machine, world, runtimes } = site;
   const { inKernel } = router;
   const unixMs = () => Math.floor(unixStartMs + world.skippedMs + world.time.now);
@@ -104,7 +103,7 @@ export function simulatedPlatform(site: Site, router: FeatureRouter, watchKernel
   };
 }
 
-function dockerPlatform({ machine, runtimes }: Site, router: FeatureRouter): Platform["docker"] {
+function dockerPlatform({ machine, runtimes }: SiteView, router: RouterView): Platform["docker"] {
   return {
     api: runtimes?.dockerFor(router) ?? absentDocker,
     isRunning: () => runtimes !== undefined,
@@ -123,7 +122,7 @@ function dockerPlatform({ machine, runtimes }: Site, router: FeatureRouter): Pla
   };
 }
 
-function hostAccessPlatform({ machine }: Site, { inKernel }: FeatureRouter): Platform["hostAccess"] {
+function hostAccessPlatform({ machine }: SiteView, { inKernel }: RouterView): Platform["hostAccess"] {
   return {
     listAddresses: (device) =>
       inKernel(() => machine.addresses().filter((own) => own.device === (device ?? own.device))),
@@ -142,7 +141,7 @@ function hostAccessPlatform({ machine }: Site, { inKernel }: FeatureRouter): Pla
   };
 }
 
-function routesPlatform({ machine, host, lan }: Site, router: FeatureRouter): Platform["routes"] {
+function routesPlatform({ machine, host, lan }: SiteView, router: RouterView): Platform["routes"] {
   /** The gateway's kernel answers a probe, over the datapath and without its router. */
   const answers = (address: Ipv4) => {
     const text = formatIpv4(address);

@@ -24,13 +24,10 @@ import { SimulatedDrive } from "./drive.ts";
 import { kernelPlatform } from "./kernel.ts";
 import type { Machine } from "./machine.ts";
 import { simulatedPlatform } from "./platform.ts";
-import type { Site } from "./site.ts";
 import type { InKernel } from "./veths.ts";
+import { kernelMs, type SiteView } from "./views.ts";
 
 export const domain = "weave.internal";
-
-/** The time that the kernel takes to answer, during which other events happen. */
-export const kernelMs: Millis = 3;
 
 export class FeatureRouter {
   readonly clock: Clock;
@@ -44,11 +41,11 @@ export class FeatureRouter {
   isReady = false;
   readonly #ending = Promise.withResolvers<void>();
   readonly ended = this.#ending.promise;
-  readonly #site: Site;
+  readonly #site: SiteView;
   readonly #machine: Machine;
   readonly #composition: Composition;
 
-  constructor(site: Site, core: RouterCore) {
+  constructor(site: SiteView, core: RouterCore) {
     const { host, world, machine } = site;
     this.#site = site;
     this.#machine = machine;

@@ -5,26 +5,23 @@
 import { type Cidr, formatCidr, formatIpv4 } from "../../../base/address.ts";
 import type { Millis } from "../../../base/time.ts";
 import { numberOf } from "../../../features/networks/network.ts";
-import { type Whole, wholeOf } from "../../../features/policy/compiler/rule-set.ts";
-import { policySpecs } from "../../../features/policy/objects/shared-values.ts";
+import { wholeOf } from "../../../features/policy/compiler/rule-set.ts";
 import { announcements } from "../../../features/subnet-routes/announcement.ts";
 import { routeApprovals } from "../../../features/subnet-routes/approval.ts";
-import type { Attachment } from "../../../host/containers/attachment.ts";
 import { bridgeOf, defaultNetwork } from "../../../host/devices/network-devices.ts";
 import { overlaps, rangeOf } from "../../../ipam-crdt/range.ts";
-import { lets } from "../../policy/interpret.ts";
 import { pick } from "../draw.ts";
 import { shownOn } from "../operator.ts";
 import { componentsOf } from "../topology-checker.ts";
 import type { World } from "../world.ts";
 import { hostIsHidden, portsLead, sendersAreKnown } from "./access-rules.ts";
-import type { Container } from "./machine.ts";
 import { domain, type FeatureRouter } from "./router.ts";
 import type { Site } from "./site.ts";
-import { churningPolicy, containerNames, destinations, networkNames, policyNames } from "./work.ts";
+import { addressOf, containersOf, type Placed, passes, policiesOf, withOwnAddress } from "./truth.ts";
+import { containerNames, destinations, networkNames } from "./work.ts";
 
 /** A host whose features have begun. */
-export type Running = Site & { readonly router: FeatureRouter };
+type Running = Site & { readonly router: FeatureRouter };
 /** Yields what is wrong on one host. `all`: the hosts that it reaches, with itself. */
 type Rule = (site: Running, all: readonly Running[]) => Iterable<string>;
 
@@ -149,14 +146,6 @@ function kernelStateOf(site: Site, all: readonly Site[]): Readonly<Record<string
   };
 }
 
-export function addressOf({ addresses }: Attachment): string {
-  return formatIpv4((addresses[0] as Cidr).address);
-}
-
-export function passes(rules: Whole, from: string, to: string): boolean {
-  return lets(rules, { from, to, protocol: "TCP", port: 80 });
-}
-
 function brokenRules(world: World, sites: readonly Site[], rules: readonly Rule[]): readonly string[] {
   return [...componentsOf(world)].flatMap(([host, component]) => {
     const all = sites.filter((site) => component.includes(site.host));
@@ -222,24 +211,6 @@ function* bridgesMatch(site: Running): Iterable<string> {
     yield `its rules separate [${separated.join()}], and it uses [${textOf(used)}]`;
 }
 
-interface Placed extends Container {
-  readonly site: Site;
-  readonly address: string;
-  /** Hosts need not know its name and label: its host no longer owns its address. */
-  readonly isDoubtful: boolean;
-}
-
-export function containersOf({ router }: Running, all: readonly Running[]): readonly Placed[] {
-  const { addressOwners } = router.context.ipam();
-  return all.flatMap((site) =>
-    Array.from(site.machine.containers.values(), (container) => {
-      const address = addressOf(container.attachment);
-      const isDoubtful = addressOwners?.isOwner(site.host.identity.key, address) !== true;
-      return { ...container, site, address, isDoubtful };
-    }),
-  );
-}
-
 /** The other rules leave out the containers that break this one. */
 function* addressesAreOwn(site: Running, all: readonly Running[]): Iterable<string> {
   const containers = containersOf(site, all);
@@ -252,10 +223,6 @@ function* addressesAreOwn(site: Running, all: readonly Running[]): Iterable<stri
     if (!site.world.excuses.covers("name and label", [...sharers, ...owners], number))
       yield `the address ${address} of its container belongs to another host or container`;
   }
-}
-
-export function withOwnAddress(all: readonly Placed[]): readonly Placed[] {
-  return all.filter((one) => !one.isDoubtful && all.every((other) => other === one || other.address !== one.address));
 }
 
 /** In each network a name resolves to exactly the containers that have it. Only without any, those of absent hosts may remain. */
@@ -272,20 +239,6 @@ function* namesResolve(site: Running, all: readonly Running[]): Iterable<string>
         if (!named.some((one) => one.address === address))
           yield `the name ${name} resolves to ${address}, which no such container has`;
     }
-}
-
-interface Selecting {
-  readonly podSelector: { readonly matchLabels: { readonly app: string } };
-}
-
-/** Returns the policies among the shared values, as the labels that they select. */
-export function policiesOf({ context }: FeatureRouter): readonly { readonly to: string; readonly from: string }[] {
-  return [...policyNames, churningPolicy].flatMap((name) => {
-    const spec = policySpecs.read(context.values.get(policySpecs.nameOf({ id: `default/${name}` })));
-    if (spec === undefined) return [];
-    const { podSelector, ingress } = spec as Selecting & { readonly ingress: [{ readonly from: [Selecting] }] };
-    return { to: podSelector.matchLabels.app, from: ingress[0].from[0].podSelector.matchLabels.app };
-  });
 }
 
 /** The rules in the kernel pass a connection to a container of this host exactly if the policies allow it. */

@@ -2,12 +2,9 @@
 import { formatIpv4 } from "../../../base/address.ts";
 import { WeaveError } from "../../../base/error.ts";
 import type { Millis } from "../../../base/time.ts";
-import type { EndpointRow } from "../../../features/containers/endpoint-row.ts";
 import type { Joining } from "../../../features/containers/life-cycle/requests.ts";
 import { hostAddressIn } from "../../../features/containers/owners.ts";
 import { netnsOfName } from "../../../host/netns.ts";
-import type { DockerApi } from "../../../host/runtimes/docker.ts";
-import type { PodmanProgram } from "../../../host/runtimes/podman.ts";
 import type { RouterOutput } from "../../../router/core/core-types.ts";
 import type { RouterCore } from "../../../router/core.ts";
 import { copyValues, exchangeValues, type Writable } from "../../../router/state/value-copies.ts";
@@ -19,18 +16,10 @@ import { addressesAreGuarded, isHidden, targetOf } from "./access-rules.ts";
 import type { Lan } from "./lan.ts";
 import { Machine } from "./machine.ts";
 import { domain, FeatureRouter } from "./router.ts";
+import type { Runtimes } from "./views.ts";
 import { churningPolicy, type FeatureWork } from "./work.ts";
 
 type Start = Extract<FeatureWork, { readonly kind: "start-container" }>;
-
-/** The parts that a host with models of runtimes adds to its routers (`runtimes/`). */
-interface Runtimes {
-  dockerFor(router: FeatureRouter): DockerApi;
-  podmanFor(router: FeatureRouter): PodmanProgram;
-  /** Called for each row that enters the table, before the endpoint machine's next step. */
-  changed(before: EndpointRow | undefined, after: EndpointRow): void;
-  isBusy(): boolean;
-}
 
 type Command = Exclude<FeatureWork, { readonly kind: "unplug" | "refuse-rules" }>;
 

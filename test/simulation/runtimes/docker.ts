@@ -9,8 +9,8 @@ import type { Fields } from "../../../base/json/values.ts";
 import { egressBridge } from "../../../host/devices/network-devices.ts";
 import { mainTable } from "../../../host/netlink/route.ts";
 import type { DockerApi } from "../../../host/runtimes/docker.ts";
-import type { FeatureRouter } from "../features/router.ts";
 import type { Netns, Veth } from "../features/veths.ts";
+import type { RouterView } from "../features/views.ts";
 import { CallFailed, ignoreFailure, labelsOf, type ModelContainer, Runtime } from "./runtime.ts";
 import { chosenMac, networkNames } from "./work.ts";
 
@@ -164,7 +164,7 @@ export class DockerModel extends Runtime {
     return network === "weave" ? formatCidr(this.site.host.launch.range) : openPool;
   }
 
-  apiFor(router: FeatureRouter): DockerApi {
+  apiFor(router: RouterView): DockerApi {
     return {
       // Without a process the router reads no file of the real machine.
       find: () => ({ pid: undefined }),

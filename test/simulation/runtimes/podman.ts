@@ -1,7 +1,7 @@
 /** A model of podman: netavark's calls of a plugin, and the commands that the router runs. */
 import { hostError } from "../../../host/error.ts";
 import type { PodmanProgram } from "../../../host/runtimes/podman.ts";
-import type { FeatureRouter } from "../features/router.ts";
+import type { RouterView } from "../features/views.ts";
 import { CallFailed, ignoreFailure, labelsOf, type ModelContainer, Runtime } from "./runtime.ts";
 import { networkNames } from "./work.ts";
 
@@ -37,7 +37,7 @@ export class PodmanModel extends Runtime {
     if (status !== 200) throw new CallFailed(text);
   }
 
-  programFor(router: FeatureRouter): PodmanProgram {
+  programFor(router: RouterView): PodmanProgram {
     return {
       // No simulated container has the label weave.egress.
       monitors: () => "",

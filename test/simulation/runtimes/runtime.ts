@@ -8,9 +8,9 @@ import type { Millis } from "../../../base/time.ts";
 import { netnsOfProcess } from "../../../host/netns.ts";
 import type { Subscription } from "../../../host/runtimes/docker.ts";
 import { queuesByName } from "../../../host/serialize.ts";
-import type { FeatureRouter } from "../features/router.ts";
 import type { Site } from "../features/site.ts";
 import type { Netns, Veths } from "../features/veths.ts";
+import type { RouterView } from "../features/views.ts";
 import { allowedName, type Command, type Repeat, routedNetwork, type Settings } from "./work.ts";
 
 export interface ModelContainer extends Settings {
@@ -166,7 +166,7 @@ export abstract class Runtime {
    */
   protected async call<Answer>(
     name: string,
-    send: (api: Handlers, signal: AbortSignal, router: FeatureRouter) => Answer | Promise<Answer>,
+    send: (api: Handlers, signal: AbortSignal, router: RouterView) => Answer | Promise<Answer>,
     { mayOvertake = false } = {},
   ): Promise<Answer> {
     const deliver = () => this.#deliver(send);
@@ -207,9 +207,7 @@ export abstract class Runtime {
     return deliver();
   }
 
-  async #deliver<Answer>(
-    send: (api: Handlers, signal: AbortSignal, router: FeatureRouter) => Answer | Promise<Answer>,
-  ) {
+  async #deliver<Answer>(send: (api: Handlers, signal: AbortSignal, router: RouterView) => Answer | Promise<Answer>) {
     for (let waited = 0; !this.site.router?.isReady && waited < patienceMs; waited += 100) await this.sleep(100);
     const { router } = this.site;
     if (!router?.isReady) throw new CallFailed("no router runs");
@@ -228,7 +226,7 @@ export abstract class Runtime {
   }
 
   /** The answer to a question of the router, as it was at one moment. A router that has ended gets none. */
-  protected async answer<Answer>(router: FeatureRouter, read: () => Answer | Promise<Answer>): Promise<Answer> {
+  protected async answer<Answer>(router: RouterView, read: () => Answer | Promise<Answer>): Promise<Answer> {
     // A poll of the runtime is a new input. The barrier must wait for a question that was asked before it returned.
     router.barrierChecker.polled();
     await this.pause();
@@ -238,7 +236,7 @@ export abstract class Runtime {
     return answer;
   }
 
-  protected subscribe(router: FeatureRouter, take: (event: Fields) => void): Subscription {
+  protected subscribe(router: RouterView, take: (event: Fields) => void): Subscription {
     const { promise: ended, resolve } = Promise.withResolvers<string>();
     const subscriber = (event: Fields) => {
       if (this.site.router !== router) return;
