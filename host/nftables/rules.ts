@@ -143,7 +143,7 @@ export const resetTcp = (reason: DropReason): Statement => ({ refuse: "tcp reset
 export const refusePort = (reason: DropReason): Statement => ({ refuse: "port unreachable", reason });
 /**
  * `discard` and `answerWithReset` drop a packet without counting it. They are only for packets that weave sends as
- * signals to its own rules. test/drops.test.ts lists the files that may use them.
+ * signals to its own rules. test/repository/drops.test.ts lists the files that may use them.
  */
 export const discard: Statement = { refuse: "drop" };
 export const answerWithReset: Statement = { refuse: "tcp reset" };

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { fragmentsOf, invocationsIn, linksOf, pathsIn } from "./markdown.ts";
+import { fragmentsOf, invocationsIn, linksOf, pathsIn } from "../markdown.ts";
 
 /** Not `./weave`, which would first compile the native parts. */
-const weave = fileURLToPath(new URL("../weave-cli/main.ts", import.meta.url));
+const weave = fileURLToPath(new URL("../../weave-cli/main.ts", import.meta.url));
 const listed = ["ls-files", "--cached", "--others", "--exclude-standard", "*.md"];
 const files = execFileSync("git", listed, { encoding: "utf8" })
   .split("\n")

@@ -20,7 +20,7 @@ test("nothing is cut off at a limit without a reason", () => {
   );
   const explained = new Set(Object.values(truncations).flat());
   const advice =
-    "refuse the input, warn, or use `abridged` of base/lists.ts. If the cut is harmless, add it to test/truncations.ts";
+    "refuse the input, warn, or use `abridged` of base/lists.ts. If the cut is harmless, add it to test/repository/truncations.ts";
   expect([...found.difference(explained)], advice).toEqual([]);
-  expect([...explained.difference(found)], "remove these from test/truncations.ts").toEqual([]);
+  expect([...explained.difference(found)], "remove these from test/repository/truncations.ts").toEqual([]);
 });

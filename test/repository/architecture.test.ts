@@ -2,9 +2,9 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { phases } from "../host/containers/attachment.ts";
+import { phases } from "../../host/containers/attachment.ts";
+import { modules } from "../modules.ts";
 import { importViolations, type Source } from "./import-rules.ts";
-import { modules } from "./modules.ts";
 
 const tracked = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard"], { encoding: "utf8" })
   .split("\n")

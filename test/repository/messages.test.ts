@@ -7,9 +7,9 @@ import { existsSync, readFileSync } from "node:fs";
 import { Command, CommanderError } from "commander";
 import { expect, test } from "vitest";
 import { parseAst } from "vitest/node";
-import { textOf } from "../weave-cli/commands/command.ts";
-import { addCommandsFor, everydayCommands } from "../weave-cli/commands/tables.ts";
-import { addLab } from "../weave-cli/lab-command/lab.ts";
+import { textOf } from "../../weave-cli/commands/command.ts";
+import { addCommandsFor, everydayCommands } from "../../weave-cli/commands/tables.ts";
+import { addLab } from "../../weave-cli/lab-command/lab.ts";
 
 /** The real commands, which do nothing. */
 const program = new Command("weave").enablePositionalOptions().exitOverride();

@@ -53,7 +53,7 @@ test.each(["GatewayRoutes", "troubleshooting.md", "hasKernelPath", "each host in
 );
 
 test("no file has a private word in its name or its text", () => {
-  const excluded = [":!test/words.test.ts", ":!*package-lock.json"];
+  const excluded = [":!test/repository/words.test.ts", ":!*package-lock.json"];
   const listed = ["ls-files", "--cached", "--others", "--exclude-standard", ...excluded];
   const files = execFileSync("git", listed, { encoding: "utf8" }).split("\n").filter(existsSync);
   expect(files).toContain("README.md");

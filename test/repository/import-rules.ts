@@ -1,7 +1,7 @@
 /** The import rules, as a function from sources to violations. */
 import path from "node:path/posix";
+import type { Module } from "../modules.ts";
 import { importsOf } from "./imports.ts";
-import type { Module } from "./modules.ts";
 
 /** `path` from the repository's root, and the text. */
 export interface Source {

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { fallBackTo, ignoredErrors, ignoreError } from "../base/ignored-errors.ts";
+import { fallBackTo, ignoredErrors, ignoreError } from "../../base/ignored-errors.ts";
 
 const emptyBlock = String.raw`\{(?:\s|//.*\n|/\*[^*]*\*/)*\}`;
 const emptyHandler = String.raw`\(\w*\) => ${emptyBlock}`;
