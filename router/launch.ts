@@ -51,6 +51,7 @@ import { membershipOf, storePreparedMesh } from "./joining/membership.ts";
 import { recoveryPhraseWarnings } from "./joining/recovery-phrase-file.ts";
 import { realTokenFilePlatform, tokenFileFeature } from "./joining/token-file.ts";
 import { scrapedHosts } from "./map/scraped-hosts.ts";
+import { bridgePresenceFeature } from "./network/bridge-presence.ts";
 import type { Surroundings } from "./network/datapath-process.ts";
 import { gateFeature } from "./network/gate.ts";
 import { bringUpNetwork } from "./network/network.ts";
@@ -304,6 +305,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     // The gate blocks containers' packets while the firewall rules are missing. This feature opens it, so it begins
     // after all features that declare firewall rules.
     gateFeature(context, kernel, () => features.policy.rewrite()),
+    bridgePresenceFeature(context),
     addresses,
     discovery,
     disk,

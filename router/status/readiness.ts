@@ -92,6 +92,11 @@ function peersCheck({ mesh, datapath }: RouterStatus): Check {
   return { name, ok: working > 0 || isIdle, detail: isIdle ? "no path is in use" : detail };
 }
 
+/** Says that one of the router's interfaces has been deleted, and what to do. */
+export function goneText(name: string): string {
+  return `the interface ${name} is gone; restart the router to create it: systemctl restart weave, or weave stop and weave launch`;
+}
+
 const freshMs: Millis = 1_000;
 
 /** Describes a problem with the bridge or the TAP device, if there is one. */
@@ -104,7 +109,7 @@ async function checkBridge(): Promise<string | undefined> {
       [overlayBridge, bridge],
       [overlayTap, tap],
     ] as const) {
-      if (link === undefined) return `the interface ${name} is gone; launch the router again to create it`;
+      if (link === undefined) return goneText(name);
       if (!link.isUp) return `the interface ${name} is down: ip link set dev ${name} up`;
     }
     return tap?.master === overlayBridge || isRoutedTap(tap?.alias)

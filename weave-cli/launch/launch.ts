@@ -170,7 +170,10 @@ async function assertNotShutOut(): Promise<void> {
   if (isEjected || status.router.fenced !== null) assertMember(status.router, false);
 }
 
-/** Completes a repeated launch, for which the router already runs with the requested options. */
+/**
+ * Completes a repeated launch, for which the router already runs with the requested options.
+ * @throws LAUNCH_FAILED if its bridge is broken
+ */
 async function repeat(flags: Flags, json: boolean): Promise<void> {
   if (flags.get("join") === installedTokenFile) rmSync(installedTokenFile, { force: true });
   const isUnsupervised = hasLostSupervisor(runPaths(process.env));
@@ -178,6 +181,9 @@ async function repeat(flags: Flags, json: boolean): Promise<void> {
     note("weave: restarting the router, because its supervisor has ended");
     await startRouter({ configuration: readSettings(), arguments: [] });
   }
+  const { checks } = await new WeaveClient().call("GET /v1/ready");
+  const bridge = checks.find(({ name }) => name === "bridge");
+  if (bridge?.ok === false) throw new WeaveError("LAUNCH_FAILED", `the router is running, but ${bridge.detail}`);
   const changed = isUnsupervised || ((await isRouterUnit("active")) && (await startAtBoot(true)));
   if (!changed && !json) note("weave: the router is running already with these options");
   await report(await awaitFounding(await new WeaveClient().call("GET /v1/status")), flags, json, changed);

@@ -86,6 +86,8 @@ describe.concurrent("between two hosts", () => {
 test("a deleted bridge, and a clock that is off", async () => {
   await shell("h4", "ip link del weave");
   expect(await finds("h4", "fail bridge")).toEqual(["fail bridge"]);
+  const { failed } = await lab.client("h4").call("GET /v1/settled");
+  expect(failed).toContainEqual({ name: "the bridge", reason: expect.stringContaining("restart the router") });
   // Hosts of a lab have one clock, so the router's process gets another.
   const later = "const%20now=Date.now;Date.now=()=>now()+600000";
   await restart("h4", { NODE_OPTIONS: `--import=data:text/javascript,${later}` });
