@@ -53,10 +53,10 @@ export function isRoutedSource(machine: Machine, network: string): boolean {
 
 /** Returns the approvals of published ports among the shared values. */
 export function approvalsOf({ context }: RouterView) {
-  return [...context.values.all()].flatMap(([valueName]) => {
+  return [...context.values.all()].flatMap(([valueName, value]) => {
     const key = publishApprovals.keyOf(valueName);
     const [, name, port] = key?.id.split("/") ?? [];
-    return key ? { host: key.host, name, port: Number(port) } : [];
+    return key && value ? { host: key.host, name, port: Number(port) } : [];
   });
 }
 
