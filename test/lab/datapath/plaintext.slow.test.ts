@@ -2,7 +2,6 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { StatusView } from "../../../api/status.ts";
 import { netnsOfName } from "../../../host/netns.ts";
 import { run } from "../../../host/run.ts";
 import { switchNetns } from "../../../weave-cli/lab/state.ts";
@@ -125,11 +124,11 @@ describe("a routed mesh that trusts no underlay", () => {
     capture = new UnderlayCapture(lab.name);
   });
   const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed"] });
-  const { pings, reaches } = stepsOn(lab);
+  const { pings, reaches, statusOf } = stepsOn(lab);
   afterAll(() => capture.remove());
 
   test("puts no container's packet on the wire, though a route leads there", async () => {
-    const floods = async () => (await lab.json<StatusView>("h1", "status")).datapath.totals["floodsOut"];
+    const floods = async () => (await statusOf("h1")).datapath.totals["floodsOut"];
     const before = await floods();
     await reaches("h1c1", "h2c1");
     // A host is found by its name, though nothing was heard from it yet.

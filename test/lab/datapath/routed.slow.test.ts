@@ -3,7 +3,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { TraceView } from "../../../api/diagnosis.ts";
-import type { StatusView } from "../../../api/status.ts";
 import { containerInterface } from "../../../host/containers/attach.ts";
 import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import { scratchNamespace } from "../../../host/testing/scratch-namespace.ts";
@@ -144,7 +143,7 @@ describe.runIf(isFull).each([
       (await lab.ok("h1", "nft", "list", "set", "inet", "weave", "routed.next_hops")).includes(addressOf(lab, "h2"));
     for (const began = performance.now(); performance.now() - began < restartWindowMs + 3_000; await sleep(500))
       expect(await agreed()).toBe(true);
-    const { pid } = (await lab.json<StatusView>("h1", "status")).router;
+    const { pid } = (await lab.client("h1").call("GET /v1/status")).router;
     process.kill(pid, "SIGSTOP");
     try {
       await until(async () => !(await agreed()), {

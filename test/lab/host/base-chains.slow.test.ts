@@ -3,7 +3,6 @@
  * passes, and passes the tests of its exit, also a packet that has nothing to do with weave (decision 0152). If a number grows, look for
  * a first match that the stage has already.
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
 
@@ -82,7 +81,7 @@ describe("the number of base chains", () => {
   /** Looks twice, because a router that is still adding chains may have the expected number for a moment. */
   async function expectBaseChains(budget: Counts): Promise<void> {
     await soon(baseChains).toEqual(budget);
-    await sleep(3_000);
+    await lab.settled();
     expect(await baseChains()).toEqual(budget);
   }
 

@@ -43,7 +43,8 @@ async function expectHostUnchanged(): Promise<void> {
 
 async function takeRole(): Promise<void> {
   expect(await sh("h2", "weave cluster join shop")).toContain("weave cluster approve h2 shop");
-  await soon(() => sh("h1", "weave cluster approve h2 shop")).toContain("h2 is a node of shop");
+  await lab.settled("h1", "h2");
+  expect(await sh("h1", "weave cluster approve h2 shop")).toContain("h2 is a node of shop");
   await soon(condition).toMatchObject({ status: "False" });
 }
 
@@ -70,7 +71,8 @@ test("the cluster's pod alone does not make the host a node, and the Node says w
   expect(await says("h1", "weave cluster approve h2 shop")).toContain("Its root must run there first");
   expect(await says("h2", "weave cluster join shpo")).toContain("the mesh has no cluster shpo. Use shop");
   await sh("h1", "weave invite --cluster=bank");
-  await soon(() => sh("h2", "weave cluster join bank")).toContain("asks to be a node");
+  await lab.settled("h1", "h2");
+  expect(await sh("h2", "weave cluster join bank")).toContain("asks to be a node");
   await soon(condition).toMatchObject({ message: expect.stringContaining("and its kubelet the cluster shop") });
   await sh("h2", "weave cluster leave && weave cluster join shop");
   await soon(condition).toMatchObject({ message: expect.stringContaining("weave cluster approve h2 shop") });
@@ -78,7 +80,8 @@ test("the cluster's pod alone does not make the host a node, and the Node says w
   // Neither does the token.
   await lab.client("h2").call("POST /v1/members/vouch", { token, key, name: "h2" });
   await expect(addPod("early")).rejects.toThrow("waits to become a node");
-  await soon(() => sh("h1", "weave host ls")).toMatch(/^h2 .* shop \(not approved\)/m);
+  await lab.settled("h1", "h2");
+  expect(await sh("h1", "weave host ls")).toMatch(/^h2 .* shop \(not approved\)/m);
   await expectHostUnchanged();
 });
 
@@ -105,7 +108,7 @@ test("other hosts reach the kubelet at the node's address, and no other port", a
   expect(own).toBe(await lab.hostAddress("h2"));
   await soon(() => connects(stranger, node, 10_250)).toBe(true);
   await soon(() => connects(api, node, 2_222)).toBe(true);
-  expect([await connects(stranger, node, 2_222), await connects(stranger, own, 10_250)]).toEqual([false, false]);
+  expect(await Promise.all([connects(stranger, node, 2_222), connects(stranger, own, 10_250)])).toEqual([false, false]);
 });
 
 test("the agent follows a restart of the router", async () => {
@@ -119,8 +122,8 @@ test("the agent follows a restart of the router", async () => {
 test("a thief of the token is reported on the admin and ejected, cannot eject the host, and ends with the token", async () => {
   await lab.client("h2").call("POST /v1/members/vouch", { token, key, name: "h2", ejects: true });
   lab.start("h3", "weave", "launch", "--foreground", "--expect-policy", "--name=thief", `--join=${token}`);
-  await soon(() => says("h1", "weave status")).toMatch(/the token of the cluster shop is stolen: thief joined/);
   await soon(() => memberNamed("thief")).toMatchObject({ state: "ejected" });
+  await soon(() => says("h1", "weave status")).toMatch(/the token of the cluster shop is stolen: thief joined/);
   expect(await sh("h1", "curl -sS 127.0.0.1:6782/metrics")).toContain('weave_cluster_intruders{cluster="shop"} 1');
   await cluster.setSecret(await invite("--replace"));
   expect(await says("h1", "weave status")).not.toContain("stolen:");
@@ -131,9 +134,10 @@ test("a deleted Node ends only the role: pods lose their network, and the old ap
   const [node = ""] = ((await nodeOf()).metadata.annotations?.["weave/mesh-addresses"] ?? "").split(",");
   await cluster.ask("DELETE", "/api/v1/nodes/h2");
   await soon(() => memberNamed("h2")).toMatchObject({ nodeRole: { state: "ended" } });
-  await soon(() => sh("h2", "weave ps")).not.toContain("shop/");
-  expect([await lab.pings(web, api.address), await connects(stranger, node, 10_250)]).toEqual([false, false]);
-  await soon(() => sh("h2", "nft list tables")).not.toContain("weave_pod_policy");
+  await lab.settled("h1", "h2");
+  expect(await sh("h2", "weave ps")).not.toContain("shop/");
+  expect(await Promise.all([lab.pings(web, api.address), connects(stranger, node, 10_250)])).toEqual([false, false]);
+  expect(await sh("h2", "nft list tables")).not.toContain("weave_pod_policy");
   await expect(addPod("late")).rejects.toThrow("has no node role");
   await cluster.createNode("h2");
   expect(await sh("h2", "weave cluster join shop")).toContain("asks to be a node");
@@ -146,7 +150,8 @@ test("an admin ends the role by withdrawing its approval, or suspends it by a co
   expect(await says("h1", "weave cluster approve --undo h2 bank")).toContain("has joined the cluster shop, not bank");
   await sh("h1", "weave cluster approve --undo h2");
   await soon(condition).toMatchObject({ status: "True", reason: "WeaveNoNodeRole" });
-  await soon(() => lab.pings("h2", pod.address)).toBe(false);
+  await lab.settled("h1", "h2");
+  expect(await lab.pings("h2", pod.address)).toBe(false);
   await takeRole();
   await sh("h1", "weave host confine h2 weave");
   await soon(condition).toMatchObject({ message: expect.stringContaining("confined") });

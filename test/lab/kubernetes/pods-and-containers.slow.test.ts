@@ -5,7 +5,6 @@
  */
 import { randomUUID } from "node:crypto";
 import { beforeAll, expect, test } from "vitest";
-import type { FlowsView } from "../../../api/mesh-map.ts";
 import { containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import type { LabProgram } from "../support/mesh-lab.ts";
 import { type SmallCluster, startCluster } from "../support/runtimes/small-cluster.ts";
@@ -92,6 +91,7 @@ test("a policy protects and admits only the endpoints of its own domain, and onl
   await expectPeers({ pod: "from pod to pod", docker: open });
   expect(await tables("h2")).toEqual(["weave_pod_policy"]);
   await lab.apply(dbPolicy(webOf(), webOf()));
+  await lab.settled();
   await expectPeers({ pod: "from pod to pod", docker: "from docker,remote to docker,remote" });
   expect([await tables("h1"), await tables("h2")]).toEqual([["weave_policy"], ["weave_pod_policy", "weave_policy"]]);
 });
@@ -140,7 +140,7 @@ test("commands, metrics and flows show both domains", async () => {
     ),
   );
   await soon(async () => {
-    const flows = (await lab.json<FlowsView>("h2", "flows")).flows.filter(({ port }) => port === 81);
+    const flows = (await lab.client("h2").call("GET /v1/flows", {})).flows.filter(({ port }) => port === 81);
     return pairs.map(([client]) => flows.find(({ from }) => from.address === client.address)?.verdict);
   }).toEqual(["allowed", "allowed", "denied", "denied"]);
   const { flows } = await lab.client("h2").call("GET /v1/flows", { ends: [web.pod.address] });
@@ -157,6 +157,7 @@ test("after a restart without the API server both domains hold, and the mesh's p
   await expectPeers({ pod: "from docker to remote", docker: "from pod to remote" });
   expect(await pings(web.pod, db.remote)).toBe(true);
   await lab.apply(dbPolicy(ofNode, ofRed));
+  await lab.settled();
   await expectPeers({ pod: "from docker to remote", docker: "from docker to pod" });
 });
 

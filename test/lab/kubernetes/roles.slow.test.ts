@@ -38,6 +38,7 @@ beforeAll(async () => {
   api = await lab.attach("h1", "--label=app=api");
   stranger = await lab.attach("h1", "--label=app=stranger");
   await lab.apply(networkPolicy("default/db", { ...selecting("db"), ingress: [{ from: [selecting("api")] }] }));
+  await lab.settled();
 });
 
 test("beside another pod network, the router's pod is refused on a member or an admin, whose router does not pass the pod's probe", async () => {

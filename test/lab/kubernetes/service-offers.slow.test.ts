@@ -183,7 +183,8 @@ test("a container's egress policy applies, and a separate network and a confined
   await sh("h5", `ip route del ${range}`);
   await sh("h1", `weave route approve --use ${range} h5`);
   // The host joined for one network, so it also needs its own root's agreement.
-  await soon(() => sh("h5", "weave route ls")).toContain(`weave route accept ${range}`);
+  await lab.settled();
+  expect(await sh("h5", "weave route ls")).toContain(`weave route accept ${range}`);
   expect(await seenAt("h5", services.h2)).toBe("");
   await sh("h5", `weave route accept ${range}`);
   await soon(() => seenAt("h5", services.h2)).toBe(clients.get(await gateway()));
@@ -191,7 +192,8 @@ test("a container's egress policy applies, and a separate network and a confined
 
 test("a second cluster with the same range is refused with the reason, and the pods of both reach each other", async () => {
   await offer("h4", ["10.96.0.0/12"]);
-  await soon(() => sh("h1", "weave route ls")).toMatch(/h4 +refused .*overlaps the Services of the cluster shop/);
+  await lab.settled();
+  expect(await sh("h1", "weave route ls")).toMatch(/h4 +refused .*overlaps the Services of the cluster shop/);
   expect(await fromEarly()).toEqual(await anonymous());
   expect(await seenAt(pods["h4"]!, `${pods["h2"]?.address}:${podPort}`)).toBe(pods["h4"]?.address);
   expect(await sh("h4", `ip route get ${services.h2}`)).toContain("dev eth0");
@@ -201,16 +203,19 @@ test("an unusual range needs an approval, and a domain stays with its first clus
   const routeOfContainer = () => sh(bare, "ip route show 192.168.1.0/24");
   const note = async () => (await routes()).find(({ network }) => network === "192.168.1.0/24")?.services?.refusal;
   await offer("h4", ["192.168.1.0/24"]);
-  await soon(note).toContain("weave route approve 192.168.1.0/24");
+  await lab.settled();
+  expect(await note()).toContain("weave route approve 192.168.1.0/24");
   expect(await routeOfContainer()).toBe("");
   await sh("h1", `${(await note())?.replace(/.*: weave/, "weave")}`);
-  await soon(routeOfContainer).toContain("via 169.254.67.83");
+  await lab.settled();
+  expect(await routeOfContainer()).toContain("via 169.254.67.83");
   expect([await note(), await dig(name)]).toEqual([
     expect.stringContaining("belong to the cluster shop"),
     `${services.h3}\n`,
   ]);
   await offer("h4", []);
-  await soon(routeOfContainer).toBe("");
+  await lab.settled();
+  expect(await routeOfContainer()).toBe("");
 });
 
 test("the gateway needs no running router, and the other node takes over when it is gone", async () => {

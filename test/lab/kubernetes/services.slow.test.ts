@@ -209,7 +209,8 @@ describe("weave.route", () => {
   test("without the approval, the gateway closes its network also to a pod that chooses its next hop", async () => {
     await sh(near, `ip route add ${office} via ${farNode}`);
     await sees(near, office).toEqual([gateway]);
-    await sh("h1", "weave route revoke 192.168.6.0/24 h2");
-    for (const pod of [clerk, near]) await sees(pod, office).toEqual([""]);
+    await lab.client("h1").call("DELETE /v1/routes/approvals", { network: "192.168.6.0/24", host: "h2" });
+    await lab.settled(...nodes);
+    expect(await Promise.all([clerk, near].map((pod) => seenAt(pod, office)))).toEqual([[""], [""]]);
   });
 });

@@ -121,8 +121,8 @@ test("a device cannot send from the MAC of a bridge or of a container that never
   await lab.ok("h3", "weave", "attach", "--interface", "quiet", "--allow-address", allowed, "192.168.6.9/24", netns);
   const bridges = await Promise.all(["h1", "h2", "h3"].map((host) => macOf(lab, host, "weave")));
   const macs = [...bridges, await macOf(lab, "h3c1", "quiet"), allowed];
-  const refused = () => lab.ok("h1", "nft", "list set netdev weave_lan_lan0 mesh_macs");
-  await until(async () => (await refused()).includes(allowed), { what: "the container's record" });
+  await lab.settled();
+  expect(await lab.ok("h1", "nft", "list set netdev weave_lan_lan0 mesh_macs")).toContain(allowed);
   const seen = await far.frames("record", "88b7");
   // Earlier tests have sent to the LAN.
   await lab.ok("h1", "nft", "flush set netdev weave_lan_lan0 containers");
@@ -172,10 +172,10 @@ test("the port recovers from an unplugged cable and from flushed rules", async (
 });
 
 test("LANs on a separate network reach each other, and not the LANs of another network", async () => {
-  await lab.ok("h1", "weave", "network", "create", "plant");
+  await lab.client("h1").call("POST /v1/networks", { name: "plant" });
+  await lab.settled();
   const bridge = async (host: string, lan: string) => {
     await lans.plug(host, lan, "plant0");
-    await until(async () => (await lab.ok(host, "weave", "network", "ls")).includes("plant"), { what: "the network" });
     await lab.ok(host, "weave", "lan", "add", "plant0", "--network", "plant");
   };
   const [first, second] = [await lans.device("c", "192.168.5.3"), await lans.device("d", "192.168.5.4")];

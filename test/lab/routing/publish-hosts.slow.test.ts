@@ -29,8 +29,9 @@ const curl = (target: string, flags = "") =>
 const get = (port: number) => outside(curl(`${server}:${port}`, `--interface ${client}`));
 const get6 = (port: number | string, from = client6) => outside(curl(`[${server6}]:${port}`, `--interface ${from}`));
 const listed = () => sh(vps, "weave publish ls");
-/** Waits until the publishing host knows the name. */
-const add = (words: string) => soon(() => sh(vps, `weave publish add ${words}`)).toBeDefined();
+/** Retries until the publishing host knows the name, which may depend on an event that Docker has yet to send. */
+const add = (name: string, ports: string, options: { network?: string } = {}) =>
+  soon(() => lab.client(vps).call("PUT /v1/published", { name, ports, ...options })).toBeDefined();
 
 /** Answers HTTP at port 80 and UDP at port 7002, in both families, with its name and the client's address. UDP also returns the datagram. */
 const serverScript = `const name = process.argv[2], text = (address) => name + " " + address.replace("::ffff:", "");
@@ -89,7 +90,7 @@ beforeAll(async () => {
 describe("IPv6", () => {
   test("a TCP and a UDP server see the client's address, and the host's other settings stay", async () => {
     await start(home, "web", "--network weave --label app=web");
-    for (const ports of ["8080:80", "7002/udp"]) await add(`web ${ports}`);
+    for (const ports of ["8080:80", "7002/udp"]) await add("web", ports);
     const state = await says(vps, "sysctl net.ipv6.conf.all.force_forwarding");
     if (!state.includes("= 0")) {
       // Before Linux 6.17.
@@ -122,31 +123,34 @@ describe("IPv6", () => {
 
   test("a policy sees the client's address, and only the flag admits private clients, by masquerading", async () => {
     expect([await get6(8080, stranger6), await get6(8080, "fd77::7")]).toEqual([`web ${stranger6}`, "7"]);
-    await add("web 8081:80 --masquerade");
+    await sh(vps, "weave publish add web 8081:80 --masquerade");
     await soon(() => get6(8081, "fd77::7")).toMatch(/^web fd(?!77::7)/);
     const ingress = [{ from: [{ ipBlock: { cidr: `${client6}/128` } }, { ipBlock: { cidr: "0.0.0.0/0" } }] }];
     await lab.apply(networkPolicy("default/web", { ...selecting("web"), ingress }));
-    await soon(() => get6(8080, stranger6)).toBe("28");
+    await lab.settled();
+    expect(await get6(8080, stranger6)).toBe("28");
     expect(await get6(8080)).toBe(`web ${client6}`);
   });
 
   test("a container without IPv6 is listed as such, and its port refuses IPv6 clients at once", async () => {
     await sh(vps, "weave network create back; weave expose --network back");
-    await soon(() => sh(second, "weave network ls")).toContain("back");
+    await lab.settled();
     await attach(second, "--name=old --network=back", "old");
-    await add("old 8082:80 --network back");
+    await add("old", "8082:80", { network: "back" });
     await soon(() => get(8082)).toBe(`old ${client}`);
-    await soon(listed).toMatch(/^8082.*active, IPv4 only$.*8082\/tcp refuses IPv6 clients: old has no IPv6/ms);
+    await lab.settled();
+    expect(await listed()).toMatch(/^8082.*active, IPv4 only$.*8082\/tcp refuses IPv6 clients: old has no IPv6/ms);
     expect(await get6(8082)).toBe("7");
   });
 
   test("a container that switches IPv6 off keeps its IPv4 clients", async () => {
     const pod = await attach(home, "--name=off", "off");
     await sh(pod, "sysctl -w net.ipv6.conf.all.disable_ipv6=1");
-    await add("off 8083:80");
+    await add("off", "8083:80");
     await soon(() => get(8083)).toBe(`off ${client}`);
     expect(await listed()).toContain("off cannot answer IPv6 through this host");
-    await soon(() => says(home, "weave status")).toMatch(/cannot answer IPv6 clients .* has no IPv6 address/);
+    await lab.settled();
+    expect(await says(home, "weave status")).toMatch(/cannot answer IPv6 clients .* has no IPv6 address/);
     await sh(vps, "weave publish rm 8083");
     await sh(home, `weave detach ${pod.path}`);
   });
@@ -175,10 +179,11 @@ describe("IPv6", () => {
 
 describe("a port and its container's host", () => {
   test("another host's container of that name gets no client, also after restarts", async () => {
-    await add("web 8080:80");
+    await add("web", "8080:80");
     await attach(second, "--name=web", "rival");
     const warning = `stays with ${home}, but the name web is claimed by ${second}`;
-    await soon(listed).toContain(warning);
+    await lab.settled();
+    expect(await listed()).toContain(warning);
     await sh(home, "docker stop -t 0 web");
     for (const command of ["kill", "start"]) await lab.lab(command, vps);
     await soon(listed).toMatch(/^8080.*waits for a container with the name web on h2$/m);
@@ -197,7 +202,8 @@ describe("a port and its container's host", () => {
     await sh(vps, moving);
     await soon(() => get(8080)).toBe(`rival ${client}`);
     await sh(vps, `weave publish add web 8080:80 --host ${home}; ${reserving}`);
-    await soon(listed).not.toContain("claimed");
+    await lab.settled();
+    expect(await listed()).not.toContain("claimed");
     await soon(() => get(8080)).toBe(`web ${client}`);
   });
 });
@@ -226,14 +232,16 @@ describe("a container that leaves through the publishing host", () => {
     await start(vps, "local", `--network weave -p ${server}:9002:80`);
     await start(vps, "bridged", `-p 9001:80 -p 127.0.0.1:9003:80 -p ${siteAddressOf(vps)}:9004:80`);
     await attach(second, "--name=db", "db");
-    for (const words of ["mail 25:80", "local 8085:80", "db 8086:80"]) await add(words);
+    await add("mail", "25:80");
+    await add("local", "8085:80");
+    await add("db", "8086:80");
     await soon(() => seenBy(home, "mail")).toBe(asFromInternet);
   });
 
   test("so does a container of the gateway itself", async () => {
     await start(vps, "near", routed);
     await soon(() => seenBy(vps, "near")).toBe(asFromInternet);
-    await add("near 8087:80");
+    await add("near", "8087:80");
     await soon(() => inDocker(vps, "near", curl(`${server}:8087`))).toBe(`near ${server}`);
     expect(await inDocker(home, "mail", curl(`${server}:8087`))).toBe(`near ${server}`);
   });
@@ -243,13 +251,9 @@ describe("a container that leaves through the publishing host", () => {
     await soon(() => sh(vps, curl(server))).toBe(`host ${server}`);
     const bridged = await sh(vps, "docker inspect -f {{.NetworkSettings.IPAddress}} bridged");
     const closed = [server, `${server}:9003`, `${server}:9004`, `${siteAddressOf(vps)}:9004`, bridged];
-    for (const [host, name] of [
-      [home, "mail"],
-      [vps, "near"],
-    ] as const)
-      expect(await inDocker(host, name, closed.map((target) => `(${curl(target)})`).join("; "))).toMatch(
-        /^(\d+\n?){5}$/,
-      );
+    const probes = `${closed.map((target) => `(${curl(target)}) &`).join(" ")} wait`;
+    for (const statuses of await Promise.all([inDocker(home, "mail", probes), inDocker(vps, "near", probes)]))
+      expect(statuses).toMatch(/^(\d+\n?){5}$/);
     expect(await sh(vps, "weave status")).not.toMatch(/loop/);
   });
 
@@ -259,7 +263,8 @@ describe("a container that leaves through the publishing host", () => {
     const both = `(${curl(`${server}:25`)}); echo; ${curl(`${server}:9001`)}`;
     await soon(() => sh(pod, both)).toBe(`mail ${server}\nbridged ${server}`);
     await sh(vps, "weave route rm default");
-    await soon(() => sh(pod, both)).toMatch(/^\d+\s+\d+$/);
+    await lab.settled();
+    expect(await sh(pod, both)).toMatch(/^\d+\s+\d+$/);
     expect(await sh(vps, "bridge -d link show dev weave-tap")).toMatch(/hairpin off.*isolated on/s);
   });
 
@@ -278,8 +283,9 @@ test("a UDP client that keeps its port changes to the second host when the first
 }) => {
   await sh(second, routeToClients);
   await start(home, "game", "--network weave");
-  await add("game 7010:7002/udp");
+  await add("game", "7010:7002/udp");
   await sh(vps, `weave publish approve ${second} game 7002/udp`);
+  await lab.settled();
   await soon(() => sh(second, "weave publish add game 7010:7002/udp")).toContain("active");
   const first = flow(secondServer, 7010, { sourcePort: 51_820 });
   await first.printed(`game ${client}`);

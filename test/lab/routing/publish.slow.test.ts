@@ -25,9 +25,13 @@ const outside = async (script: string) =>
 const get = (port: number, from = client, path = "") =>
   outside(`curl -s --noproxy '*' --interface ${from} --connect-timeout 1 -m 20 ${server}:${port}/${path}`);
 const listed = () => sh(vps, "weave publish ls");
-/** Waits until the publishing host knows the name. */
-const add = (words: string) => soon(() => sh(vps, `weave publish add ${words}`)).toBeDefined();
-const publish = (words: string) => sh(home, `weave publish approve ${vps} ${words}`).then(() => add(words));
+/** Retries until the publishing host knows the name, which may depend on an event that Docker has yet to send. */
+const add = (name: string, ports: string, options: { network?: string; mayMove?: boolean } = {}) =>
+  soon(() => lab.client(vps).call("PUT /v1/published", { name, ports, ...options })).toBeDefined();
+async function publish(name: string, ports: string): Promise<void> {
+  await lab.client(home).call("PUT /v1/published/approvals", { host: vps, name, ports });
+  await add(name, ports);
+}
 const apply = (manifest: object) => lab.client(home).call("POST /v1/policy/objects", { manifests: [manifest] });
 /** A container that has the machine's programs. */
 const start = (name: string, flags: string, command: string) =>
@@ -73,7 +77,8 @@ beforeAll(async () => {
 test("a TCP and a UDP server behind a NAT log the client's address, also if the publishing host is exposed", async () => {
   await start("web", "--label app=web -p 8000:80", "sh -c 'head -c 300000 /dev/zero >/www/big; httpd -f -vv -h /www'");
   await start("dns", "", "chroot /host /usr/sbin/dnsmasq -d -q --no-resolv --no-hosts --address=/game.test/192.0.2.1");
-  for (const words of ["web 8080:80", "dns 53/udp"]) await add(words);
+  await add("web", "8080:80");
+  await add("dns", "53/udp");
   await soon(() => get(8080)).toContain("hello");
   expect(await get(8080, client, "big")).toHaveLength(300_000);
   await soon(() => outside(`dig +short +time=1 -b ${client} @${server} game.test`)).toContain("192.0.2.1");
@@ -120,19 +125,21 @@ test("an approved range covers its parts, and no other port or protocol", async 
 
 test("a host needs no approval for its own container, but for a replica elsewhere", async () => {
   const pod = await attach(vps, "--name=own");
-  await add("own 85:80 --may-move");
+  await add("own", "85:80", { mayMove: true });
   await soon(() => get(85)).toBe(client);
   await attach(office, "--name=own");
   await sh(vps, `weave detach ${pod.path}`);
-  await soon(listed).toMatch(/^85.*waits for an approval/m);
+  await lab.settled();
+  expect(await listed()).toMatch(/^85.*waits for an approval/m);
   expect(await get(85)).toBe("");
 });
 
 test("a container gets no packet until it can answer through the publishing host", async () => {
   const late = await attach(office, "--name=late.app.weave.internal");
   await sh(late, "ip link set ethwe down");
-  await publish("late.app 84:80");
-  await soon(listed).toMatch(/84.*waits until late.app can answer through this host.*weave status on h3/);
+  await publish("late.app", "84:80");
+  await lab.settled();
+  expect(await listed()).toMatch(/84.*waits until late.app can answer through this host.*weave status on h3/);
   expect(await sh(vps, "nft list ruleset")).not.toMatch(/dport 84 .*dnat (ip )?to/);
   await sh(late, "ip link set ethwe up");
   await soon(() => get(84)).toBe(client);
@@ -143,14 +150,15 @@ test("a policy sees the client's address, and only the flag admits private clien
   await apply(
     networkPolicy("default/web", { ...selecting("web"), ingress: [{ from: [{ ipBlock: { cidr: `${client}/32` } }] }] }),
   );
-  expect([await get(8080, stranger), await get(84, machine)]).toEqual(["", ""]);
+  expect(await Promise.all([get(8080, stranger), get(84, machine)])).toEqual(["", ""]);
   await soon(() => get(8080)).toContain("hello");
-  await add("late.app 84:80 --masquerade");
-  await soon(() => get(84, machine)).toBe(await lab.hostAddress(vps));
+  await sh(vps, "weave publish add late.app 84:80 --masquerade");
+  await lab.settled();
+  expect(await get(84, machine)).toBe(await lab.hostAddress(vps));
 });
 
 test("an approved name keeps a member's container of the same name from the port", async () => {
-  await add("web 8080:80 --may-move");
+  await add("web", "8080:80", { mayMove: true });
   await attach(office, "--name=web");
   await sh(home, `weave dns approve web ${home}; docker stop -t 0 web`);
   await soon(listed).toMatch(/8080.*waits for a container.*the name is taken/);
@@ -201,18 +209,20 @@ test("the publishing host gets answers only for public addresses, and only of ap
   for (const name of ["lobby2", "lobby"]) await start(name, "", echo(name));
   for (const name of ["lobby2", "lobby"]) await soon(() => sh(home, `docker logs ${name}`)).toContain("listening");
   await sh(home, `weave publish approve ${vps} lobby 7002-7003/udp`);
-  await add("lobby 7101:7002/udp");
-  await soon(listed).toMatch(/^7101.*active/m);
+  await add("lobby", "7101:7002/udp");
+  await lab.settled();
+  expect(await listed()).toMatch(/^7101.*active/m);
   expect(await answeredSources("lobby", ["192.168.1.50", "172.30.0.1", ofHome, "198.18.0.1"])).toEqual(["198.18.0.1"]);
   expect(await answeredSources("lobby2", ["198.18.0.1"])).toEqual([]);
   await sh(home, `weave publish approve --undo ${vps} lobby 7002-7003/udp`);
-  await soon(() => answeredSources("lobby", ["198.18.0.3"])).toEqual([]);
+  await lab.settled();
+  expect(await answeredSources("lobby", ["198.18.0.3"])).toEqual([]);
 });
 
 describe("with the other features", () => {
   test("a container's own question from a published port leaves by its own host", async () => {
     await start("other", "", echo("other"));
-    await publish("other 7200/udp");
+    await publish("other", "7200/udp");
     const inside = `nsenter -n -t ${await sh(home, "docker inspect -f {{.State.Pid}} other")}`;
     await soon(() => sh(home, `${inside} ip rule`)).toContain("sport 7200");
     await sh(vps, "ip address add 198.18.0.2/32 dev lo; ufw allow 5300");
@@ -231,7 +241,7 @@ describe("with the other features", () => {
   });
 
   test("a server that starts later at a published port is reported", async () => {
-    await add("web 2300");
+    await add("web", "2300");
     await lab.start(vps, process.execPath, "-e", addressServer, "2300").printed("listening");
     expect(await sh(vps, "weave status; weave publish rm 2300/tcp")).toContain("weave publish rm 2300/tcp");
   });
@@ -246,7 +256,7 @@ describe("with the other features", () => {
   test("a flow leaves an unhealthy replica, does not return, and ends with weave publish rm", async () => {
     const health = "--health-cmd 'test ! -e /sick' --health-interval 300ms --health-retries 1 --network-alias match";
     await start("first", health, echo("first"));
-    await publish("match 7301:7002/udp");
+    await publish("match", "7301:7002/udp");
     const running = flow(7301, 10);
     await running.printed("first");
     await start("second", health, echo("second"));
@@ -266,7 +276,7 @@ describe("with the other features", () => {
     onTestFinished(() => podmanClear(lab, home));
     await sh(home, `podman load -qi ${folder}/busybox.tar; podman network create -d weave weave`);
     await sh(home, `podman run -d --name pod --network weave -v /:/host registry.test/busybox:1 ${echo("podman")}`);
-    await publish("pod 7401:7002/udp");
+    await publish("pod", "7401:7002/udp");
     await flow(7401, 3_000).printed(`podman ${client}`);
   });
 
@@ -280,7 +290,8 @@ describe("with the other features", () => {
     await expect(sh(home, approving)).rejects.toThrow("confined to other networks");
     await expect(sh(vps, adding)).rejects.toThrow();
     await sh(home, `weave host confine ${vps} weave back; ${approving}`);
-    await soon(() => says(vps, adding)).toContain("weave expose --network back");
+    await lab.settled();
+    expect(await says(vps, adding)).toContain("weave expose --network back");
     await sh(vps, "weave expose --network back");
     await soon(() => get(83)).toBe(client);
   });
@@ -288,9 +299,10 @@ describe("with the other features", () => {
   test("beside another host's default route the ports work; with its own, connections leave by it", async () => {
     await sh(office, "weave route add default");
     await sh(home, `weave route approve default ${office}`);
-    await soon(() => sh(vps, "weave route ls")).toMatch(/default.*closed/);
+    await lab.settled();
+    expect(await sh(vps, "weave route ls")).toMatch(/default.*closed/);
     await start("mail", "--label weave.route=default", "httpd -f -h /www");
-    await publish("mail 25:80");
+    await publish("mail", "25:80");
     await soon(() => get(25)).toMatch("hello");
     await sh(office, "weave route rm default");
     await sh(vps, "weave route add default; ip route del 198.51.100.0/24; ip route replace default via 192.168.5.10");
@@ -316,8 +328,8 @@ describe("with the other features", () => {
     const pod = await attach(vps, "--name=inner");
     await sh(pod, `ip route add default via ${await lab.hostAddress(vps)}`);
     await attach(office, "--name=seen");
-    await publish("seen 86:80");
-    await add("inner 89:80");
+    await publish("seen", "86:80");
+    await add("inner", "89:80");
     await soon(() => get(86)).toBe(client);
     const curl = (address: string, port = 86) => `curl -s --noproxy "*" -m 3 ${address}:${port} || echo $?`;
     const inContainer = (flags: string, script: string) =>
@@ -334,7 +346,8 @@ describe("with the other features", () => {
     expect([await sh(pod, curl(server)), await sh(pod, curl("192.168.5.1"))]).toEqual([server, "7"]);
     expect(await outside(`dig +tries=1 +time=1 -b ${machine} @${server} game.test`)).toContain("refused");
     await apply(networkPolicy("default/shut", { ...selecting("shut"), policyTypes: ["Egress"] }));
-    await soon(() => sh(vps, "weave policy ls")).toContain("shut");
+    await lab.settled();
+    expect(await sh(vps, "weave policy ls")).toContain("shut");
     expect(await inContainer("--network weave --label app=shut", curl(server))).toMatch(/^(7|28)$/);
   });
 });

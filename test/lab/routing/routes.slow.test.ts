@@ -97,9 +97,12 @@ test("a gateway opens nothing else: no other network, no host, no control port, 
   for (const from of ["h1", "h1c1"]) await site.becomes(from, second, own);
   await sh("h2", `ip address add ${publicAddress}/32 dev site`);
   const closed = [...notPublic, `${machine}:6783`, `${second}:6783`, publicAddress, "10.99.0.2", gateway];
-  expect(await answering("h1c2", closed)).toEqual([]);
-  expect(await answering("h1c1", [own, "10.99.0.1"])).toEqual([]);
-  expect(await answering("site", [lab.address("h1c2")])).toEqual([]);
+  const probes = [
+    answering("h1c2", closed),
+    answering("h1c1", [own, "10.99.0.1"]),
+    answering("site", [lab.address("h1c2")]),
+  ];
+  expect(await Promise.all(probes)).toEqual([[], [], []]);
 
   // `weave expose` opens the host at its address on the mesh, and at no other.
   await lab.client("h1").call("POST /v1/expose", {});
@@ -199,6 +202,7 @@ test("nothing stays in the kernel after the last approval is revoked, or after a
   await sh("h1", `weave route revoke ${siteNetwork} h3; weave detach ${lab.pathOf("h1c1")}`);
   for (const network of [siteNetwork, "default"])
     await lab.client("h1").call("DELETE /v1/routes/approvals", { network, host: "h2" });
-  await soon(() => traces("h1")).not.toMatch(ofRoutes);
+  await lab.settled();
+  expect(await traces("h1")).not.toMatch(ofRoutes);
   await soon(() => sh("h1c2", "dig +short @169.254.67.83 h1c2")).toBe(lab.address("h1c2"));
 });

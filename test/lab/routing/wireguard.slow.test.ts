@@ -59,22 +59,25 @@ test("the laptop finds and reaches the printer after weave expose --from", async
   await sh("h2", `weave expose --from ${tunnel}`);
   await soon(() => seenAs(machine)).toBe(gateway);
   const server = await lab.hostAddress("h2");
-  await soon(() => sh(laptop, `dig +short @${server} printer.weave.internal`)).toBe(machine);
+  await lab.settled();
+  expect(await sh(laptop, `dig +short @${server} printer.weave.internal`)).toBe(machine);
 });
 
 test("a route counts for the laptop only while it is approved", async () => {
   await sh("h1", "weave route add 192.168.6.0/24");
   await soon(() => seenAs(beyond)).toBe(gateway);
   await sh("h1", "weave route revoke 192.168.6.0/24 h1");
-  await soon(() => sh("h2", "weave route ls")).toContain("unapproved");
-  await soon(() => seenAs(beyond)).toBe("");
+  await lab.settled();
+  expect(await sh("h2", "weave route ls")).toContain("unapproved");
+  expect(await seenAs(beyond)).toBe("");
   expect(await seenAs(machine)).toBe(gateway);
 });
 
 test("the laptop of a confined host reaches only the machines that the host may use", async () => {
   await soon(() => seenAs(neighbour)).toBe(gateway);
   await sh("h1", "weave host confine h2 weave");
-  await soon(() => seenAs(machine)).toBe("");
+  await lab.settled();
+  expect(await seenAs(machine)).toBe("");
   await sh("h1", `weave route approve --use ${machine}/32 h2`);
   await soon(() => seenAs(machine)).toBe(gateway);
   expect(await seenAs(neighbour)).toBe("");

@@ -172,18 +172,20 @@ describe("a bridged mesh", () => {
 
   test("a public source passes only to a published port, or from an approved route", async () => {
     const clients = ["203.0.113.9", "203.0.113.200"];
-    await sh("h1", `weave publish approve h2 web ${port}/udp`);
-    await soon(() => tracked(lab, sleeve, web, [...clients, database])).toEqual(clients);
+    await lab.client("h1").call("PUT /v1/published/approvals", { host: "h2", name: "web", ports: `${port}/udp` });
+    await lab.settled();
+    expect(await tracked(lab, sleeve, web, [...clients, database])).toEqual(clients);
     const otherPort = () => tracked(lab, sleeve, { ...web, port: port + 1 }, clients);
     expect(await otherPort()).toEqual([]);
-    await sh("h1", "weave route approve 203.0.113.0/25 h2");
-    await soon(otherPort).toEqual(["203.0.113.9"]);
+    await lab.client("h1").call("PUT /v1/routes/approvals", { network: "203.0.113.0/25", host: "h2" });
+    await lab.settled();
+    expect(await otherPort()).toEqual(["203.0.113.9"]);
   });
 
   test("on a separate network in which the host has no address, nobody reaches the host", async () => {
-    await sh("h1", "weave network create back");
+    await lab.client("h1").call("POST /v1/networks", { name: "back" });
     const worker = await lab.attach("h1", "--network back");
-    await soon(() => sh("h2", "weave network ls")).toContain("back");
+    await lab.settled();
     const other = await lab.attach("h2", "--network back");
     await lab.reaches(other, worker.address);
     const bridge = await sh("h2", "ip -br link | grep -o '^weavenet[0-9a-f]*'");

@@ -3,7 +3,6 @@ import { readFile } from "node:fs/promises";
 import { execPath } from "node:process";
 import { fileURLToPath } from "node:url";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import type { ReportView } from "../../../api/report.ts";
 import { toHex } from "../../../base/bytes.ts";
 import { realCrypto } from "../../../crypto/primitives.ts";
 import { linkLocalAddress } from "../../../host/devices/bridge.ts";
@@ -53,7 +52,7 @@ async function meshSecret(): Promise<string> {
 }
 
 async function countersOfVictim(): Promise<Readonly<Record<string, number>>> {
-  const { internals } = await lab.json<ReportView>("h1", "report");
+  const { internals } = await lab.client("h1").call("GET /v1/report");
   return (internals as { mesh: { counters: Readonly<Record<string, number>> } }).mesh.counters;
 }
 
