@@ -11,7 +11,7 @@ import type { ContainerView, DetachedView } from "../../../api/containers.ts";
 import type { Problem } from "../../../api/error.ts";
 import { launchOptions } from "../../../api/launch-options.ts";
 import type { ReportView } from "../../../api/report.ts";
-import type { IpamView, StatusView, TargetView } from "../../../api/status.ts";
+import type { StatusView, TargetView } from "../../../api/status.ts";
 import { slowDown } from "../../../base/testing/slow-down.ts";
 import { readText } from "../../../host/files/text-file.ts";
 import { netnsOfName } from "../../../host/netns.ts";
@@ -67,14 +67,16 @@ const fails = async (status: number, code: string, ...words: string[]) => {
   return detail;
 };
 const statusOf = async (host: string, ...words: string[]) => (await on(host, ...words)).status;
+const statusOfH1 = () => mesh.client("h1").call("GET /v1/status");
+const awaitH2 = () => until(async () => (await stepsOn(mesh).connectionOf("h1", "h2")) ?? false, { what: "h2" });
 const stored = async () => (await inside("h1", "cat", "/etc/weave/weave.conf")).stdout;
 const links = async () => (await inside("h1", "ip", "-brief", "link")).stdout;
 const hangs = async (netns: string, name = "ethwe") =>
   (await run("ip", ["-n", netns, "link", "show", "dev", name], { acceptStatus: [0, 1] })).status === 0;
 /** Ends h1's router, suspends its datapath process, and returns the id of that process. */
 async function leaveHungDatapath(): Promise<number> {
-  const pid = await until(async () => (await json<StatusView>("status")).datapath.pid ?? false, { what: "a datapath" });
-  const { router } = await json<StatusView>("status");
+  const pid = await until(async () => (await statusOfH1()).datapath.pid ?? false, { what: "a datapath" });
+  const { router } = await statusOfH1();
   process.kill(router.pid, "SIGTERM");
   await until(async () => !isAlive(router.pid), { what: "the router's end" });
   process.kill(pid, "SIGSTOP");
@@ -200,7 +202,7 @@ describe("launch", () => {
         0,
         expect.stringMatching(/starting after \d\d s: it is/),
       ]);
-      expect((await json<StatusView>("status")).router.pid).toBe(router);
+      expect((await statusOfH1()).router.pid).toBe(router);
       await done("stop");
     });
 
@@ -237,7 +239,7 @@ describe("launch", () => {
   test("the removal of the package ends a router and a datapath process that hang", async () => {
     await done("launch", "h2");
     await done("status", "--wait=30");
-    const { router, datapath } = await json<StatusView>("status");
+    const { router, datapath } = await statusOfH1();
     const pids = [router.pid, datapath.pid ?? expect.fail("no datapath process")];
     for (const pid of pids) process.kill(pid, "SIGSTOP");
     const removal = await inside("h1", "sh", join(weave, "../deploy/debian/prerm"), "remove");
@@ -259,16 +261,12 @@ describe("launch", () => {
     const launched = await json<StatusView>("launch", "h2");
     expect(launched.router).toMatchObject({ name: "h1", encryption: true, port: 6783, mtu: 1376 });
     await done("host", "rename", "h1", "first");
-    const { router } = await json<StatusView>("status");
+    const { router } = await statusOfH1();
     expect(router.pid).toBe(launched.router.pid);
     process.kill(router.pid, "SIGKILL");
-    const again = await until(
-      async () => {
-        const { status, stdout } = await on("h1", "status", "--json");
-        return status === 0 && (JSON.parse(stdout) as StatusView).router;
-      },
-      { what: "the supervisor to start the router again" },
-    );
+    const { router: again } = await until(() => statusOfH1().catch(() => undefined), {
+      what: "the supervisor to start the router again",
+    });
     expect(again).toMatchObject({ name: "first", id: router.id });
     expect(again.pid).not.toBe(router.pid);
   });
@@ -361,7 +359,7 @@ describe("attach, ps and detach", () => {
 
 describe("status, report, logs and version", () => {
   test("each view is text for people, and the same part of the whole as JSON", async () => {
-    await until(async () => (await on("h1", "status", "connections")).stdout.includes("established"), { what: "h2" });
+    await awaitH2();
     const whole = await json<StatusView>("status");
     const text = await done("status");
     expect(text).toMatch(/^first is ready .*range 10\.32\.0\.0\/13/);
@@ -424,13 +422,13 @@ describe("status, report, logs and version", () => {
 });
 
 describe("set", () => {
-  const router = async () => (await mesh.client("h1").call("GET /v1/status")).router;
+  const router = async () => (await statusOfH1()).router;
   const limit = async () => (await router()).connectionLimit;
 
   test("changes an option while traffic continues, and keeps the old settings if the router refuses", async () => {
     await mesh.ok("h1", "sh", "-c", "echo '# mine' >>/etc/weave/weave.conf");
     await mesh.ok("h1c1", "ping", "-c1", "-w30", mesh.address("h2c1"));
-    await othersRemembered(async () => [await mesh.client("h1").call("GET /v1/status")]);
+    await othersRemembered(async () => [await statusOfH1()]);
     const ping = await startPing(mesh, "h1c1", "h2c1");
     const usual = await limit();
     expect(await json("set", "conn-limit=70")).toEqual({ changed: true, restarted: true });
@@ -461,7 +459,7 @@ describe("stop, launch and reset", () => {
     await done("attach", blue);
     const before = await address();
     expect(before?.length).toBe(1);
-    const { router } = await json<StatusView>("status");
+    const { router } = await statusOfH1();
     expect(await json("stop")).toEqual({ changed: true, startsAtBoot: false });
     expect(await recordOf(router.pid)).toBeUndefined();
     expect(await links()).toMatch(/^weave .*\n(.*\n)*vethwe/m);
@@ -489,7 +487,7 @@ describe("stop, launch and reset", () => {
 
   test("reset hands the addresses over and leaves no trace", async () => {
     expect(await on("h1", "reset")).toMatchObject({ status: 5, stderr: expect.stringContaining(blue) });
-    await until(async () => (await on("h1", "status", "connections")).stdout.includes("established"), { what: "h2" });
+    await awaitH2();
     expect(await json("reset", "--force")).toMatchObject({ wasRunning: true });
     expect(await links()).not.toMatch(/weave|vethwe/);
     expect(await hangs(blue)).toBe(false);
@@ -499,7 +497,7 @@ describe("stop, launch and reset", () => {
     expect((await inside("h1", "ls", "-A", "/run/weave")).stdout).toBe("launch.lock\n");
     const heir = await until(
       async () => {
-        const { owners } = JSON.parse((await on("h2", "status", "ipam", "--json")).stdout) as IpamView;
+        const { owners } = (await mesh.client("h2").call("GET /v1/status")).ipam;
         return owners.length === 1 && owners[0];
       },
       { what: "h2 to own everything" },
@@ -522,7 +520,7 @@ describe("stop, launch and reset", () => {
     );
     const { status, stderr } = await on("h1", "launch", "--password-file=/etc/weave/password");
     expect({ status, stderr }).toEqual({ status: 0, stderr: expect.stringContaining("chmod o= /etc/weave/password") });
-    expect((await json<StatusView>("status")).router.warnings).toHaveLength(1);
+    expect((await statusOfH1()).router.warnings).toHaveLength(1);
   });
 
   test("a reset fails if the datapath process survives, and the next one ends it", async () => {

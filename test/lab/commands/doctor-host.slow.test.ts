@@ -5,7 +5,6 @@
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { ConnectionView } from "../../../api/status.ts";
 import { scratchNamespace } from "../../../host/testing/scratch-namespace.ts";
 import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import { cure, expectHealth, problemCodesAt, problemsAt, runRemedy } from "../support/doctor-ground.ts";
@@ -91,7 +90,7 @@ test("each thing that is in a router's way is found, and gone when it is mended"
 test("who cannot be dialled since it is behind a NAT is healthy, also when all know that", async () => {
   await lab.lab("start", "h4");
   const isKnown = async (host: string) => {
-    const connections = await lab.json<readonly ConnectionView[]>(host, "status", "connections");
+    const { connections } = await lab.client(host).call("GET /v1/status");
     return connections.some(({ state, oneWay }) => state === "established" && oneWay);
   };
   for (const host of ["h1", "h2"]) await until(() => isKnown(host), { what: `${host} to know`, everyMs: 500 });

@@ -9,7 +9,7 @@ import { labKill } from "../../../weave-cli/lab/power.ts";
 import { openBrowser, type Visit, visit } from "../../map/browser.ts";
 import { internetOf, sendVisitors } from "../../map/visitors.ts";
 import { networkPolicy, selecting, soon } from "../support/container-lab.ts";
-import { meshLab, until } from "../support/mesh-lab.ts";
+import { meshLab } from "../support/mesh-lab.ts";
 import { addressServer } from "../support/topologies/site.ts";
 
 const lab = meshLab({ hosts: 3, words: ["--nat=h2=port-restricted"] });
@@ -75,9 +75,8 @@ test("a connection between two other hosts that a policy refuses shows, and a cl
     ingress: [{ from: [selecting("h1", "weave.host")] }],
   });
   await lab.client("h1").call("POST /v1/policy/objects", { manifests: [policy] });
-  await until(async () => (await lab.exec("h2c1", "ping", "-c1", "-w1", lab.address("h3c1"))).status !== 0, {
-    what: "the policy to refuse h2c1",
-  });
+  await lab.settled();
+  expect((await lab.exec("h2c1", "ping", "-c1", "-w1", lab.address("h3c1"))).status).not.toBe(0);
   await inGraph("h2c1 to h3c1, refused").press("Enter");
   await shows("Details", "Refused by policy default/only-h1");
   await page.keyboard.press("Escape");

@@ -26,14 +26,16 @@ async function visit(): Promise<string> {
 async function expectServices(): Promise<void> {
   await soon(visit).toBe(visitor);
   await site.becomes(home, machine, siteAddressOf(office));
-  await soon(async () => (await attempt(home, "dns lookup printer")).stdout).toBe(`${machine}\n`);
+  await lab.settled(home, vps, office);
+  expect(await weave(home, "dns lookup printer")).toBe(`${machine}\n`);
   // The site's machine is a device behind the server, as one of WireGuard would be.
   await soon(() => site.seenAs("site", lab.address("h1c1"))).toBe(await lab.hostAddress(vps));
 }
 
-async function expectNoDifference(): Promise<void> {
-  for (const host of [home, vps, office])
-    await soon(() => attempt(host, `diff --prune ${file()}`)).toMatchObject({ status: 0, stdout: "" });
+async function expectNoDifference(hosts: readonly string[] = [home, vps, office]): Promise<void> {
+  await lab.settled(home, vps, office);
+  for (const host of hosts)
+    expect(await attempt(host, `diff --prune ${file()}`), host).toMatchObject({ status: 0, stdout: "" });
 }
 
 test("an export of what commands have set up differs on no host", async () => {
@@ -124,14 +126,15 @@ test("apply prints the warnings of the single commands", async () => {
   expect(stderr).toContain("warning: the policy shop/typo selects no container");
   expect(stderr).toMatch(/warning: the name h1c1\S* no longer leads to the container/);
   await weave(home, `apply --prune ${file()} --accept ${home}`);
-  await soon(() => attempt(office, `diff --prune ${file()}`)).toMatchObject({ status: 0, stdout: "" });
+  await expectNoDifference([office]);
 });
 
 test("--prune removes the network that a user has created, and leaves that of a runtime", async () => {
   const input = JSON.stringify({ name: "shop_back", id: "0".repeat(64), driver: "weave" });
   await lab.client(office).call("POST /v1/netavark", { command: "create", netns: "", input });
   const names = async () => (await lab.client(home).call("GET /v1/networks")).map(({ name }) => name);
-  await soon(names).toEqual(["weave", "shared", "shop_back"]);
+  await lab.settled(home, office);
+  expect(await names()).toEqual(["weave", "shared", "shop_back"]);
   writeFileSync(file(), readFileSync(file(), "utf8").replace(/^networks:\n.*\n/m, ""));
   expect(await weave(home, `apply --prune ${file()}`)).toBe("- network shared\n");
   expect(await names()).toEqual(["weave", "shop_back"]);
@@ -140,7 +143,7 @@ test("--prune removes the network that a user has created, and leaves that of a 
 test("a new admin inherits the grants and the accepted keys", async () => {
   const { fingerprint } = await lab.client(office).call("POST /v1/members/recovery-key");
   await Promise.all([home, vps].map((host) => lab.client(host).call("PUT /v1/members/recovery-key", { fingerprint })));
-  await soon(() => attempt(office, `diff --prune ${file()}`)).toMatchObject({ status: 0, stdout: "" });
+  await expectNoDifference([office]);
   // The file still has the key of the lost server.
   writeFileSync(file(), readFileSync(file(), "utf8").replace("8080:80", "8080:81"));
   expect(await weave(office, `apply ${file()}`)).toContain(`+ ${vps}: approval to publish 81/tcp of h1c1`);

@@ -65,14 +65,16 @@ test("an admin renames a host, and a later --name is reported", async () => {
   expect(await refusal("h1", "host", "rename", "h3", "H2")).toContain("another host is called H2");
   expect(await refusal("h2", "host", "rename", "h3", "office")).toContain("not an admin");
   await lab.ok("h1", "weave", "host", "rename", "h3", "office");
-  for (const host of ["h2", "h3"]) await expect.poll(() => status(host), patient).toMatch(/^office /m);
-  await expect.poll(() => Promise.all(["h3", "office"].map(lookUp)), patient).toEqual(["", `${address}\n`]);
+  await lab.settled("h1", "h2", "h3");
+  for (const host of ["h2", "h3"]) expect(await status(host)).toMatch(/^office /m);
+  expect(await Promise.all(["h3", "office"].map(lookUp))).toEqual(["", `${address}\n`]);
 
   await lab.ok("h3", "weave", "stop");
   expect(await refusal("h3", "launch", "--name=h3-again")).toContain("weave host rename office h3-again");
   expect(await refusal("h3", "set", "name=other")).toContain("weave host rename");
   await lab.ok("h1", "weave", "host", "rename", "office", "h3");
-  await expect.poll(() => status("h3"), patient).toMatch(/^h3 is /);
+  await lab.settled("h1", "h3");
+  expect(await status("h3")).toMatch(/^h3 is /);
 });
 
 test("a dead host is listed until it is removed, also after a restart, and its name never means its replacement", async () => {

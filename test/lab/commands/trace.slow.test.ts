@@ -8,7 +8,6 @@ import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "../s
 const lab = containerLab({ hosts: 2, ipv6: true, containers: 2 });
 const { sh } = lab;
 const site = siteOf(lab);
-const known = (name: string) => soon(() => lab.known("h1", name)).not.toBe("");
 
 /** Traces on h1, and checks address, verdict and exit status against `dig` and `curl`. Returns the cause; null: reachable. */
 async function causeOf(from: string, target: string): Promise<TraceResult["cause"]> {
@@ -48,7 +47,8 @@ test("names separate networks, a hidden host and an unapproved route, and resolv
   await sh("h2", `weave route add ${siteNetwork}; weave network create shop`);
   await sh("h1", `weave dns add ${machine} --name printer`);
   const db = await lab.attach("h2", "--network=shop --name=h2c1 --name=db");
-  await known("db");
+  await lab.settled();
+  expect(await lab.known("h1", "db")).not.toBe("");
   await expectCauses({
     "h1 h2c1:80": null,
     "h1c1 h2c1:82": "port-closed",
@@ -72,8 +72,10 @@ test("follows a route, and names a missing one, a policy and a firewall", async 
     sh("h1", firewall("output", 82)),
     sh("h2c1", firewall("input", 81)),
   ]);
-  await Promise.all([known("web"), known("h2"), site.becomes("h1c1", machine, siteAddressOf("h2"))]);
-  await soon(() => site.seenAs("h1c1", `${lab.address("h2c2")}:81`)).toBeUndefined();
+  await lab.settled();
+  for (const name of ["web", "h2"]) expect(await lab.known("h1", name), name).not.toBe("");
+  await site.becomes("h1c1", machine, siteAddressOf("h2"));
+  expect(await site.seenAs("h1c1", `${lab.address("h2c2")}:81`)).toBeUndefined();
   await expectCauses({ "h1c1 printer:80": null, "h1c2 printer:80": "no-route", "h1c1 h2:80": null });
   await expectCauses({ "h1 web:81": "policy", "h1 h2c1:82": "rule", "h1c1 h2c1:81": "no-answer" });
 });

@@ -4,17 +4,23 @@
  */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { meshLab, until } from "../support/mesh-lab.ts";
-import { eventually, stepsOn } from "../support/steps.ts";
+import { stepsOn } from "../support/steps.ts";
 import { startPing, stopPings } from "../support/traffic/ping-stream.ts";
 
 const lab = meshLab({ hosts: 4 });
-const { weave, reaches, restart, invite, membersOn } = stepsOn(lab);
+const { weave, reaches, restart, invite, membersOn, statusOf } = stepsOn(lab);
 const policy = fileURLToPath(new URL("../../policy/deny-web.yaml", import.meta.url));
 let phrase = "";
 
 const withPhrase = (host: string, command: string) => lab.exec(host, "sh", "-c", `echo ${phrase} | weave ${command}`);
-const expectStates = (host: string, states: string) => eventually(() => membersOn(host)).toBe(states);
+
+/** Waits until the hosts have each other's records, and checks the members that each of them knows. */
+async function expectStates(hosts: readonly string[], states: string): Promise<void> {
+  await lab.settled(...hosts);
+  for (const host of hosts) expect(await membersOn(host), host).toBe(states);
+}
 
 async function expectWorking(...hosts: string[]): Promise<void> {
   for (const host of hosts) {
@@ -26,34 +32,36 @@ async function expectWorking(...hosts: string[]): Promise<void> {
 test("a policy of the first admin reaches all hosts", async () => {
   phrase = (await lab.ok("h1", "cat", "/var/lib/weave/recovery-phrase")).trim();
   await weave("h1", "policy", "apply", policy);
-  for (const host of ["h2", "h3", "h4"]) await eventually(() => weave(host, "policy", "list")).toContain("deny-web");
+  await lab.settled();
+  for (const host of ["h2", "h3", "h4"]) expect(await weave(host, "policy", "list")).toContain("deny-web");
 });
 
 test("the admin is replaced and ejected while it and a member are away: the member returns, the admin reports why not", async () => {
-  for (const host of ["h1", "h4"]) await lab.lab("kill", host);
+  for (const host of ["h1", "h4"]) await labKill(lab.name, host, "router");
   expect(await withPhrase("h2", "recover")).toMatchObject({ status: 0 });
   expect((await lab.exec("h2", "weave", "host", "rm", "h1")).stderr).toContain("no recovery phrase was entered");
   expect(await withPhrase("h2", "host rm h1")).toMatchObject({ status: 0 });
   const states = "h2 admin, h3 member, h4 member, h1 ejected";
-  await expectStates("h3", states);
-  for (const host of ["h1", "h4"]) await lab.lab("start", host);
-  await expectStates("h4", states);
+  await expectStates(["h2", "h3"], states);
+  for (const host of ["h1", "h4"]) await labStart(lab.name, host);
+  await expectStates(["h2", "h4"], states);
   await expectWorking("h3", "h4");
-  await until(async () => (await weave("h1", "status")).includes("ejected"), { what: "h1 to report its ejection" });
+  await until(async () => (await statusOf("h1")).router.excluded ?? false, { what: "h1 to learn of its ejection" });
+  expect(await weave("h1", "status")).toContain("ejected");
 });
 
 test("a new recovery phrase loses no packet; a host that was away warns until it accepts the phrase too", async () => {
-  await lab.lab("kill", "h4");
+  await labKill(lab.name, "h4", "router");
   const ping = await startPing(lab, "h3c1", "h2c1");
   const { fingerprint } = await lab.json<{ fingerprint: string }>("h3", "recover", "--new");
   await weave("h2", "recover", "--accept", fingerprint);
-  await lab.lab("start", "h4");
+  await labStart(lab.name, "h4");
   await until(async () => (await weave("h4", "status")).includes("another recovery key"), { what: "h4 to warn" });
   await weave("h4", "recover", "--accept", fingerprint);
   for (const host of ["h2", "h3", "h4"]) expect(await weave(host, "status")).not.toContain("another recovery key");
   expect((await stopPings([ping]))[0]?.lost).toEqual([]);
   await restart("h4");
-  for (const host of ["h2", "h3", "h4"]) await expectStates(host, "h3 admin, h2 member, h4 member, h1 ejected");
+  await expectStates(["h2", "h3", "h4"], "h3 admin, h2 member, h4 member, h1 ejected");
   await expectWorking("h3", "h4");
   expect((await withPhrase("h2", "recover")).stderr).toContain("this recovery phrase was replaced");
 });
@@ -61,7 +69,7 @@ test("a new recovery phrase loses no packet; a host that was away warns until it
 test("the ejected host joins again as a new one, and gets addresses from the ring of the earlier admins", async () => {
   await weave("h1", "reset", "--force");
   await weave("h1", "launch", "--name=h5", `--join=${await invite("h3")}`);
-  await expectStates("h1", "h3 admin, h2 member, h4 member, h5 member, h1 ejected");
+  await expectStates(["h1", "h3"], "h3 admin, h2 member, h4 member, h5 member, h1 ejected");
   await weave("h1", "expose");
   await reaches("h1", "h2c1");
 });
@@ -74,5 +82,5 @@ test("a host cannot escape its ejection by taking the name of another one", asyn
   await until(async () => (await seen())?.state === "established", { what: "h3 to connect to the host again" });
   expect((await seen())?.name).toBe("h5");
   await weave("h3", "host", "rm", "h5");
-  await expectStates("h3", "h3 admin, h2 member, h4 member, h1 ejected, h5 ejected");
+  await expectStates(["h3"], "h3 admin, h2 member, h4 member, h1 ejected, h5 ejected");
 });

@@ -88,7 +88,8 @@ test("the admin moves home and confines the server, which keeps `weave` and lose
   await Promise.all([vps, office].map((host) => weave(host, "recover", "--accept", fingerprint)));
   await weave(home, "host", "confine", vps, "weave");
   await Promise.all([reaches(spy, cache, false), hasKernelPath(false)]);
-  await expect.poll(() => namesOn(office), { timeout: 20_000 }).toMatch(/^(?!.*spy).*proxy/);
+  await lab.settled();
+  expect(await namesOn(office)).toMatch(/^(?!.*spy).*proxy/);
   await lab.ok("h1c1", "ping", "-c1", "-w10", lab.address("h3c1"));
   expect(await site.seenAs(vps, machine)).toBeUndefined();
   expect(await weave(vps, "status")).toContain("the containers of shop_back reach no other host");
@@ -105,13 +106,16 @@ test("an approval opens just its part of a route, and the admin can widen the ne
   await site.becomes(vps, machine, siteAddressOf(office));
   expect((await lab.exec(vps, "ping", "-c1", "-W0.5", siteAddressOf(office))).status).toBe(1);
   await weave(home, "route", "revoke", "--use", `${machine}/32`, vps);
-  await until(async () => (await site.seenAs(vps, machine)) === undefined, { what: "the route to close" });
+  await lab.settled();
+  expect(await site.seenAs(vps, machine)).toBeUndefined();
 
   await weave(home, "host", "confine", "--undo", vps);
   await Promise.all([reaches(spy, cache), hasKernelPath(true), site.becomes(vps, machine, siteAddressOf(office))]);
-  await until(async () => (await namesOn(office)).includes("spy"), { what: "the names on shop_back" });
+  await lab.settled();
+  expect(await namesOn(office)).toContain("spy");
   await weave(home, "host", "confine", vps, "weave");
-  await reaches(spy, cache, false);
+  await lab.settled();
+  expect(await spy.pings(cache.address)).toBe(false);
   expect(await weave(vps, "logs")).not.toMatch(/task-failed|not-shared|not-declared|not-applied|not-published/);
 });
 

@@ -52,7 +52,8 @@ test("hosts behind different NATs join with a token each", async () => {
 
 test("an ejection ends direct paths and the TCP fallback, and members forget the host", async () => {
   await weave("h1", "connect", "10.99.0.4");
-  await until(async () => (await namesAt("h3")).includes("h4c1"), { what: "h4's names" });
+  await lab.settled("h3", "h4");
+  expect(await namesAt("h3")).toContain("h4c1");
   await weave("h1", "host", "rm", h4.id);
   await shutOut(lab, "h4c1", ...theirContainers);
   for (const host of members) {

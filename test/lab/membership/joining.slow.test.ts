@@ -17,7 +17,7 @@ const onAll = <T>(work: (host: string) => Promise<T>, some = hosts) => Promise.a
 const resetAll = () => onAll((host) => weave(host, "reset", "--force"));
 const awaitReady = (host: string) => weave(host, "status", "--ready", "--wait", "60");
 const statesOn = async (host: string) =>
-  (await lab.json<MembersView>(host, "host", "ls")).members.map(({ name, state }) => `${name} ${state}`).toSorted();
+  (await lab.client(host).call("GET /v1/members")).members.map(({ name, state }) => `${name} ${state}`).toSorted();
 
 describe("with invitations", () => {
   test("a host joins with the token alone, is not ready before, and later needs no token", async () => {
@@ -124,7 +124,8 @@ describe("after a mistake", () => {
     const isOwner = async () =>
       (await statusOf("h1")).ipam.owners.some(({ name, addresses }) => name === "h2" && addresses > 0);
     await weave("h2", "expose");
-    await eventually(isOwner).toBe(true);
+    await lab.settled("h1", "h2");
+    expect(await isOwner()).toBe(true);
     expect(await weave("h1", "host", "rm", "h2")).toContain("The addresses return");
     await eventually(async () => (await statusOf("h2")).router.excluded).toContain("ejected");
     await weave("h2", "stop");
@@ -171,7 +172,8 @@ describe("with a password", () => {
     expect(await lab.exec(remover, "weave", "host", "rm", "--now", founder?.id ?? "")).toMatchObject(
       failure(0, /does not lock .* out/),
     );
-    await until(async () => (await statesOn(other)).includes(`${founder?.name} ejected`), { what: "the ejection" });
+    await lab.settled(remover, other);
+    expect(await statesOn(other)).toContain(`${founder?.name} ejected`);
 
     // A recovery phrase replaces the password.
     const { fingerprint } = await lab.json<{ fingerprint: string }>(remover, "recover", "--new");
@@ -238,7 +240,7 @@ describe("with --open", () => {
 
   test("a host that left is not dialled at the address that the mesh shared", async () => {
     await weave("h3", "reset", "--force");
-    await eventually(() => weave("h2", "status", "targets")).not.toContain(underlayOf("h3"));
+    await eventually(async () => JSON.stringify((await statusOf("h2")).targets)).not.toContain(underlayOf("h3"));
   });
 
   test("hosts with different ranges refuse each other before there is a ring", async () => {
@@ -251,8 +253,12 @@ describe("with --open", () => {
 });
 
 describe("hosts find each other at new addresses, after a restart without flags", () => {
-  const prints = (host: string, script: string) => eventually(() => sh(host, script));
   const moveTo = (address: string) => `ip address flush dev eth0; ip address add ${address}/16 dev eth0`;
+
+  async function targetsOfH2(): Promise<string> {
+    await lab.settled("h1", "h2");
+    return weave("h2", "status", "targets");
+  }
 
   async function restartAt(first: string, second: string): Promise<void> {
     await Promise.all([sh("h1", `weave stop; ${moveTo(first)}`), sh("h2", `weave stop; ${moveTo(second)}`)]);
@@ -267,26 +273,26 @@ describe("hosts find each other at new addresses, after a restart without flags"
     const noBroadcasts = `nft 'table inet cloud { chain c { type filter hook input priority 0; meta pkttype != host udp dport 6783 drop; }; }'`;
     await onAll((host) => sh(host, noBroadcasts), ["h1", "h2"]);
     await restartAt("10.99.0.2", "10.99.0.1");
-    await prints("h2", "weave status connections").toContain("established");
+    await eventually(() => connectionOf("h2", "h1")).toBeDefined();
   });
 
   test("a host that joined by address follows a shared name, which does not resolve at its start", async () => {
     await sh("h1", "weave invite --address home.example");
-    await prints("h2", "weave status targets").toContain("home.example:6783");
+    expect(await targetsOfH2()).toContain("home.example:6783");
     await restartAt("10.99.7.1", "10.99.7.2");
     expect(await sh("h2", "sleep 3; weave doctor || true")).toContain("weave connect ADDRESS");
     await sh("h2", "echo 10.99.7.1 home.example >>/etc/hosts");
-    await prints("h2", "weave status connections").toContain("established");
+    await eventually(() => connectionOf("h2", "h1")).toBeDefined();
   });
 
   test("the host that shared a name removes it", async () => {
     await expect(sh("h2", "weave connect --remove home.example")).rejects.toThrow("Run this command there");
     await sh("h1", "weave connect --remove home.example");
-    await prints("h2", "weave status targets").not.toContain("home.example");
+    expect(await targetsOfH2()).not.toContain("home.example");
   });
 
   test("a token's address is shared as that of the host that answers there", async () => {
     await sh("h1", "weave invite --address 10.99.7.2; weave connect 10.99.7.2");
-    await prints("h2", "weave status targets").toMatch(/10.99.7.2:6783 +shared +address of h2/);
+    await eventually(() => weave("h2", "status", "targets")).toMatch(/10.99.7.2:6783 +shared +address of h2/);
   });
 });

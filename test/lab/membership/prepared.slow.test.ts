@@ -48,7 +48,8 @@ test("an admin waits at its first start, and the hosts form one mesh", async () 
   await weave("h1", "found");
   await Promise.all(["h2", "h3"].map(join));
   await Promise.all(["h2", "h3"].map(awaitReady));
-  await eventually(() => membersOn("h2")).toBe("h1 admin, h2 admin, h3 member");
+  await lab.settled("h1", "h2", "h3");
+  expect(await membersOn("h2")).toBe("h1 admin, h2 admin, h3 member");
   expect((await statusOf("h2")).ipam.meshId).toBe((await statusOf("h1")).ipam.meshId);
   expect(await sh("h2", "ls /etc/weave /var/lib/weave")).not.toMatch(/token|recovery-phrase/);
 });
@@ -62,7 +63,8 @@ test("the report of a prepared admin does not have its private key", async () =>
 test("the first admin is created again: it waits for a host that is off, and keeps its cancellation", async () => {
   const { router, ipam } = await statusOf("h1");
   await weave("h1", "invite", "--cancel", (await invitationsOn("h1"))[0]?.id as string);
-  await eventually(() => invitationsOn("h2")).toEqual([]);
+  await lab.settled("h1", "h2");
+  expect(await invitationsOn("h2")).toEqual([]);
   await Promise.all([weave("h1", "stop"), weave("h3", "stop")]);
   await replaceState("h1");
   await join("h1");

@@ -25,6 +25,7 @@ async function attach(host: string, ...words: string[]) {
 const join = async (host: string, ...flags: string[]) =>
   weave(host, "join", await invite(admin, `--address=${underlayOf(admin)}`, ...flags), `--name=${host}`);
 const restart = (host: string) => sh(host, "weave stop; weave launch; weave status --ready --wait 60");
+const resetAdminAndMember = () => Promise.all([admin, member].map((host) => weave(host, "reset", "--force")));
 const routeOn = async (host: string, network: string) =>
   (await lab.client(host).call("GET /v1/routes")).routes.find((route) => route.network === network);
 const hasMeshAddress = async (host: string) => (await sh(host, "ip -4 address")).includes("weave:host");
@@ -58,9 +59,9 @@ test("the friend stays in its network when the admin ends the confinement, and b
   const [theirs, own] = [await attach(admin, "--network=shared"), await attach(friend, "--network=shared")];
   await sh(admin, `weave route add ${siteNetwork}`);
   expect((await tries(admin, "route", "add", publicNetwork)).stderr).toContain(`weave route accept ${publicNetwork}`);
-  const limits = async () =>
-    (await lab.client(admin).call("GET /v1/members")).members.flatMap(({ limit }) => limit ?? []);
-  await eventually(limits).toHaveLength(1);
+  await lab.settled(admin, friend);
+  const { members } = await lab.client(admin).call("GET /v1/members");
+  expect(members.flatMap(({ limit }) => limit ?? [])).toHaveLength(1);
 
   const awaited = /h2 joined for fewer networks, and uses shared\. .*: weave host accept --all/;
   expect(await weave(admin, "host", "confine", "--undo", friend)).toMatch(awaited);
@@ -69,11 +70,12 @@ test("the friend stays in its network when the admin ends the confinement, and b
   await site.becomes(member, machine, gateway);
   for (const isRestarted of [false, true]) {
     if (isRestarted) await restart(friend);
-    await eventually(() => weave(friend, "status")).toMatch(/^Networks: shared\. .*: weave host accept --all$/m);
+    await lab.settled(admin, friend);
+    expect(await weave(friend, "status")).toMatch(/^Networks: shared\. .*: weave host accept --all$/m);
     expect((await own.pod.run("ping", "-c1", "-w20", theirs.address)).status).toBe(0);
     expect(await hasMeshAddress(friend)).toBe(false);
-    const reached = [await pings(friend, web), await site.seenAs(friend, machine)];
-    expect([...reached, await site.seenAs(friend, publicAddress)]).toEqual([false, undefined, undefined]);
+    const probes = [pings(friend, web), site.seenAs(friend, machine), site.seenAs(friend, publicAddress)];
+    expect(await Promise.all(probes)).toEqual([false, undefined, undefined]);
     expect(await tries(friend, "attach", own.pod.path)).toMatchObject(failure(5, "confined to shared"));
   }
 });
@@ -81,17 +83,20 @@ test("the friend stays in its network when the admin ends the confinement, and b
 test("the friend's root accepts one more network, and each route needs its agreement too", async () => {
   const granted = await weave(admin, "host", "confine", friend, "shared", "backups", "weave");
   expect(granted).toContain("weave host accept backups weave");
-  await eventually(() => weave(friend, "status")).toContain("weave host accept backups weave");
+  await lab.settled(admin, friend);
+  expect(await weave(friend, "status")).toContain("weave host accept backups weave");
   expect(await weave(friend, "host", "accept", "weave")).toContain("this host may use weave, shared");
   await reaches(friend, web);
   expect(await tries(friend, "attach", "--network=backups", (await newPod()).path)).toMatchObject(
     failure(5, "confined"),
   );
-  await eventually(() => weave(admin, "host", "ls")).toMatch(/uses weave, shared\. .*: weave host accept backups$/m);
+  await lab.settled(admin, friend);
+  expect(await weave(admin, "host", "ls")).toMatch(/uses weave, shared\. .*: weave host accept backups$/m);
 
   const { stderr } = await tries(admin, "route", "approve", "--use", `${machine}/32`, friend);
   expect(stderr).toContain(`weave route accept ${siteNetwork}`);
-  await eventually(() => routeOn(friend, siteNetwork)).toMatchObject({ state: "active", unaccepted: "limit" });
+  await lab.settled(admin, friend);
+  expect(await routeOn(friend, siteNetwork)).toMatchObject({ state: "active", unaccepted: "limit" });
   await weave(friend, "route", "accept", siteNetwork);
   await site.becomes(friend, machine, gateway);
   // The admin's approval is now known to be in force everywhere, so only the missing acceptance can close the route.
@@ -104,7 +109,8 @@ test("a host's own programs keep their way to a public address until its root ac
   await sh(friend, `ip address add ${publicAddress}/32 dev lo`);
   await lab.start(friend, process.execPath, "-e", addressServer, "80").printed("listening");
   await sh(member, `ip route replace default via ${underlayOf(friend)}`);
-  await eventually(() => routeOn(member, publicNetwork)).toMatchObject({ state: "active", unaccepted: "public" });
+  await lab.settled(admin, member);
+  expect(await routeOn(member, publicNetwork)).toMatchObject({ state: "active", unaccepted: "public" });
   const { pod } = await attach(member, `--route=${publicNetwork}`);
   const curl = ["curl", "-s", "--noproxy", "*", "-m2", `http://${publicAddress}/`] as const;
   await eventually(async () => (await pod.run(...curl)).stdout).toBe(gateway);
@@ -135,14 +141,15 @@ test("a route to the host's name server waits for its root too", async () => {
 test("a host that an admin has merely confined is told that it has no limit", async () => {
   await weave(admin, "host", "confine", member, "shared");
   const unlimited = "shared. This host has no limit of its own";
-  await eventually(() => weave(member, "status")).toContain(`Networks: ${unlimited}`);
+  await lab.settled(admin, member);
+  expect(await weave(member, "status")).toContain(`Networks: ${unlimited}`);
   for (const words of [["launch"], ["host", "accept", "shared"]])
     expect(await weave(member, ...words)).toContain(unlimited);
   expect(await weave(member, "host", "ls")).toMatch(/^h3 .* no limit +shared /m);
 });
 
 test("a mesh whose range is public gets a host's traffic only after its root accepts the range", async () => {
-  for (const host of [admin, member]) await weave(host, "reset", "--force");
+  await resetAdminAndMember();
   await sh(member, ": >/run/resolv.conf");
   await sh(admin, `ip route del ${publicNetwork}; weave launch --name=h1 --ipalloc-range=${publicNetwork}`);
   await lab.hostAddress(admin);
@@ -155,7 +162,8 @@ test("a mesh whose range is public gets a host's traffic only after its root acc
   expect(await addWithGateway(member)).toContain(remedy);
   await sh(member, remedy);
   await reaches(member, address);
-  await eventually(() => sh(member, `ip route get ${machine}`)).toContain("dev weave");
+  await lab.settled(admin, member);
+  expect(await sh(member, `ip route get ${machine}`)).toContain("dev weave");
 
   const undo = ["route", "accept", "--undo", publicNetwork];
   await weave(member, "expose");
@@ -166,7 +174,8 @@ test("a mesh whose range is public gets a host's traffic only after its root acc
   expect(await sh(member, `ip route get ${machine}`)).not.toContain("dev weave");
   expect(await weave(member, "status")).toContain(remedy);
   await sh(member, remedy);
-  await eventually(() => sh(member, `ip route get ${machine}`)).toContain("dev weave");
+  await lab.settled(admin, member);
+  expect(await sh(member, `ip route get ${machine}`)).toContain("dev weave");
   expect(await addWithGateway(member)).toBe("added");
   expect(await tries(member, ...undo)).toMatchObject(failure(5, "gateway"));
 });
@@ -174,7 +183,7 @@ test("a mesh whose range is public gets a host's traffic only after its root acc
 test("neither a route nor a gateway draws a name server in the mesh's range, until root exposes the host", async () => {
   const server = "10.36.0.53";
   const routeToServer = () => sh(member, `ip route get ${server}`);
-  for (const host of [admin, member]) await weave(host, "reset", "--force");
+  await resetAdminAndMember();
   await sh(member, `echo nameserver ${server} >/run/resolv.conf`);
   await sh(admin, `weave launch --name=h1; weave route add ${siteNetwork}`);
   await join(member);
@@ -191,7 +200,7 @@ test("neither the range nor a network's subnet draws a part of the host's VPN or
   const [behindVpn, inLan] = ["172.20.9.9", "172.20.1.200"];
   const routeTo = (address: string) => sh(member, `ip route get ${address}`);
   const outside = `via ${underlayOf(friend)}`;
-  for (const host of [admin, member]) await weave(host, "reset", "--force");
+  await resetAdminAndMember();
   await sh(member, `: >/run/resolv.conf; ip route add 172.16.0.0/12 ${outside}; ip route add 172.20.1.0/24 ${outside}`);
   await sh(admin, "weave launch --name=h1 --ipalloc-range=172.20.0.0/16");
   await weave(admin, "network", "create", "inside", "--subnet=172.20.1.128/25");
@@ -200,7 +209,8 @@ test("neither the range nor a network's subnet draws a part of the host's VPN or
   expect(await addWithGateway(member)).toContain("reaches 172.16.0.0/12");
   expect(await routeTo(behindVpn)).toContain(outside);
   await weave(member, "route", "accept", "172.20.0.0/16");
-  await eventually(() => routeTo(behindVpn)).toContain("dev weave");
+  await lab.settled(admin, member);
+  expect(await routeTo(behindVpn)).toContain("dev weave");
   await weave(member, "route", "accept", "--undo", "172.20.0.0/16");
   expect(await routeTo(behindVpn)).toContain(outside);
   await weave(member, "route", "accept", "172.20.0.0/16");
@@ -214,7 +224,7 @@ test("neither the range nor a network's subnet draws a part of the host's VPN or
 });
 
 test("a host with a cloud's route to 10.0.0.0/8 takes its address in the default range", async () => {
-  for (const host of [admin, member]) await weave(host, "reset", "--force");
+  await resetAdminAndMember();
   await sh(member, `ip route add 10.0.0.0/8 via ${underlayOf(friend)}`);
   await sh(admin, "weave launch --name=h1");
   await join(member);

@@ -30,12 +30,16 @@ export async function reach(lab: Lab, from: string, to: string): Promise<void> {
 
 /** Waits until nothing arrives, and checks that it stays so. */
 export async function shutOut(lab: Lab, from: string, ...receivers: readonly string[]): Promise<void> {
-  for (const to of receivers)
-    await until(async () => !(await arrives(lab, from, to)), {
-      what: `${to} to get nothing from ${from}`,
-      timeoutMs: shutOutWithinMs,
-    });
-  for (const to of receivers) expect(await arrives(lab, from, to), `${from} to ${to}`).toBe(false);
+  // The pings to different receivers may overlap: whichever of them arrives, the sender is not shut out.
+  await Promise.all(
+    receivers.map((to) =>
+      until(async () => !(await arrives(lab, from, to)), {
+        what: `${to} to get nothing from ${from}`,
+        timeoutMs: shutOutWithinMs,
+      }),
+    ),
+  );
+  await Promise.all(receivers.map(async (to) => expect(await arrives(lab, from, to), `${from} to ${to}`).toBe(false)));
 }
 
 /**
