@@ -120,10 +120,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   }
 
   /** The state machines, for reading only. Only the core may step them. */
-  get machines(): { readonly [Name in MachineName]: Omit<Machines[Name], "step"> } & Pick<
-    Machines,
-    "self" | "idOf"
-  > {
+  get machines(): { readonly [Name in MachineName]: Omit<Machines[Name], "step"> } & Pick<Machines, "self" | "idOf"> {
     return this.#machines;
   }
 
