@@ -39,7 +39,7 @@ function setUp() {
     add: <Values>(spec: Pick<ControllerSpec<Values>, "inputs" | "apply"> & Partial<ControllerSpec<Values>>) =>
       controllers.add({ name: "the rules", warningKind: "protection", ...spec }),
     /** Advances the time in steps of 10 ms, and lets promises settle after each. */
-    async pass(ms: number) {
+    pass: async (ms: number) => {
       await nextTurn();
       for (let left = ms; left > 0; left -= 10) {
         time.runUntil(time.now + 10);

@@ -47,7 +47,7 @@ export interface HostContext
   > {
   readonly endpoints: EndpointTable;
   /** The addresses of the HTTP proxy, which count as underlay peers. */
-  proxyAddresses(): readonly string[];
+  readonly proxyAddresses: () => readonly string[];
 }
 
 export class Composition {

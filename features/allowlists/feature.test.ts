@@ -31,7 +31,7 @@ function modelKernel() {
     writes: 0,
     /** Each write waits for this function, and fails if it throws. */
     beforeWrite: async () => {},
-    async set(_owner: string, wanted: KernelState) {
+    set: async (_owner: string, wanted: KernelState) => {
       kernel.writes++;
       await kernel.beforeWrite();
       kernel.state = wanted;
@@ -87,7 +87,11 @@ async function launch(...adopted: EndpointRow[]) {
   await allowlists.begin();
   names.begin();
   return {
-    ...{ mesh, kernel, allowlists, forgetConnections, filterBridgedFrames },
+    mesh,
+    kernel,
+    allowlists,
+    forgetConnections,
+    filterBridgedFrames,
     cleared: () => forgetConnections.mock.calls.flat(),
     warnings: () => host.controllers.warnings().map(({ text }) => text),
     stop: (row: EndpointRow) => host.table.remove([row.hostInterface]),
@@ -99,7 +103,9 @@ async function launch(...adopted: EndpointRow[]) {
     async resolve(client: string, name: string) {
       const response = await platform.ask(client, encode({ type: "query", id: 1, questions: [{ type: "A", name }] }));
       const { flags = 0, answers = [] } = decode(Buffer.from(response));
-      return flags & 15 ? `error ${flags & 15}` : answers.map((answer) => "data" in answer && answer.data).join();
+      return flags & 15
+        ? `error ${flags & 15}`
+        : answers.map((answer) => (answer.type === "A" ? answer.data : answer.type)).join();
     },
   };
 }

@@ -155,7 +155,8 @@ export class HostAllowlists implements Feature {
 
   /** Starts the controllers once. `prepare` may need them before `begin`, while containers are being adopted. */
   async #start(): Promise<void> {
-    await Promise.all([this.rules.controller, this.#bridges].map((one) => one.isStarted || one.start()));
+    const unstarted = [this.rules.controller, this.#bridges].filter(({ isStarted }) => !isStarted);
+    await Promise.all(unstarted.map((controller) => controller.start()));
   }
 
   #versionOf(row: EndpointRow): string | undefined {

@@ -47,7 +47,7 @@ async function twoHosts() {
     leave: () => node.call("DELETE /v1/cluster/role"),
     approve: () => admin.call("PUT /v1/cluster/approvals/{host}", { host: office, cluster: "shop" }),
     revoke: () => admin.call("DELETE /v1/cluster/approvals/{host}", { host: office }),
-    startPod() {
+    startPod: () => {
       node.feature.assertTakesPods();
       node.pods.add({ isPod: true });
       node.hasPolicies = true;

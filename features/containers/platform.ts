@@ -11,9 +11,9 @@ export interface ContainersPlatform {
   readonly resolveContainer: typeof resolveContainer;
   readonly readRefusedSenders: typeof readRefusedSenders;
   /** Returns a MAC for an interface that has no address in the mesh's range. */
-  randomMac(): string;
+  readonly randomMac: () => string;
   /** The wall clock, in milliseconds since the Unix epoch. */
-  unixMs(): number;
+  readonly unixMs: () => number;
 }
 
 export const realContainersPlatform: ContainersPlatform = {

@@ -161,9 +161,10 @@ export class DnsServer {
 
   async #deliver({ query, send }: Asked, row: Attachment | undefined, response: Uint8Array): Promise<void> {
     const { hooks } = this.#deps;
-    const pending = row === undefined ? [] : [hooks.awaitAllowlist(row), hooks.awaitPolicies(row)];
+    const rules = row === undefined ? [] : [hooks.awaitAllowlist(row), hooks.awaitPolicies(row)];
+    const pending = rules.filter((written) => written !== undefined);
     // Most responses have nothing to wait for, and are sent synchronously.
-    if (pending.every((rules) => rules === undefined)) return send(response);
+    if (pending.length === 0) return send(response);
     send(
       await Promise.all(pending).then(
         () => response,

@@ -60,7 +60,9 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
   host.table.put(rowOf("db", server));
   await flows.begin();
   return {
-    ...{ flows, kernel, disk },
+    flows,
+    kernel,
+    disk,
     /** Runs a container at the address `client`, which sends packets to `db` and stops. All have one counter. */
     async run(name: string, packets: number) {
       const row = rowOf(name, client);
@@ -81,7 +83,7 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
       );
     },
     lastWeek: async () =>
-      (await flows.week("self")).hosts.flatMap((own) => own.flows.map(({ from }) => from.name)).sort(),
+      (await flows.week("self")).hosts.flatMap((own) => own.flows.map(({ from }) => String(from.name))).sort(),
     async runTasks(afterMs: number) {
       await pass(afterMs);
       for (const task of flows.tasks) await task.run(undefined as never);

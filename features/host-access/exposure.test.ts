@@ -103,7 +103,10 @@ class Machine {
     };
     return {
       ...mesh.launch(node.identity.key, this.stored),
-      ...{ mac: "02:00:00:00:00:01", mtu: 1_400, request, kernel: { set, changes: () => new Revision() } },
+      mac: "02:00:00:00:00:01",
+      mtu: 1_400,
+      request,
+      kernel: { set, changes: () => new Revision() },
       ipam: () => node.ipam?.status(),
       settings: () => ({ range, defaultSubnet: range, isRouted: false }),
       present: () => new Set(),

@@ -32,11 +32,11 @@ function admin() {
         .map(([{ host, id }]) => [host, id]),
     accept: async (key: PeerKey, name: string) =>
       handlers["PUT /v1/settings/accepted"]?.({ key, name }, undefined as never),
-    async fetchRoutes() {
+    fetchRoutes: async () => {
       const answers = await handlers["GET /v1/settings/hosts"]?.({} as never, undefined as never);
       return answers?.map(({ settings }) => settings?.acceptedRoutes);
     },
-    answer(route: string) {
+    answer: (route: string) => {
       const settings = { exposed: [], routes: [], acceptedRoutes: [route], names: [], published: [] };
       for (const received of watchers)
         received({ kind: "settings-received", host: office, settings: utf8Encode(JSON.stringify(settings)) });

@@ -17,8 +17,8 @@ const name = "the check that ends forbidden connections";
 
 interface Deps extends Pick<FeatureContext, "clock" | "controllers" | "barrier"> {
   /** Whether the rules in force deny any connection of this host's containers. */
-  hasSubjects(): boolean;
-  endForbidden(): Promise<void>;
+  readonly hasSubjects: () => boolean;
+  readonly endForbidden: () => Promise<void>;
 }
 
 export class ConnectionCheck {

@@ -18,7 +18,7 @@ export interface PolicyDeps extends FeatureContext {
    * Returns what verdicts need to know about Kubernetes Services: the ranges that clusters offer, and the source
    * address that this node gives to other hosts' connections to Services.
    */
-  services(): Services;
+  readonly services: () => Services;
   /** Throws if this host accepts no pods at present, and so must refuse a cluster's objects too. */
   assertTakesPods(): void;
   /** Called when new rules are in force. `judge` returns the same verdicts as these rules. */

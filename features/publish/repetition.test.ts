@@ -98,7 +98,11 @@ async function launch(mesh: MemoryMesh, self: PeerKey, ownAddress: string) {
   const namespaces: Namespaces = new Namespaces(host.table, machine.containerKernel as never, configure);
   const feature = publishFeature({
     ...host.context,
-    ...{ table: host.table, record: host.record, directory: host.directory, namespaces, domain },
+    table: host.table,
+    record: host.record,
+    directory: host.directory,
+    namespaces,
+    domain,
     names: new NameIndex({ isOwn: () => true, networkName: () => "weave" }),
     platform: machine.platform,
     kernel: { set: machine.set, watch: () => {}, changes: () => machine.changes } as never,
@@ -146,7 +150,11 @@ async function twoHosts() {
     after(office.put(rowOf(id, address, { name: "web", ...more })));
   await start("web1", first);
   return {
-    ...{ mesh, home, office, settle, start },
+    mesh,
+    home,
+    office,
+    settle,
+    start,
     stop: (id: string) => after(office.table.remove([rowOf(id, first).hostInterface])),
     add: (ports: string) => after(home.call("PUT /v1/published", { ...web, ports, masquerade: false, mayMove: false })),
     remove: (ports: string) => after(home.call("DELETE /v1/published", { ports })),
@@ -214,7 +222,7 @@ test("records that are merged again keep the flows, and rewrite no container", a
   home.machine.connect("udp", first);
   const { containerWrites } = office.machine;
   expect([...mesh.values.keys()].filter((name) => recordPages.keyOf(name))).toHaveLength(2);
-  for (const [name, value] of [...mesh.values]) mesh.set(name, value?.slice());
+  for (const [name, value] of new Map(mesh.values)) mesh.set(name, value?.slice());
   await settle();
   expect([home.machine.targets(), home.machine.servers()]).toEqual([[first], [first]]);
   expect(office.machine.containerWrites).toBe(containerWrites);

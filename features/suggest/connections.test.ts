@@ -6,7 +6,12 @@ import { connectionsIn } from "./connections.ts";
 
 const mesh = { ranges: ["10.32.0.0/13"], running: [], confinedHosts: new Map() };
 const container = (app: string, address: string, more: Partial<FlowEndView> = {}): FlowEndView => ({
-  ...{ type: "container", name: "app", host: "h1", namespace: "shop", labels: { app }, address },
+  type: "container",
+  name: "app",
+  host: "h1",
+  namespace: "shop",
+  labels: { app },
+  address,
   ...more,
 });
 const db = container("db", "10.32.0.1");
@@ -57,5 +62,9 @@ test("records give the same connections in any order, and when one is merged aga
       })
       .map(flow),
   );
-  fc.assert(fc.property(flows, flows, (a, b) => void expect(merged(b, a, b)).toEqual(merged(a, b))));
+  fc.assert(
+    fc.property(flows, flows, (a, b) => {
+      expect(merged(b, a, b)).toEqual(merged(a, b));
+    }),
+  );
 });

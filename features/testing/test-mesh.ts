@@ -60,7 +60,16 @@ export class TestMesh {
       },
     };
     return {
-      ...{ self, port: 6783, clock, revisions, barrier, controllers, store, event, events, random: this.#random },
+      self,
+      port: 6783,
+      clock,
+      revisions,
+      barrier,
+      controllers,
+      store,
+      event,
+      events,
+      random: this.#random,
       values: { get: (name: string) => this.values.get(name), all: () => this.values.entries() },
       watchValues: (changed: (names: ReadonlySet<string>) => void) => void this.#watchers.push(changed),
       share: async (name: string, value: Uint8Array | undefined) => {

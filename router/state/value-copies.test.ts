@@ -25,7 +25,7 @@ test("each restore of one backup gets the newest record back, and none that was 
     const older = [1, version - 1].map((old) => ({ key: keyOf(old), value: undefined }));
     const newer = [keyOf(version), "secret"].map((key) => ({ key, value: Uint8Array.of(version) }));
     copyValues([...older, ...newer], copies);
-    expect(restored().toSorted()).toEqual([
+    expect(restored().toSorted((a, b) => String(a).localeCompare(String(b)))).toEqual([
       [keyOf(1), 1],
       [keyOf(version), version],
     ]);

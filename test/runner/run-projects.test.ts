@@ -34,7 +34,7 @@ function repository(names: string) {
     writeFileSync(join(cwd, "build/ran"), "");
     const { status, stdout } = node("run-projects.ts", ...flags);
     const summary = node("summary.ts", "build/tests.json").stdout.trim().split("\n").at(-1);
-    return { ran: [...readFileSync(join(cwd, "build/ran"), "utf8")].sort().join(""), status, summary, stdout };
+    return { ran: readFileSync(join(cwd, "build/ran"), "utf8").split("").sort().join(""), status, summary, stdout };
   }
   return { root, write, run };
 }

@@ -405,7 +405,24 @@ export class Host {
       case "persist":
         assert(false, "the gate keeps what is to be persisted");
         return;
-      default:
+      case "applied-received":
+      case "applied-wanted":
+      case "contacts-changed":
+      case "flow-page-received":
+      case "flow-page-wanted":
+      case "ipam-changed":
+      case "members-changed":
+      case "neighbour-down":
+      case "neighbour-up":
+      case "overlay-changed":
+      case "owners-changed":
+      case "present-changed":
+      case "probe-announced":
+      case "ring-known":
+      case "settings-received":
+      case "settings-wanted":
+      case "trust":
+      case "values-changed":
         this.observer?.take(output);
     }
   }

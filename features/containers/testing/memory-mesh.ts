@@ -117,7 +117,10 @@ export class MemoryMesh {
     this.#routers.get(self)?.controllers.close();
     this.#routers.set(self, { controllers, barrier, watchers });
     const context = {
-      ...{ controllers, barrier, clock: systemClock, revisions: this.revisions },
+      controllers,
+      barrier,
+      clock: systemClock,
+      revisions: this.revisions,
       watchValues: (changed: (names: ReadonlySet<string>) => void) => void watchers.push(changed),
       ...this.#contextOf(self, stored),
       ipam: () => ({ addressOwners: this.#owners, allocations, ipv6Prefix }),

@@ -59,13 +59,13 @@ export function checkBarriersReturn(world: World, sites: readonly Site[]): void 
   const waiting = new Set(
     world.violations.length > 0 ? [] : sites.filter(({ router, host }) => router && !host.ejected),
   );
-  for (const site of waiting)
-    site.host.run(async () => {
-      const result = await site.router?.barrierChecker.call();
-      waiting.delete(site);
-      if (result?.pending.length !== 0 || result.failed.length > 0)
-        world.violate(`at rest the barrier of ${site.host.name} reports ${JSON.stringify(result)}`);
-    });
+  const callBarrier = async (site: (typeof sites)[number]) => {
+    const result = await site.router?.barrierChecker.call();
+    waiting.delete(site);
+    if (result?.pending.length !== 0 || result.failed.length > 0)
+      world.violate(`at rest the barrier of ${site.host.name} reports ${JSON.stringify(result)}`);
+  };
+  for (const site of waiting) site.host.run(() => void callBarrier(site));
   world.runUntil(() => waiting.size === 0, patienceMs);
 }
 

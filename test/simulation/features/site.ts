@@ -172,7 +172,12 @@ export class Site implements HostObserver {
         return api["PUT /v1/lan-ports/{port}"]({ port: work.port, network: work.network, shareDhcp: false }, signal);
       case "unbridge":
         return api["DELETE /v1/lan-ports/{port}"]({ port: work.port }, signal);
-      default:
+      case "publish":
+      case "unpublish":
+      case "approve-port":
+      case "revoke-port":
+      case "expose":
+      case "hide":
         return this.#changeAccess(router, work, signal);
     }
   }

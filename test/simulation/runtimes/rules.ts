@@ -111,14 +111,13 @@ function* wrongAllowlist(
     yield `${name} has the allowlist of another container`;
   if (veths.length === 0 || !hasAllowlist) return;
   if (!netns?.tables.has("weave_interfaces")) yield `${name} lacks the rules of its allowlist in its namespace`;
-  const permitted = veths.flatMap(({ port }) => machine.keysOf("allowlist", `${port}_addresses4`, "inet"));
+  const permitted = veths
+    .flatMap(({ port }) => machine.keysOf("allowlist", `${port}_addresses4`, "inet"))
+    .map((key) => (typeof key === "string" ? key : JSON.stringify(key)));
   const expected = all
     .flatMap((other) => (other.name === allowedName ? vethsOf(machine, other) : []))
     .flatMap(({ network, address }) => (veths.some((own) => own.network === network) ? address : []));
-  if (
-    permitted.some((address) => !expected.includes(String(address))) ||
-    (expected.length > 0 && permitted.length === 0)
-  )
+  if (permitted.some((address) => !expected.includes(address)) || (expected.length > 0 && permitted.length === 0))
     yield `the allowlist of ${name} permits [${permitted.join()}], and not [${expected.join()}]`;
 }
 
