@@ -26,8 +26,12 @@ let [db1, db2, db3, web1, web2, web3, default2] = [] as unknown as [Box, Box, Bo
 const vxlan = vxlanDevicesOf(numberOf("db")).IPv4;
 
 const networksOf = (host: string) => lab.client(host).call("GET /v1/networks");
-const listed = (host: string) =>
-  soon(async () => (await networksOf(host)).map(({ name, hosts }) => `${name}:${hosts?.join() ?? ""}`).join(" "));
+const settled = () => lab.settled("h1", "h2", "h3");
+/** The networks and their hosts as a host lists them, when all hosts have applied all changes. */
+async function listed(host: string): Promise<string> {
+  await settled();
+  return (await networksOf(host)).map(({ name, hosts }) => `${name}:${hosts?.join() ?? ""}`).join(" ");
+}
 const lookUp = (from: Member, words: string) => sh(from, `dig +short +time=10 @${linkLocalAddress} ${words}`);
 const finds = (from: Member, name: string) => lookUp(from, `${name}.weave.internal`);
 
@@ -56,7 +60,7 @@ test("a member that is not an admin creates networks, and all hosts learn them",
   await sh("h2", "iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER; iptables -P FORWARD DROP");
   await sh("h2", "weave network create db");
   await sh("h1", "weave network create web --subnet 10.33.7.0/24");
-  for (const host of ["h1", "h2", "h3"]) await listed(host).toBe("weave: db: web:");
+  for (const host of ["h1", "h2", "h3"]) expect(await listed(host)).toBe("weave: db: web:");
   expect(await sh("h2", "ip link")).not.toContain("weavenet");
 
   const create = (name: string, subnet?: string) =>
@@ -77,7 +81,7 @@ test("a member that is not an admin creates networks, and all hosts learn them",
   default2 = await attach("h2", "--name plain");
   expect(web1.address).toMatch(/^10\.33\.7\./);
   await Promise.all([reaches(db1, db2.address), reaches(web1, web2.address), kernelCarries()]);
-  await listed("h1").toBe("weave: db:h1,h2,h3 web:h1,h2,h3");
+  expect(await listed("h1")).toBe("weave: db:h1,h2,h3 web:h1,h2,h3");
 });
 
 test("no kind of frame reaches another network, on the same host, by the sleeve or by VXLAN", async () => {
@@ -86,9 +90,12 @@ test("no kind of frame reaches another network, on the same host, by the sleeve 
   const ping = (target: string, { device } = db1) => `ping -c1 -W0.2 -I ${device} ${target} || true`;
   const on = `dev ${db1.device}`;
   const groups = ["255.255.255.255", "224.0.0.1", "ff02::1"];
-  for (const { address, mac } of [db2, ...strangers])
-    for (const to of [address, linkLocalOfMac(mac)])
-      await sh(db1, `ip route replace ${to} ${on}; ip neigh replace ${to} lladdr ${mac} ${on}; ${ping(to)}`);
+  const unicasts = [db2, ...strangers].flatMap(({ address, mac }) =>
+    [address, linkLocalOfMac(mac)].map((to) =>
+      sh(db1, `ip route replace ${to} ${on}; ip neigh replace ${to} lladdr ${mac} ${on}; ${ping(to)}`),
+    ),
+  );
+  await Promise.all(unicasts);
   for (const group of groups) await sh(db1, ping(`-b ${group}`));
   for (const to of [db2.address, linkLocalOfMac(db2.mac), ...groups]) await peer?.printed(` > ${to}: ICMP`);
   // These come later by the same ways, and show that the captures work.
@@ -120,7 +127,8 @@ test("a MAC that two networks use stays in each", async () => {
 });
 
 test("a container finds the names of its networks, with the addresses on them, and reaches nothing of its host but DNS", async () => {
-  await soon(() => Promise.all([finds(db1, "store"), finds(web1, "store")])).toEqual([db2.address, web2.address]);
+  await settled();
+  expect(await Promise.all([finds(db1, "store"), finds(web1, "store")])).toEqual([db2.address, web2.address]);
   expect(await lookUp(db1, `+tcp -x ${db2.address}`)).toBe("store.weave.internal.");
   expect([await finds(web1, "client"), await finds(db1, "plain"), await finds(default2, "store")]).toEqual([
     "",
@@ -178,7 +186,8 @@ test("containers and exposed hosts have no IPv6 address until their network asks
   expect([web2.ipv6, default2.ipv6, await hostAddresses()]).toEqual(["", "", expect.not.stringContaining("inet6 fd")]);
   await sh("h2", "weave network create web --ipv6");
   const { ipv6 } = await attach("h2", "--network web", web2);
-  await soon(hostAddresses).toContain("inet6 fd");
+  await settled();
+  expect(await hostAddresses()).toContain("inet6 fd");
   await reaches(await attach("h1", "--network web", web1), ipv6);
 });
 
@@ -228,7 +237,7 @@ test("CNI: the guide's network is a second interface without a default route; CH
   await call("ADD", cniNetwork({ isDefaultGateway: true }), "eth0");
   const prevResult = await call("ADD", config);
   expect(await sh(pod, "ip route show default")).toMatch(/^default via \S+ dev eth0.*$/);
-  await listed("h2").toContain("cameras");
+  expect(await listed("h2")).toContain("cameras");
   const camera = await attach("h2", "--network cameras");
   await Promise.all([reaches(pod, camera.address), reaches(pod, default2.address)]);
   expect(await call("CHECK", { ...config, prevResult })).toBeUndefined();
@@ -249,12 +258,14 @@ test("podman: a network's name is a separate network, whose gateway does not lea
   );
   const status = await netavark(["setup", pod.path], input);
   expect(status?.interfaces?.eth0.subnets.map(({ ipnet }) => ipOf(ipnet))).toContain("10.33.7.77");
-  await soon(() => finds(web2, "www")).toBe("10.33.7.77");
+  await settled();
+  expect(await finds(web2, "www")).toBe("10.33.7.77");
   await Promise.all([reaches(pod, web2.address), reaches(pod, "10.99.0.2")]);
   // The CNI test made this host a gateway of the default network too.
   expect(await pings(pod, default2.address)).toBe(false);
   for (const _repeat of [1, 2]) expect(await netavark(["teardown", pod.path], input)).toBeUndefined();
-  await soon(() => finds(web2, "www")).toBe("");
+  await settled();
+  expect(await finds(web2, "www")).toBe("");
 });
 
 test("podman: a refused container gets nothing, and an address is free when its container ends, also without a router", async () => {
@@ -282,12 +293,12 @@ test("a network's devices go with its last container on a host, and any host rem
   await soon(() => sh("h1", "ip link")).not.toMatch(
     new RegExp([bridgeOf(numberOf("db")), tapOf(numberOf("db")), vxlan].join("|")),
   );
-  await listed("h1").toBe("weave: cameras: db:h2 web:h1,h2,h3");
+  expect(await listed("h1")).toBe("weave: cameras: db:h2 web:h1,h2,h3");
   expect(await says("h1", "weave network rm db")).toContain("in use on h2");
   await sh("h2", `weave detach ${db2.path}`);
-  await listed("h1").toContain(" db: ");
+  expect(await listed("h1")).toContain(" db: ");
   await sh("h1", "weave network rm db; weave network rm cameras");
-  await listed("h2").toBe("weave: web:h1,h2,h3");
+  expect(await listed("h2")).toBe("weave: web:h1,h2,h3");
 });
 
 test("networks that another member declared over the free addresses stop neither attach nor DNS on the default network", async () => {
@@ -301,7 +312,8 @@ test("networks that another member declared over the free addresses stop neither
       .call("POST /v1/networks", { name: `all${at}`, subnet: formatCidr(block) })
       .catch(String);
   const { length } = await networksOf("h2");
-  await soon(() => networksOf("h1")).toHaveLength(length);
+  await settled();
+  expect(await networksOf("h1")).toHaveLength(length);
   const block = parseCidr((await networksOf("h1")).at(-2)?.subnet ?? "")!;
   for (const flags of ["", formatCidr({ address: block.address + 9, prefixLength: 12 })]) {
     const box = await attach("h1", flags);

@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { ipOf } from "../../../base/ip.ts";
 import { announcementOf } from "../../../features/lan/hello.ts";
 import { linkLocalAddress } from "../../../host/devices/bridge.ts";
+import { approveRoute } from "../support/admin.ts";
 import { type Box, containerLab, soon } from "../support/container-lab.ts";
 import { until } from "../support/mesh-lab.ts";
 import { network } from "../support/runtimes/cni-calls.ts";
@@ -127,7 +128,7 @@ test("a container routes between subnets of the range after an admin has allowed
   const [client, server] = [await attach("h1", `net:${left}`), await attach("h3", `net:${right}`)];
   await sh(client, `ip route add ${right} via 10.37.0.9`);
   await sh(server, `ip route add ${left} via 10.38.0.9`);
-  await sh("h1", `weave route approve ${right} h2`);
+  await approveRoute(lab, "h2", right);
   const isReported = async () => {
     expect(await lab.pings(client, server.address)).toBe(false);
     return (await lab.client("h3").call("GET /v1/status")).router.warnings
@@ -138,7 +139,8 @@ test("a container routes between subnets of the range after an admin has allowed
   await sh("h1", `weave route approve ${left} h2`);
   await reaches(client, server.address);
   await sh("h1", `weave route revoke ${left} h2`);
-  await soon(() => lab.pings(client, server.address)).toBe(false);
+  await lab.settled();
+  expect(await lab.pings(client, server.address)).toBe(false);
 });
 
 test("RARP moves a virtual machine's MAC at once, also away from a host on which it has just sent", async () => {

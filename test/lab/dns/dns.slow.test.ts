@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { linkLocalAddress as server } from "../../../host/devices/bridge.ts";
 import { run } from "../../../host/run.ts";
+import { labKill } from "../../../weave-cli/lab/power.ts";
 import { approveName } from "../support/admin.ts";
 import { containerLab, type Member, soon } from "../support/container-lab.ts";
 import { type LabProgram, until } from "../support/mesh-lab.ts";
@@ -98,7 +99,8 @@ raw.bind((sys.argv[1], 0))
 for _ in range(3): raw.sendto(struct.pack("!HHHH", 0, 53, 8 + len(query), 0) + query, (sys.argv[2], 0))`;
 
 test("each container is found by its name, and each address by its container", async () => {
-  for (const name of ["h2c1", "h3c1"]) await soon(() => dig(`-x ${lab.address(name)}`)).toBe(`${name}.weave.internal.`);
+  await lab.settled("h1", "h2", "h3");
+  for (const name of ["h2c1", "h3c1"]) expect(await dig(`-x ${lab.address(name)}`)).toBe(`${name}.weave.internal.`);
   expect(await dig("H3C1.Weave.Internal AAAA +tcp")).toBe(lab.ipv6("h3c1"));
   expect(await dig(`-x ${lab.ipv6("h2c1")}`)).toBe("h2c1.weave.internal.");
   expect(await status("h2c1.weave.internal MX")).toBe("NOERROR");
@@ -177,7 +179,8 @@ test("a container whose name DNS cannot have is found by another one, which weav
   const name = `${lab.name}-web-`;
   onTestFinished(async () => void (await sh("h2", `weave detach ${name}; ip netns delete ${name}`)));
   const { addresses, warnings } = JSON.parse(await sh("h2", `ip netns add ${name}; weave attach --json ${name}`));
-  await soon(() => dig(`${/found as (\S+);/.exec(warnings.join())?.[1]}`)).toBe(addresses[0].split("/")[0]);
+  await lab.settled();
+  expect(await dig(`${/found as (\S+);/.exec(warnings.join())?.[1]}`)).toBe(addresses[0].split("/")[0]);
 });
 
 test("a host finds containers through systemd-resolved without a command, also after that restarts", async () => {
@@ -224,15 +227,18 @@ test("a member's wildcards and outside addresses count with an approval of that 
     "h2",
     `weave dns add 192.0.2.99 --name '*.apps' --service http=8080; weave dns add ${many.join(" ")} --name many`,
   );
-  await soon(count).toBe(50);
+  await lab.settled("h1", "h2", "h3");
+  expect(await count()).toBe(50);
   expect(await dig("many2.weave.internal x.apps2.weave.internal xapps.weave.internal")).toBe("");
   expect(await whole("+ignore +bufsize=700 many.weave.internal")).toMatch(/flags: qr aa tc rd ra/);
   expect(await dig("x.apps.weave.internal")).toBe("192.0.2.99");
   expect(await dig("_http._tcp.x.apps.weave.internal SRV")).toBe("0 0 8080 x.apps.weave.internal.");
   await sh("h2", "weave dns rm 192.0.2.7 --name many");
-  await soon(count).toBe(49);
+  await lab.settled();
+  expect(await count()).toBe(49);
   await sh("h2", "weave dns rm --name many");
-  await soon(() => dig("many.weave.internal")).toBe("");
+  await lab.settled();
+  expect(await dig("many.weave.internal")).toBe("");
 });
 
 test("what the mesh does not know others are asked for, and a server that asks us back does no harm", async () => {
@@ -345,24 +351,29 @@ test("a container that asks more than its share gets every response, and a datag
 test("a name has the addresses of all interfaces of its container, and goes with the last one", async () => {
   const path = lab.pathOf("h2c1");
   const second = await sh("h2", `weave attach --interface=eth7 --name=h2c1 ${path}`);
-  await soon(() => dig("h2c1")).toContain(second);
+  await lab.settled();
+  expect(await dig("h2c1")).toContain(second);
   await sh("h2", `weave detach --interface=eth7 ${path}`);
+  // This shows that a name follows a change without the barrier.
   await soon(() => dig("h2c1")).toBe(lab.address("h2c1"));
   await sh("h2", `weave detach ${path}`);
-  await soon(() => status("h2c1.weave.internal")).toBe("NXDOMAIN");
+  await lab.settled();
+  expect(await status("h2c1.weave.internal")).toBe("NXDOMAIN");
 });
 
 test("names are marked while their host is away, and an exposed host has its name until weave hide, also over a reboot", async () => {
   const address = await sh("h3", "weave expose");
   const isAway = async () => (await names()).names.some(({ name, away }) => name === "h3c1.weave.internal" && away);
-  await lab.lab("kill", "h3", "--host");
+  await labKill(lab.name, "h3", "host");
   await soon(isAway).toBe(true);
   expect(await dig("h3c1")).toBe(lab.address("h3c1"));
   await lab.lab("start", "h3");
   await soon(isAway).toBe(false);
   await lab.reaches("h2", address);
-  await soon(() => dig("h3")).toBe(address);
+  await lab.settled();
+  expect(await dig("h3")).toBe(address);
   await sh("h3", "weave hide");
   expect(await lab.pings("h2", address)).toBe(false);
-  await soon(() => status("h3.weave.internal")).toBe("NXDOMAIN");
+  await lab.settled();
+  expect(await status("h3.weave.internal")).toBe("NXDOMAIN");
 });

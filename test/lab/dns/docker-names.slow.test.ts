@@ -6,7 +6,7 @@ import { dockerClient } from "../support/runtimes/docker-host.ts";
 import { slownessNow } from "../support/slowness.ts";
 
 const lab = containerLab({ hosts: 2, containers: 0 });
-const { sh } = lab;
+const { sh, warnings } = lab;
 const hosts = ["h1", "h2"] as const;
 /** The response of the hosts' name server for every name. */
 const outside = "192.0.2.80";
@@ -29,7 +29,6 @@ const findsAtOnce = (flags: string, ...names: string[]) =>
   sh("h1", `docker run --rm ${flags} busybox sh -c '${lookUps(names)}'`).then(answersIn);
 /** The words that run a program of the host in a container's network. */
 const entering = (name: string) => `nsenter -n -t $(docker inspect -f {{.State.Pid}} ${name})`;
-const warnings = async (host: string) => (await lab.client(host).call("GET /v1/status")).router.warnings.join("\n");
 
 beforeAll(async () => {
   await lab.startNameServer("h2", "10.99.0.2", outside);

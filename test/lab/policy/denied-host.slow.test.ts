@@ -59,7 +59,9 @@ let senders: Readonly<Record<typeof denied | typeof other, readonly Sender[]>>;
 
 test("no address of the denied host reaches the database, or is reached by it", async () => {
   db = await lab.attach("h1", "--name db --label app=db");
-  senders = { h2: await sendersOf(denied), h3: await sendersOf(other) };
+  const [h2, h3] = await Promise.all([sendersOf(denied), sendersOf(other)]);
+  senders = { h2, h3 };
+  await lab.settled();
   await soon(() => openOf(senders[denied])).toEqual([...listed, "unlisted in"]);
   const peers = [{ pods: selecting(denied, "weave.host") }];
   const rules = { ingress: [{ action: "Deny", from: peers }], egress: [{ action: "Deny", to: peers }] };
@@ -83,7 +85,7 @@ test("machines that the denied host masquerades, and its address on another netw
     );
     return machine;
   };
-  const [behindDenied, behindOther] = [await masqueraded(denied), await masqueraded(other)];
+  const [behindDenied, behindOther] = await Promise.all([masqueraded(denied), masqueraded(other)]);
   await lab.reaches(behindOther, db.address);
   await lab.reaches(behindDenied, lab.address("h1c1"));
   expect(await pings(behindDenied, db.address)).toBe(false);
@@ -92,7 +94,8 @@ test("machines that the denied host masquerades, and its address on another netw
   await sh("h1", "weave network create back");
   const back = await lab.attach("h1", "--network back --label app=db");
   const open = await lab.attach("h1", "--network back");
-  for (const host of [denied, other]) await soon(() => sh(host, "weave expose --network back")).toBeTruthy();
+  await lab.settled();
+  for (const host of [denied, other]) expect(await sh(host, "weave expose --network back")).toBeTruthy();
   await Promise.all([lab.reaches(other, back.address), lab.reaches(denied, open.address)]);
   expect(await pings(denied, back.address)).toBe(false);
 });
@@ -101,6 +104,7 @@ test("the rule follows the host's name", async () => {
   const warning = `the policy no-h2 denies the host ${denied}, but no host has that name`;
   expect(await sh("h1", `weave host rename ${denied} former 2>&1`)).toContain(warning);
   expect(await sh("h1", `weave host rename ${other} ${denied}; weave status 2>&1`)).not.toContain(warning);
+  await lab.settled();
+  expect(await openOf(senders[other])).toEqual([]);
   await soon(() => openOf(senders[denied])).toEqual(listed);
-  await soon(() => openOf(senders[other])).toEqual([]);
 });

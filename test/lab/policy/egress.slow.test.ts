@@ -4,7 +4,7 @@ import { rm } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { type Box, clusterPolicy, isFull, networkPolicy, soon } from "../support/container-lab.ts";
-import { type LabProgram, until } from "../support/mesh-lab.ts";
+import type { LabProgram } from "../support/mesh-lab.ts";
 import { egressLab, forbidden, hostAddresses, nameServer, withPrograms } from "../support/policy/egress-lab.ts";
 import { dockerClient, giveOwnRun } from "../support/runtimes/docker-host.ts";
 import { busyboxImage, podman5Configure, podmanClear } from "../support/runtimes/podman-host.ts";
@@ -42,17 +42,18 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
     return box;
   };
   async function attachOthers(suffix = ""): Promise<void> {
-    others = [
-      await serve(await lab.attach("h1", `--name near${suffix}`)),
-      await serve(await lab.attach("h2", `--name far${suffix}`)),
-    ];
+    others = await Promise.all([
+      lab.attach("h1", `--name near${suffix}`).then(serve),
+      lab.attach("h2", `--name far${suffix}`).then(serve),
+    ]);
     sniffers = others.map((box) => lab.start(box, "python3", "-c", sniffer));
     for (const program of sniffers) await program.printed("listening");
   }
   beforeAll(async () => {
     db = await serve(await lab.attach("h2", "--name db"));
     await attachOthers();
-    await until(async () => (await lab.known("h1", "db")) === db.address, { what: "the name db on h1" });
+    await lab.settled("h1", "h2");
+    expect(await lab.known("h1", "db")).toBe(db.address);
   });
 
   const inside = (script: string, container = "job") => `${runtime} exec ${container} sh -c '${script}'`;
@@ -139,7 +140,6 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
   const lab = egressLab();
   const { sh, says } = lab;
   const { gets, inside, leaksOf, attachOthers, reachesOnlyItsList } = journeyOn(lab, "docker");
-  const status = () => says("h1", "weave status").then((text) => text.replace(/\s+/g, " "));
 
   beforeAll(async () => {
     await lab.startDockerWithStub(release);
@@ -196,14 +196,14 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     const sender = lab.start("h1", dockerClient, "exec", "job", "/usr/bin/python3", "-c", steadySender);
     await sender.printed("sending");
     await sh("h1", "docker run -d --name stray -l weave.egress= busybox; docker network connect bridge job");
-    await soon(status).toMatch(/job has the label weave.egress, but is also on the network bridge.*/);
+    await soon(() => lab.warnings("h1")).toMatch(/job has the label weave.egress, but is also on the network bridge.*/);
     expect(await says("h1", "weave attach stray")).toContain("must hold from the container's start");
-    await soon(status).toContain("stray has the label weave.egress, which has no effect");
+    await soon(() => lab.warnings("h1")).toContain("stray has the label weave.egress, which has no effect");
     await sh("h1", "docker exec job touch /tmp/enough");
     await sender.ended;
     expect(await lab.takeLeaks()).toEqual([]);
     await sh("h1", "docker network disconnect bridge job; docker rm -f stray both");
-    await soon(status).not.toContain("weave.egress");
+    await soon(() => lab.warnings("h1")).not.toContain("weave.egress");
     await soon(() => gets("api.example.com", 2)).toBe(true);
     await lab.takeLeaks();
   });
@@ -312,8 +312,8 @@ describe("podman", () => {
     }
     expect(await lab.takeLeaks()).toEqual([]);
     await sh("h1", `podman run -d --name stray -l weave.egress= ${busyboxImage}`);
-    await soon(async () => (await says("h1", "weave status")).replace(/\s+/g, " ")).toContain(
-      "stray has the label weave.egress, which has no effect",
-    );
+    const warning = "stray has the label weave.egress, which has no effect";
+    await soon(() => lab.warnings("h1")).toContain(warning);
+    expect((await says("h1", "weave status")).replace(/\s+/g, " ")).toContain(warning);
   });
 });

@@ -3,7 +3,6 @@ import { execPath } from "node:process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import type { FlowsView, FlowView } from "../../../api/mesh-map.ts";
-import type { PeerView } from "../../../api/status.ts";
 import { containerLab, soon } from "../support/container-lab.ts";
 import { pathBecomes } from "../support/datapath/fast-path-lab.ts";
 import { type MeshLab, meshLab, trustedUnderlay, until } from "../support/mesh-lab.ts";
@@ -14,14 +13,15 @@ const bytes = 1_000;
 /** With IP's and UDP's headers. */
 const packetBytes = bytes + 28;
 
-const idOf = async (lab: MeshLab, host: string) =>
-  (await lab.json<readonly PeerView[]>(host, "status", "peers")).find(({ self }) => self)?.id;
+const idOf = async (lab: MeshLab, host: string) => (await lab.client(host).call("GET /v1/status")).router.id;
+const flowsOf = async (lab: MeshLab, host: string, address: string) =>
+  (await lab.client(host).call("GET /v1/flows", { ends: [address] })).flows;
 
 /** The flow as a host reports it, once `isWhole` is true. */
 function flowTo(lab: MeshLab, host: string, address: string, port: number, isWhole: (flow: FlowView) => boolean) {
   return until(
     async () => {
-      const { flows } = await lab.json<FlowsView>(host, "flows", address);
+      const flows = await flowsOf(lab, host, address);
       const flow = flows.find((one) => one.to.address === address && one.port === port);
       return flow !== undefined && isWhole(flow) && flow;
     },
@@ -97,8 +97,7 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
       (await lab.ok("h1", "nft", "list chain bridge weave flows.counted")).includes("counted4");
     await until(isSwitched, { what: "the router to notice the setting" });
     const server = lab.address("h1c2");
-    const pings = async () =>
-      (await lab.json<FlowsView>("h1", "flows", server)).flows.filter(({ protocol }) => protocol === "icmp");
+    const pings = async () => (await flowsOf(lab, "h1", server)).filter(({ protocol }) => protocol === "icmp");
     await lab.ok("h1c1", "ping", "-c3", "-i0.1", "-s60000", server);
     await until(async () => (await pings()).some(({ bytesIn }) => bytesIn > 3_000), { what: "the large answers" });
     expect((await pings()).map(({ to }) => to.address)).toEqual([server]);

@@ -147,7 +147,8 @@ async function replacePolicies(manifests: readonly object[]): Promise<readonly R
   await admin.call("POST /v1/policy/objects", { manifests: manifests.slice(0, half) });
   const { refused } = await admin.call("POST /v1/policy/dry-run", { manifests: manifests.slice(half) });
   applied = idsOf((await admin.call("POST /v1/policy/objects", { manifests: [...manifests] })).applied);
-  await soon(async () => idsOf((await lab.client("h2").call("GET /v1/policy")).policies)).toEqual(applied);
+  await lab.settled();
+  expect(idsOf((await lab.client("h2").call("GET /v1/policy")).policies)).toEqual(applied);
   return refused;
 }
 
@@ -257,6 +258,7 @@ test("weave status prints a rule that opens a closed published port, and not to 
     `${head}\nspec: { policyTypes: [Ingress, Egress], ingress: [${rules.join(", ")}] }`,
   );
   await lab.ok("h1", "weave", "policy", "apply", file);
+  await lab.settled();
   for (const host of hosts) await soon(() => status(host)).not.toContain("closes the published port");
   const isVisit = ({ kind, from }: Question) => kind === "a published port" || from === "127.0.0.1";
   expect((await compare("opened")).filter(({ from }) => from !== "127.0.0.2")).toEqual(questions.filter(isVisit));

@@ -150,7 +150,9 @@ describe("what a runtime asks for", () => {
       sh("h1", `weave attach --label app=${app} ${path}; weave detach ${path} >/dev/null`);
     const own = await attached("a");
     expect([await attached("a"), await attached("b")].map((one) => one === own)).toEqual([true, false]);
-    await sh("h1", "weave policy rm closed");
+    await lab
+      .client("h1")
+      .call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace: "default", name: "closed" });
   });
 
   test("two interfaces of one container are two attachments; routes, MTU and hairpin follow the keys", async () => {

@@ -9,7 +9,8 @@ test("a Docker with another pid file and private mounts gets the network, and it
   const flags = ["--pidfile=/run/other.pid", "--exec-root=/run/snap.docker"];
   await lab.startDocker("h1", { release: 28, flags, wrapper: "unshare --mount" });
   const far = await lab.attach("h2", "--name far");
-  await soon(() => lab.known("h1", "far")).toBe(far.address);
+  await lab.settled();
+  expect(await lab.known("h1", "far")).toBe(far.address);
   await sh("h1", "docker run -d --network weave --name near -l weave.route=default busybox");
   expect(await sh("h1", "stat -f -c %T /run/snap.docker/netns/*")).not.toContain("nsfs");
   expect(await sh("h1", "docker exec near nslookup -type=a far")).toContain(far.address);
@@ -24,9 +25,9 @@ test("a proxy keeps 500 aliases, and status names a container with more names th
   await run("proxy", 500);
   await soon(() => lab.known("h2", "proxy500")).toMatch(/^10\./);
   await run("nn", 2_100);
-  await soon(() => says("h1", "weave status")).toMatch(/nn has 21\d\d DNS names .* the limit is 2048/);
+  await soon(() => lab.warnings("h1")).toMatch(/nn has 21\d\d DNS names .* the limit is 2048/);
   await sh("h1", "docker exec nn ping -c1 -w30 proxy500; docker rm -f nn");
-  await soon(() => says("h1", "weave status")).not.toContain("the limit is");
+  await soon(() => lab.warnings("h1")).not.toContain("the limit is");
 });
 
 test("weave attach adds a network with its names to a container of Docker, and weave detach leaves the multicast route", async () => {

@@ -14,15 +14,18 @@ const hosts = [
 const web = (number: number) => `10.32.7.${number}`;
 /** Prints the page, or "failed". A test that expects that waits for the shorter time. */
 const get = (address: string, seconds = 20) => `timeout ${seconds} wget -qO- ${address} || echo failed`;
+/** Runs the lines at the same time, so that their time-outs overlap. The order of their output is arbitrary. */
+const atOnce = (lines: readonly string[]) => `${lines.map((line) => `(${line}) &`).join(" ")} wait`;
 const multicast = 'ip route get 239.1.1.1 | grep -o "eth[0-9]"';
 const create = "docker network create -d weave --ipam-driver";
 
 beforeAll(async () => {
   await lab.startNameServer("h1", "10.99.0.1", "192.0.2.80");
-  for (const { host, release, number } of hosts) {
+  const started = hosts.map(async ({ host, release, number }) => {
     await lab.startDocker(host, { release, nameServer: "10.99.0.1" });
     await lab.sh(host, `docker run -d --name web --network weave --ip ${web(number)} -p 8080:80 nginx`);
-  }
+  });
+  await Promise.all(started);
 });
 
 test("one more container starts no program, and makes the router compare none of the host's routes", async () => {
@@ -124,7 +127,8 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
     for (const name of ["web", "apart", "foreign"])
       expect(await inside(name, get(near), get(`10.99.0.${number}:8082`)), name).toEqual(["hello", "hello"]);
     const [egressAddress = ""] = await inside("apart", 'ip -4 address show eth1 | grep -o "172[0-9.]*"');
-    for (const name of ["web", "on-none"]) expect(await inside(name, get(egressAddress, 1))).toEqual(["failed"]);
+    const attempts = ["web", "on-none"].map((name) => inside(name, get(egressAddress, 1)));
+    expect(await Promise.all(attempts)).toEqual([["failed"], ["failed"]]);
   });
 
   test("Docker's own networks and the mesh stay apart on a host that has an address on both", async () => {
@@ -137,7 +141,7 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
       );
     const script = networks.map((_, at) => get(`172.29.${at}.2`, 1));
     expect(await type(get("172.29.0.2"), get("172.29.1.2"))).toEqual(["hello", "hello"]);
-    expect(await inside("on-none", ...script)).toEqual(["failed", "failed", "failed"]);
+    expect(await inside("on-none", atOnce(script))).toEqual(["failed", "failed", "failed"]);
     expect(await inside("own0", get(web(number), 1), get(far), multicast)).toEqual(["failed", "hello", "eth0"]);
   });
 
@@ -146,7 +150,7 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
       `${create} null --internal closed; docker run -d --name closed${number} --network closed --cap-add NET_ADMIN busybox`,
     );
     const ways = [far, near, "169.254.67.83:8080"].map((target) => get(target, 1));
-    const script = ["ip route add default via 169.254.67.83", ...ways, "ip route del default"];
+    const script = ["ip route add default via 169.254.67.83", atOnce(ways), "ip route del default"];
     expect(await inside(`closed${number}`, ...script)).toEqual(["failed", "failed", "failed"]);
     const lookUp = (name: string) => `nslookup -type=a ${name} 169.254.67.83 | grep -m1 -c ^Name: || true`;
     const found = () => inside(`closed${number}`, lookUp(`closed${number}.weave.internal`), lookUp("example.org"));

@@ -202,7 +202,7 @@ describe("podman", () => {
   });
 
   describe("rarer", () => {
-    const status = () => says("h2", "weave status");
+    const warnings = () => lab.warnings("h2");
 
     test("only a network with --ipv6 gives IPv6 addresses", async () => {
       await sh("h2", "podman network create -d weave --ipv6 both");
@@ -235,7 +235,7 @@ describe("podman", () => {
       await sh("h2", "podman network create back; podman network create --disable-dns ports");
       await Promise.all([start("published", "--network ports"), start("torn")]);
       await sh("h2", "podman network connect back torn");
-      await soon(async () => (await status()).match(/\S+(?= may miss the mesh)/g)).toEqual(["torn"]);
+      await soon(async () => (await warnings()).match(/\S+(?= may miss the mesh)/g)).toEqual(["torn"]);
       await soon(() => inside("published", get(client))).toBe("hello");
     });
 
@@ -244,7 +244,7 @@ describe("podman", () => {
         "h2",
         `podman --events-backend none run -d --network weave --name wrong -l weave.rout=default ${webImage}`,
       );
-      await soon(status).toContain("unknown label weave.rout.");
+      await soon(warnings).toContain("unknown label weave.rout.");
       expect(await inside(client, get(await addressOf("wrong")))).toBe("failed");
       const own = await lab.file(
         "other.conf",

@@ -143,6 +143,9 @@ export function containerLab(options: MeshLabOptions) {
         .flatMap((one) => (one.name === `${name}.weave.internal` ? (one.addresses[0] ?? []) : []))
         .join(),
 
+    /** The router's warnings, one per line. */
+    warnings: async (host: string) => (await lab.client(host).call("GET /v1/status")).router.warnings.join("\n"),
+
     async signal(host: string, signal: NodeJS.Signals, role: "router" | "datapath" = "router"): Promise<void> {
       for (const pid of await pidsOf(host, role)) process.kill(pid, signal);
     },
