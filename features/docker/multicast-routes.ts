@@ -6,7 +6,7 @@ import { sandboxOf } from "../../host/containers/attachment.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import type { Entered, NamespaceOwner } from "../containers/namespaces.ts";
+import { type Entered, interfaceOf, type NamespaceOwner } from "../containers/namespaces.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
@@ -44,11 +44,15 @@ export class MulticastRoutes implements NamespaceOwner<Plan> {
     return { ports, first: first?.isForeign ? undefined : first?.hostInterface };
   }
 
-  states(plan: Plan | undefined, { interfaces }: Entered): readonly KernelState[] {
+  /**
+   * @throws if the first interface is down, as it is for a moment while Docker connects it. The write is then retried;
+   * otherwise the plan would count as written, and the routes would stay missing.
+   */
+  states(plan: Plan | undefined, entered: Entered): readonly KernelState[] {
     if (plan === undefined) return [];
-    const devices = plan.ports.flatMap((port) => interfaces.get(port)?.name ?? []);
+    const devices = plan.ports.flatMap((port) => entered.interfaces.get(port)?.name ?? []);
     const claims = devices.map((device) => ({ device, only: groupDestinations }));
-    const device = interfaces.get(plan.first ?? "")?.name;
+    const device = plan.first === undefined ? undefined : interfaceOf(entered, plan.first).name;
     const routes = groupDestinations.map((destination) => ({ table: mainTable, destination, device }));
     return [{ sharedRoutes: { routes: device === undefined ? [] : routes, claims, yields: true } }];
   }
