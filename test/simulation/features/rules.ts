@@ -131,7 +131,7 @@ function kernelStateOf(site: Site, all: readonly Site[]): Readonly<Record<string
   const tables = [...machine.tables].filter(([, { section }]) => section !== "flows");
   return {
     bridges: [...machine.bridges].join(),
-    ...Object.fromEntries(tables.map(([id, table]) => [`table ${id}`, JSON.stringify(table)])),
+    ...Object.fromEntries(tables.map(([id, table]) => [`table ${id}`, JSON.stringify(table, withSortedElements)])),
     tables: tables
       .map(([id]) => id)
       .toSorted()
@@ -144,6 +144,13 @@ function kernelStateOf(site: Site, all: readonly Site[]): Readonly<Record<string
       .map(({ name }) => name)
       .join(),
   };
+}
+
+/** A replacer for `JSON.stringify`. The order of a set's elements means nothing to the kernel. */
+function withSortedElements(key: string, value: unknown): unknown {
+  return key === "elements" && Array.isArray(value)
+    ? value.map((element) => JSON.stringify(element)).toSorted()
+    : value;
 }
 
 function brokenRules(world: World, sites: readonly Site[], rules: readonly Rule[]): readonly string[] {
