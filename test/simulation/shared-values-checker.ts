@@ -20,6 +20,8 @@ export class SharedValuesChecker {
   readonly #world: World;
   /** Each host's last confirmed value under its own name since faults stopped. */
   readonly #last = new Map<PeerKey, string>();
+  /** Each host's later value, if it got no reply. The router may have stored it just before it was stopped. */
+  readonly #unanswered = new Map<PeerKey, string>();
   #told = 0;
   #toldAt: Millis = 0;
 
@@ -49,7 +51,9 @@ export class SharedValuesChecker {
     this.#toldAt = this.#world.time.now;
     const text = isWithdrawn ? undefined : `${this.#told++}`;
     const value = text === undefined ? undefined : utf8Encode(text);
+    if (common === undefined) this.#unanswered.set(key, shownAs(name, value));
     host.request({ kind: "share", name, value }, (reply) => {
+      if (this.#unanswered.get(key) === shownAs(name, value)) this.#unanswered.delete(key);
       // The values of a confined host leave as soon as hosts learn of the confinement, which may be later.
       const mayLeave = this.#world.operator.confinements.isInForce(host);
       if (common === undefined && reply.ok && this.#world.healed && !mayLeave)
@@ -69,9 +73,10 @@ export class SharedValuesChecker {
     return [...componentsOf(this.#world)].flatMap(([host, component]) => {
       const here = valuesOf(host);
       const last = this.#last.get(host.identity.key);
+      const isKept = here.some((text) => text === last || text === this.#unanswered.get(host.identity.key));
       const [other] = component.filter((one) => valuesOf(one).join() !== here.join());
       return [
-        ...(last === undefined || here.includes(last) ? [] : [`${host.name} forgot its value ${last}`]),
+        ...(last === undefined || isKept ? [] : [`${host.name} forgot its value ${last}`]),
         ...(other === undefined ? [] : [`${host.name} and ${other.name} have different values`]),
       ];
     });
