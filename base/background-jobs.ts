@@ -1,4 +1,4 @@
-/** Shows the barrier the jobs that nobody awaits, and that are not the runs of a controller. */
+/** Tracks background jobs that run outside a controller, so that the barrier waits for them. */
 import type { Activity } from "./barrier.ts";
 
 /** Each job reports and retries its own failures. */

@@ -6,7 +6,7 @@ import type { Clock, Millis } from "./time.ts";
 
 /** A part of the router that works in the background: a controller, or a queue such as the kernel's writes. */
 export interface Activity {
-  /** What it maintains, as a noun phrase for people: "the source checks". */
+  /** The state that the activity maintains, as a noun phrase: "the source checks". */
   readonly name: string;
   /** Why its last attempt failed. Undefined if it succeeded. */
   readonly problem: string | undefined;

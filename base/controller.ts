@@ -12,7 +12,7 @@ import type { Clock, Millis } from "./time.ts";
 import type { Warning, WarningKind } from "./warning-kinds.ts";
 
 export interface ControllerSpec<Values> {
-  /** What it maintains, as a noun phrase for people. It completes the warning "cannot update ...". */
+  /** The state that the controller maintains, as a noun phrase. It completes the warning "cannot update ...". */
   readonly name: string;
   readonly warningKind: WarningKind;
   /** They are first read and watched by `start`, so they may belong to a feature that is created later. */

@@ -1,4 +1,4 @@
-/** What the router's part of the CNI plugins needs from the machine. */
+/** The host operations that the router's CNI handlers use. */
 import { namespaceOf } from "../features/containers/plugin-namespace.ts";
 import { routesThrough } from "../host/containers/inside.ts";
 import { filterBridgedFrames } from "../host/devices/bridged-frames.ts";

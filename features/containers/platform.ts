@@ -1,4 +1,4 @@
-/** What containers and the runtimes' plugins need from the machine, in addition to `FeatureContext.kernel`. */
+/** The host operations that containers and the runtimes' plugins use, in addition to `FeatureContext.kernel`. */
 
 import { randomMac } from "../../host/containers/attach.ts";
 import { resolveContainer } from "../../host/runtimes/container.ts";

@@ -31,7 +31,7 @@ export interface FollowerDeps extends Pick<FeatureContext, "clock" | "event" | "
   readonly names: ContainerNames;
 }
 
-/** What a runtime's feature does with the follower's results. */
+/** The callbacks through which a runtime's feature receives the follower's results. */
 export interface FollowerHooks {
   /**
    * Called when a sweep has listed the containers. `done` resolves when each changed container has been inspected and

@@ -13,7 +13,7 @@ type Version = string | number | undefined;
 type Versions = ReadonlyMap<EndpointRow, Version>;
 
 interface Spec {
-  /** What the rules are, as in `ControllerSpec`. */
+  /** The name of the rules, as in `ControllerSpec`. */
   readonly name: string;
   /** The interfaces that have such rules. */
   readonly rows: Input<readonly EndpointRow[]>;

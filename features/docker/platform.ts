@@ -1,4 +1,4 @@
-/** What the router's feature for Docker needs from the machine, in addition to `FeatureContext.kernel`. */
+/** The host operations that the Docker feature uses, in addition to `FeatureContext.kernel`. */
 import { existsSync } from "node:fs";
 import { pinForwardingEntries } from "../../host/devices/bridge.ts";
 import { filterForeignBridge } from "../../host/devices/bridged-frames.ts";

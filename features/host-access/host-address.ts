@@ -70,7 +70,7 @@ const retryMs: Millis = 30_000;
 const claimsMax = 3;
 const claimMs: Millis = 5_000;
 
-/** What must happen to the address on the bridge. */
+/** The planned change to the address on the bridge. */
 type Step =
   | { readonly kind: "declare"; readonly address: Cidr | undefined; readonly range: Cidr }
   | { readonly kind: "release" }
@@ -264,7 +264,7 @@ export class HostAddress {
       if (reason !== this.#refusal) this.#deps.event(event("warn", "host-address-missing", { reason }));
       this.#refusal = reason;
     }
-    // Also after a success: IPAM may take the address away before the controller has seen it.
+    // Do this even after a success: IPAM may take the address away before the controller has seen it.
     this.#cancelRetry = clock.after(retryMs, () => this.#recheck.advance());
   });
 

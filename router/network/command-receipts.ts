@@ -21,7 +21,7 @@ const transient: ReadonlySet<ToProcess["kind"]> = new Set([
 const reportsMax = 10;
 
 interface Request extends PromiseWithResolvers<void> {
-  /** Whether `confirm` sent it. Nobody else needs its answer. */
+  /** Whether `confirm` sent it. No other caller needs its answer. */
   readonly isOwn: boolean;
   reports: number;
 }

@@ -66,7 +66,7 @@ function publicationsOf({ api }: RouterView) {
   return (answer as Awaited<typeof answer>).published;
 }
 
-/** This holds after every change, also while no router runs: a host with an address on a bridge can route into the mesh. */
+/** This holds after every change, even while no router runs: a host with an address on a bridge can route into the mesh. */
 export function* addressesAreGuarded(machine: Machine): Iterable<string> {
   if (machine.table("ingress", "inet") !== undefined) return;
   for (const { address, label } of machine.addresses())
