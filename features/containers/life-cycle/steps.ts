@@ -228,14 +228,15 @@ export function* reportEgress(rows: Rows, { port, found }: ReportEgress): Steps 
 }
 
 /**
- * Whether the container's labels name routes, but its interface on the network `weave` still waits for those labels.
- * It waits if Docker's API began to answer between the `Join` calls of two networks. Packets for the routes would
- * meanwhile leave by the egress interface.
+ * Whether the container's labels name routes that it may not have, so that their packets would leave by the egress
+ * interface. The routes come with the labels of its interface on the network `weave`. Docker's API may answer during
+ * the `Join` call of another network and not during that one, whichever comes first.
  */
 function mayLackRoutes(rows: Rows, row: EndpointRow): boolean {
   if (!row.description || !settingsIn(row.description).routes?.length) return false;
-  const isWaiting = (other: EndpointRow) => other.network === defaultNetwork && isClosed(other);
-  return rows.all().some((other) => sandboxOf(other) === sandboxOf(row) && isWaiting(other));
+  const onWeave = rows.all().filter((other) => sandboxOf(other) === sandboxOf(row) && other.network === defaultNetwork);
+  // A starting container has yet to join `weave`. A running one has left it, and its routes have no effect.
+  return onWeave.length === 0 ? row.inside === undefined : onWeave.some(isClosed);
 }
 
 /** Records the MAC that the runtime has set on an interface. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
