@@ -90,6 +90,8 @@ export class Namespaces implements Feature {
   readonly #owners: NamespaceOwner[] = [];
   /** For each port, the plan of each feature that was last written into its namespace. */
   readonly #written = new Map<string, Map<NamespaceOwner, unknown>>();
+  /** The `namespaceKeysOf` each row at its last change, keyed by port. They lead to a namespace that a row has left. */
+  readonly #lastKeys = new Map<string, readonly string[]>();
   readonly #limited = atMost(visitsAtOnce);
   /** The updates of namespaces that wait for a free slot in `#limited`, keyed by port. */
   readonly #queued = new Map<string, Promise<void>>();
@@ -107,6 +109,7 @@ export class Namespaces implements Feature {
     this.#rows = rows;
     this.#kernel = kernel;
     this.#configure = configure;
+    for (const row of rows.all()) this.#lastKeys.set(row.hostInterface, namespaceKeysOf(row));
     rows.watch((change) => this.#rowsChanged(change));
   }
 
@@ -231,13 +234,23 @@ export class Namespaces implements Feature {
   #rowsChanged({ put, removed }: EndpointChange<EndpointRow>): void {
     const left = [...removed, ...put.filter((row) => namespaceKeysOf(row).length === 0)];
     for (const { hostInterface } of left) this.#written.delete(hostInterface);
+    const lostKeys = [
+      ...removed.flatMap(namespaceKeysOf),
+      ...put.flatMap((row) =>
+        (this.#lastKeys.get(row.hostInterface) ?? []).filter((key) => !namespaceKeysOf(row).includes(key)),
+      ),
+    ];
+    for (const row of put) this.#lastKeys.set(row.hostInterface, namespaceKeysOf(row));
+    for (const { hostInterface } of removed) this.#lastKeys.delete(hostInterface);
     if (this.#state !== "running") return;
     // `#configure` waits in the container's queue, so the plans are compared after the request that changed the rows
     // has finished.
     const concerned = [
       ...put.filter((row) => namespaceKeysOf(row).length > 0),
-      // Include the removed row itself, so that the pending retries for its port end.
-      ...removed.flatMap((row) => [row, ...this.#sharingWith(row)]),
+      // Include the removed rows, so that the pending retries for their ports end.
+      ...removed,
+      // A row can leave its namespace long before it is removed. The plans of the rows that stay there change too.
+      ...this.#rowsWith(lostKeys),
     ];
     for (const { hostInterface } of concerned) void this.#configure(hostInterface);
   }
@@ -274,6 +287,12 @@ export class Namespaces implements Feature {
 
   /** Returns all rows that share this row's namespace, ordered by port. Empty if the row has no namespace yet. */
   #sharingWith(row: EndpointRow): readonly EndpointRow[] {
+    return this.#rowsWith(namespaceKeysOf(row));
+  }
+
+  /** Returns all rows of the namespaces that have one of these keys, ordered by port. */
+  #rowsWith(keys: readonly string[]): readonly EndpointRow[] {
+    if (keys.length === 0) return [];
     const all = this.#rows.all();
     if (this.#index?.of !== all) {
       const rows = new Map<string, EndpointRow[]>();
@@ -281,10 +300,11 @@ export class Namespaces implements Feature {
         for (const name of namespaceKeysOf(listed)) getOrCreate(rows, name, () => []).push(listed);
       this.#index = { of: all, rows };
     }
-    const direct = (of: EndpointRow) => namespaceKeysOf(of).flatMap((name) => this.#index?.rows.get(name) ?? []);
+    const direct = (names: readonly string[]) => names.flatMap((name) => this.#index?.rows.get(name) ?? []);
     // Look up the related rows, and then the rows related to those. A row of `weave attach` has no sandbox key and a
     // new Docker row has no namespace identity yet, so only a third row with both keys links the two.
-    return [...new Set(direct(row).flatMap(direct))].sort((a, b) => (a.hostInterface < b.hostInterface ? -1 : 1));
+    const related = new Set(direct(direct(keys).flatMap(namespaceKeysOf)));
+    return [...related].sort((a, b) => (a.hostInterface < b.hostInterface ? -1 : 1));
   }
 }
 

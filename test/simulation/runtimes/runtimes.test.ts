@@ -4,7 +4,7 @@ import { played } from "../by-hand.ts";
 import { expectNoViolation, inBatches, isFull, jobsOf } from "../expect-seeds.ts";
 import { keepSteps, shrink } from "../shrink.ts";
 import { crashPoints, drawRuntimeScenario, runtimeScenario } from "./draw.ts";
-import { networkNames, runtimeNames } from "./work.ts";
+import { networkNames, type RuntimeWork, runtimeNames } from "./work.ts";
 
 test.each(inBatches(jobsOf(isFull ? 1_000 : 6, { runtimes: true })))(
   "the runtimes' containers keep every rule under random faults, from seed $firstSeed",
@@ -39,6 +39,42 @@ test.each(crashes)("$runtime: the router crashes when the $port port is $phase",
     ]),
   );
   expect([violations, eventsByName[`crash of ${port} port ${phase}`]]).toEqual([[], 1]);
+});
+
+const onTwoNetworks = {
+  kind: "run",
+  runtime: "docker",
+  app: "web",
+  networks: ["back", "weave"],
+  hasHealthCheck: false,
+} as const;
+
+test("the egress port waits for the routes if Docker's API falls silent between a container's two networks", async () => {
+  // The restart of the other container keeps the API silent. Each round moves that moment further into the start.
+  const rounds = [210, 240, 270].flatMap((afterMs, round): [number, RuntimeWork][] => {
+    const at = 2_000 + 8_000 * round;
+    return [
+      [at, { ...onTwoNetworks, container: "docker1", hasRoute: true }],
+      [at + afterMs, { kind: "docker-restart" }],
+      [at + 6_000, { kind: "remove", runtime: "docker", container: "docker1" }],
+    ];
+  });
+  const { violations } = await played(
+    runtimeScenario(2, [[0, { ...onTwoNetworks, container: "docker0", hasRoute: false }], ...rounds]),
+  );
+  expect(violations).toEqual([]);
+});
+
+test("multicast moves to the remaining network if the router sees an interface leave before Docker reports it", async () => {
+  const subject = { runtime: "docker", container: "docker0" } as const;
+  const { violations, eventsByName } = await played(
+    runtimeScenario(2, [
+      [0, { ...onTwoNetworks, ...subject, hasRoute: false }],
+      [5_000, { kind: "repeat", call: "NetworkDriver.DeleteEndpoint", when: { afterMs: 500 }, isAbandoned: true }],
+      [5_010, { kind: "disconnect", ...subject, network: "back" }],
+    ]),
+  );
+  expect([violations, eventsByName["call repeated"]]).toEqual([[], 1]);
 });
 
 test("a scenario shrinks to the steps that matter, and still plays", async () => {
