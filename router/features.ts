@@ -51,6 +51,7 @@ import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { podmanFeature } from "../features/podman/feature.ts";
 import { policyFeature } from "../features/policy/feature.ts";
 import type { HostPolicy } from "../features/policy/host-policy.ts";
+import { SelectedLabels } from "../features/policy/selected-labels.ts";
 import { publishFeature } from "../features/publish/feature.ts";
 import { sourcesFeature } from "../features/sources/feature.ts";
 import { AcceptedRoutes } from "../features/subnet-routes/accepted-routes.ts";
@@ -84,6 +85,7 @@ export function featuresOf(
   const late = new LateValues();
   const lateContainers = late.add<Containers>("the containers");
   const latePolicy = late.add<HostPolicy>("the policies");
+  const lateSelectedLabels = late.add<SelectedLabels>("the selected labels");
   const lateRoutes = late.add<ReturnType<typeof routesFeature>>("the routes");
   const lateFlows = late.add<HostFlows>("the flows");
   const lateAllowlists = late.add<HostAllowlists>("the allowlists");
@@ -98,6 +100,7 @@ export function featuresOf(
     {
       ...context,
       unixMs: platform.containers.unixMs,
+      isSelected: (key) => lateSelectedLabels.get().has(key),
       imageLabels: (runtime, image) => lateContainers.get().imageLabels(runtime, image),
     },
     table,
@@ -142,6 +145,8 @@ export function featuresOf(
     platform.restAfterWork,
   );
   latePolicy.set(policy);
+  const selectedLabels = new SelectedLabels(context, policy.policies);
+  lateSelectedLabels.set(selectedLabels);
 
   // The host as a part of the mesh: its address, the guard around it, and routes to other networks.
   // A Kubernetes node on which weave is only the secondary pod network is treated like any other host here.
@@ -280,6 +285,7 @@ export function featuresOf(
     namespaces,
     names,
     policy,
+    selectedLabels,
     ingress,
     hostAddress,
     exposure,
@@ -303,6 +309,7 @@ export function featuresOf(
     // Policies must be in force before a container is attached. This feature also adds the pods' labels to the record
     // that this host publishes about its containers, before that record is first published.
     policy,
+    selectedLabels,
     ownTrafficFeature(context),
     lanFeature(context, { networks, directory }, platform.lan),
     flows,
@@ -317,6 +324,7 @@ export function featuresOf(
     }),
     // Claims the addresses that containers have, before anything allocates one.
     containers,
+    { name: "changed addresses", warningKind: "containers", warnings: () => stored.warnings() },
     dnsAddressFeature(context, config.dns, { networks, hostAddress }, platform.dns),
     ingress,
     hostAddress,

@@ -18,6 +18,8 @@ export interface ContainerSpec extends Reported {
   readonly netns: string | undefined;
   /** Whether the container passes its health check. True if it has no health check. */
   readonly isHealthy: boolean;
+  /** See `InspectedContainer.isThrowAway`. Absent until the container has been inspected. */
+  readonly isThrowAway?: boolean;
   /** The container's networks whose driver is weave. */
   readonly networks: readonly NetworkSpec[];
   /** The container's networks of other drivers. */

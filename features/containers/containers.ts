@@ -49,7 +49,7 @@ import type { ContainersPlatform } from "./platform.ts";
 import { displayName } from "./record-entry.ts";
 import { type FollowerHooks, RuntimeFollower } from "./runtime-follower.ts";
 import type { Settings } from "./settings.ts";
-import { leaseKeyOn, type StoredContainers } from "./stored-containers.ts";
+import type { StoredContainers } from "./stored-containers.ts";
 import type { StoredNames } from "./stored-names.ts";
 import { VanishedContainers } from "./vanished.ts";
 
@@ -268,12 +268,12 @@ export class Containers implements Feature {
 
   /**
    * Attaches a container whose id and network namespace the caller already knows. A container with a name, unless it is
-   * a pod, gets a lease: a later container with the same name and labels gets the same address again.
+   * a pod, gets a lease: a later container with its name gets the same address, unless policies tell the two apart.
    */
   async join(joining: Joining, signal?: AbortSignal): Promise<EndpointRow> {
     const { id, network = defaultNetworkName } = joining;
-    const own = this.stored.leaseKeyOfJoining(joining);
-    const leaseKey = own === undefined ? joining.leaseKey : leaseKeyOn(this.#deps.networks.get(network).number, own);
+    const own = this.stored.leaseKeyOfJoining(joining, this.#deps.networks.get(network).number);
+    const leaseKey = own ?? joining.leaseKey;
     await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, leaseKey);
     const isForDocker = joining.extras?.waitsAs !== undefined;
     const namespace = isForDocker ? undefined : await this.kernel.namespaceAt(joining.netns);
@@ -281,6 +281,8 @@ export class Containers implements Feature {
     const row = await this.#deps.networks.during(network, (held) =>
       this.lifeCycle.run({ kind: "attach", joining: { ...joining, leaseKey }, network: held, namespace }, signal),
     );
+    // Docker names the address in every such request. Only its call to `allocate` shows whether the user chose it.
+    if (!isForDocker) this.stored.noteFixed(joining.addressRequests);
     if (own !== undefined) await this.stored.keep(row).catch(() => ignoreError("lease-is-optional"));
     return row;
   }
@@ -293,7 +295,9 @@ export class Containers implements Feature {
     leaseKey?: string,
   ): Promise<readonly Cidr[]> {
     await this.#makeRoom(owner, [requested], leaseKey);
-    return granted(this.#deps.request, owner, requested, signal, leaseKey);
+    const addresses = await granted(this.#deps.request, owner, requested, signal, leaseKey);
+    this.stored.noteFixed([requested]);
+    return addresses;
   }
 
   /** See `VanishedContainers.markAbandoned`. */

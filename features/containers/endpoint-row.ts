@@ -69,6 +69,8 @@ export const RowSchema = v.object({
   isPod: v.optional(v.boolean()),
   /** Docker created the container on a network of another driver, and it is still on that network. */
   isForeign: v.optional(v.boolean()),
+  /** See `InspectedContainer.isThrowAway`. */
+  isThrowAway: v.optional(v.boolean()),
   /**
    * The container's networks whose driver is not weave. This field and the next three hold what the runtime last
    * reported.

@@ -9,17 +9,28 @@ import type { EndpointRow } from "./endpoint-row.ts";
 import { leaseKeyOf, leaseKeyOn, StoredContainers } from "./stored-containers.ts";
 import { a, closedPort, MemoryMesh, rowOf } from "./testing/memory-mesh.ts";
 
-const web = { name: "web", namespace: "shop", labels: { app: "web", tier: "front" } as Record<string, string> };
-const factsOf = ({ name, namespace, labels }: typeof web) => ({ name, labelled: { namespace, labels } });
+const labels: Record<string, string> = { app: "web", tier: "front", version: "1" };
+/** `selected`: the keys that policies test when the successor starts. */
+const web = { name: "web", namespace: "shop", labels, selected: ["app", "tier", "role"] as readonly string[] };
+const oldKey = () => leaseKeyOn(0, leaseKeyOf(factsOf(web)));
+const factsOf = ({ name, namespace, labels }: Omit<typeof web, "selected">) => ({
+  name,
+  labelled: { namespace, labels },
+});
 
 /** A host on which the container `old` has run as `web`, and has stopped. */
-async function afterWeb(more: Partial<EndpointRow> = {}) {
+async function afterWeb(more: Partial<EndpointRow> = {}, selected = web.selected) {
   const world = started(1);
   const { context, table } = new MemoryMesh().launch(a);
   const request = async (body: IpamRequest) => world.request(world.node(0), body);
   const deps = { store: context.store, ipam: () => world.node(0).ipam?.status(), request, clock: { now: () => 0 } };
   const stored = new StoredContainers(
-    { ...(deps as unknown as FeatureContext), imageLabels: async () => undefined, unixMs: () => Date.now() },
+    {
+      ...(deps as unknown as FeatureContext),
+      imageLabels: async () => undefined,
+      unixMs: () => Date.now(),
+      isSelected: (key) => selected.includes(key),
+    },
     table,
   );
   const allocate = (id: string) => addressIn(allocated(world, 0, id, undefined, 3_000)).replace(/\/.*/, "");
@@ -31,17 +42,24 @@ async function afterWeb(more: Partial<EndpointRow> = {}) {
 const otherPermissions = [
   ["name", "shop", false],
   ["namespace", "bank", false],
-  ["labels", { app: "web", tier: "back" }, false],
-  ["labels", { app: "web", role: "front" }, false],
-  ["labels", { app: "web" }, false],
-  ["labels", { tier: "front", app: "web" }, true],
+  ["labels", { ...labels, tier: "back" }, false],
+  ["labels", { ...labels, role: "front" }, false],
+  ["labels", { ...labels, role: "" }, false],
+  ["labels", { app: "web", version: "1" }, false],
+  ["labels", { version: "1", tier: "front", app: "web" }, true],
+  ["labels", { ...labels, version: "2" }, true],
+  ["labels", { ...labels, proxy: "on" }, true],
+  ["labels", { app: "web", tier: "front" }, true],
+  ["labels", { ...labels, version: "2", tier: "back" }, false],
+  ["selected", ["version"], true],
 ] as const;
 
 testVariants(
-  "a successor with the same name, namespace, labels and network is offered the leased address",
+  "a successor with the same name, namespace, selected labels and network is offered the leased address",
   async (next: typeof web & { network: number; pod: string | undefined }) => {
-    const { stored, address } = await afterWeb({ pod: next.pod } as Partial<EndpointRow>);
-    const offered = stored.leasedTo(leaseKeyOn(next.network, leaseKeyOf(factsOf(next))));
+    const { stored, address } = await afterWeb({ pod: next.pod } as Partial<EndpointRow>, next.selected);
+    const joining = { id: "next", spec: { name: next.name }, labelled: { ...factsOf(next).labelled, name: next.name } };
+    const offered = stored.leasedTo(stored.leaseKeyOfJoining(joining, next.network));
     return offered.some((one) => formatIpv4(one) === address);
   },
   { ...web, network: 0, pod: undefined },
@@ -52,7 +70,7 @@ testVariants(
 const starting = { ...web, id: "next", isClosed: true, leasedOn: "this interface" };
 
 async function mayOpenPort({ id, isClosed, leasedOn, ...next }: typeof starting): Promise<boolean> {
-  const { stored, table, address, allocate } = await afterWeb();
+  const { stored, table, address, allocate } = await afterWeb({}, next.selected);
   const free = allocate("spare");
   const row = rowOf(id, leasedOn === "this interface" ? address : free, {
     ...factsOf(next),
@@ -73,6 +91,41 @@ async function mayOpenPort({ id, isClosed, leasedOn, ...next }: typeof starting)
 
 testVariants("a successor that has got the leased address may use it", mayOpenPort, starting, true, otherPermissions);
 
+// The check is made again when the port opens, so it also sees a policy that arrived after the address was chosen.
+testVariants("so may one with a new version", mayOpenPort, { ...starting, labels: { ...labels, version: "2" } }, true, [
+  ["selected", ["version"], false],
+  ["name", "shop", false],
+  ["namespace", "bank", false],
+]);
+
+testVariants(
+  "a re-created container inherits the lease on each of its networks",
+  async ({ version, secondNetwork }: { version: string; secondNetwork: number }) => {
+    const { stored, table, allocate } = await afterWeb();
+    const second = allocate("second");
+    await stored.keep(rowOf("old", second, { ...factsOf(web), interface: "second", network: 7 }));
+    const next = factsOf({ ...web, labels: { ...labels, version } });
+    table.put(rowOf("next", allocate("next"), next));
+    await stored.keep(table.all()[0] as EndpointRow);
+    const leaseKey = await stored.leaseKeyFor({ id: "next", name: "web" } as never, secondNetwork);
+    return stored.leasedTo(leaseKey).some((one) => formatIpv4(one) === second);
+  },
+  { version: "2", secondNetwork: 7 },
+  true,
+  [
+    ["version", "1", true],
+    ["secondNetwork", 8, false],
+  ],
+);
+
+test("of several earlier containers with one name, the last one passes its address on", async () => {
+  const { stored, allocate } = await afterWeb();
+  const second = allocate("second");
+  await stored.keep(rowOf("second", second, factsOf({ ...web, labels: { ...labels, version: "2" } })));
+  const reported = { id: "third", name: "web", labels: { ...labels, "weave.namespace": "shop" } };
+  expect(stored.leasedTo(await stored.leaseKeyFor(reported as never, 0)).map(formatIpv4)).toEqual([second]);
+});
+
 testVariants("a container of another namespace may not", mayOpenPort, { ...starting, namespace: "bank" }, false, [
   ["id", "old", true],
   ["isClosed", false, true],
@@ -86,7 +139,7 @@ testVariants(
   async ({ id, name, labels }: { id: string; name: string; labels: Record<string, string> }) => {
     const { stored } = await afterWeb();
     const reported = { id, name, labels, runtime: undefined, image: undefined, isInternal: false };
-    return (await stored.leaseKeyFor(reported as never)) === leaseKeyOf(factsOf(web));
+    return (await stored.leaseKeyFor(reported as never, 0)) === oldKey();
   },
   { id: "next", name: "web", labels: { ...web.labels, "weave.namespace": "shop" } },
   true,
@@ -94,6 +147,11 @@ testVariants(
     ["name", "shop", false],
     ["labels", { ...web.labels, "weave.namespace": "bank" }, false],
     ["labels", { app: "web", "weave.namespace": "shop" }, false],
+    ["labels", { ...labels, "weave.namespace": "shop", version: "2" }, true],
+    ["labels", { ...labels, "weave.namespace": "shop", "com.docker.compose.replace": "0123456789ab" }, true],
+    // This host enforces these labels itself before the port opens, and no other host reads them.
+    ["labels", { ...labels, "weave.namespace": "shop", "weave.egress": "example.com" }, true],
+    ["labels", { ...labels, "weave.namespace": "shop", "weave.route": "default" }, true],
   ],
 );
 
@@ -102,17 +160,20 @@ const joining = { ...web, pod: undefined as string | undefined, labelsAre: "give
 testVariants(
   "a container that gets an interface asks with its predecessor's key",
   async ({ pod, labelsAre, ...next }: Omit<typeof joining, "name"> & { name: string | undefined }) => {
-    const { stored, table } = await afterWeb();
+    const { stored, table } = await afterWeb({}, next.selected);
     const { labelled } = factsOf({ ...next, name: "" });
     if (labelsAre === "in its other row") table.put(rowOf("next", "10.32.0.9", { labelled }));
     if (labelsAre === "in another container's row") table.put(rowOf("other", "10.32.0.9", { labelled }));
     const given = labelsAre === "given" ? { labelled: { ...labelled, name: next.name ?? "" } } : {};
-    const leaseKey = stored.leaseKeyOfJoining({
-      id: "next",
-      spec: { ...(next.name && { name: next.name }), pod },
-      ...given,
-    });
-    return leaseKey === undefined ? "no key" : leaseKey === leaseKeyOf(factsOf(web));
+    const leaseKey = stored.leaseKeyOfJoining(
+      {
+        id: "next",
+        spec: { ...(next.name && { name: next.name }), pod },
+        ...given,
+      },
+      0,
+    );
+    return leaseKey === undefined ? "no key" : leaseKey === oldKey();
   },
   joining,
   true,
@@ -148,8 +209,8 @@ test("a container keeps its lease under a new name", async () => {
 
 test("a known container asks with its stored key, and one with invalid labels with none", async () => {
   const { stored } = await afterWeb();
-  const keyOf = (id: string, labels: object) => stored.leaseKeyFor({ id, name: "web", labels } as never);
-  expect(await keyOf("old", {})).toBe(leaseKeyOf(factsOf(web)));
+  const keyOf = (id: string, labels: object) => stored.leaseKeyFor({ id, name: "web", labels } as never, 0);
+  expect(await keyOf("old", {})).toBe(oldKey());
   expect(await keyOf("next", { "weave.allow-address": "no address" })).toBeUndefined();
 });
 

@@ -19,6 +19,7 @@ function host() {
     request: async (body: IpamRequest) => world.request(world.node(0), body),
     clock: { now: () => time.ms },
     unixMs: () => time.ms,
+    isSelected: () => true,
   };
   const launch = () => new StoredContainers(deps as never, table);
   const address = addressIn(allocated(world, 0, "any", undefined, 3_000)).replace(/\/.*/, "");

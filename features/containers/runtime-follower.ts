@@ -169,6 +169,7 @@ export class RuntimeFollower {
     return {
       isUnhealthy: !spec.isHealthy || undefined,
       isForeign: spec.isForeign || undefined,
+      isThrowAway: spec.isThrowAway || undefined,
       ownNetworks,
       published,
       dnsServers,

@@ -22,7 +22,10 @@ async function hostWithWeb() {
   const address = addressIn(allocated(world, 0, "web")).replace(/\/.*/, "");
   const row = rowOf("web", address, { labelled: { namespace: "default", labels: { app: "web" } } });
   const launch = () =>
-    new StoredContainers({ ...deps, imageLabels: async () => undefined, unixMs: () => Date.now() }, table);
+    new StoredContainers(
+      { ...deps, imageLabels: async () => undefined, unixMs: () => Date.now(), isSelected: () => true },
+      table,
+    );
   table.put(row);
   await launch().keep(row);
   return { world, table, row, address, launch, leased: () => [...deps.ipam().leases.keys()].map(formatIpv4) };

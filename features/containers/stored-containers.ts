@@ -1,12 +1,14 @@
 /**
  * Stores each container of this host until an hour after its removal: its description, its DNS names, and its lease on
  * its last addresses (ipam-crdt/README.md#leases). The allocator records these addresses under the container's *lease
- * key*, a hash of its name and labels.
+ * key*, a hash of its name and labels. A re-created container asks with the key of its *predecessor*, the container that
+ * last ran under its name, if no policy can tell the two apart.
  */
 
 import { createHash } from "node:crypto";
+import type { AddressRequest } from "../../api/address-notation.ts";
 import { apiError } from "../../api/error.ts";
-import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { cidrContains, formatIpv4, type Ipv4, subnetOf } from "../../base/address.ts";
 import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
 import { isSameJson, jsonIn } from "../../base/json/values.ts";
 import type { Millis } from "../../base/time.ts";
@@ -14,11 +16,12 @@ import { identityOf, isClosed, isRuntimeId, startsClosed } from "../../host/cont
 import type { ImageLabels } from "../../host/runtimes/container-labels.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
+import { type ChangeCause, changeWarningOf, type LastAddress } from "./address-changes.ts";
 import { allowlistOf } from "./allowlist.ts";
 import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
 import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
-import { withLabels } from "./labelled.ts";
+import { changedLabels, withLabels } from "./labelled.ts";
 import type { Joining } from "./life-cycle/requests.ts";
 import type { RecordEntry } from "./record-entry.ts";
 import { displayName } from "./record-entry.ts";
@@ -28,6 +31,10 @@ export interface StoredContainer {
   /** `name` and `leaseKey` are absent until the container has run. */
   readonly name?: string | undefined;
   readonly leaseKey?: string | undefined;
+  /** The namespace and labels that `leaseKey` covers. */
+  readonly labelled?: ContainerFacts["labelled"];
+  /** The container's last address on each network, until a successor with its name runs on that network. */
+  readonly addresses?: readonly LastAddress[] | undefined;
   /** The DNS names that the container keeps while it is stopped. They are dropped when it is removed. */
   readonly kept?: KeptNames | undefined;
   /**
@@ -47,7 +54,12 @@ type Deps = Pick<FeatureContext, "store" | "ipam" | "request" | "clock"> & {
   readonly imageLabels: ImageLabels;
   /** The wall clock, in milliseconds since the Unix epoch. */
   readonly unixMs: () => number;
+  /** Whether a policy on any host may test the label with this key. */
+  readonly isSelected: (key: string) => boolean;
 };
+
+/** What the choice of a lease depends on. */
+type Claimant = Pick<StoredContainer, "name" | "labelled">;
 
 const keyPrefix = "containers/";
 export const keptAfterRemovalMs: Millis = 3_600_000;
@@ -79,6 +91,8 @@ export class StoredContainers {
   readonly #all = new Map<string, StoredContainer>();
   /** For each port that `assertMayUseAddresses` has refused, the time of the first refusal. */
   readonly #refusedSince = new Map<string, Millis>();
+  /** The allocated addresses that users have asked for explicitly. */
+  readonly #fixed = new Set<Ipv4>();
   readonly #entries = new WeakMap<KeptNames, readonly RecordEntry[]>();
   /** The container id and network of each running interface, as `runningIn` returns them. */
   #running: ReadonlySet<string>;
@@ -153,31 +167,52 @@ export class StoredContainers {
   }
 
   /**
-   * Returns the lease key of a starting container. Undefined if the container is new and its labels are invalid or
-   * unknown; its start reports that error later.
+   * Returns the key with which a starting container asks for an address on a network, for `Joining.leaseKey`. Undefined
+   * if the container is new and its labels are invalid or unknown; its start reports that error later.
    */
-  async leaseKeyFor(container: Reported): Promise<string | undefined> {
-    const known = this.get(container.id)?.leaseKey;
-    if (known !== undefined) return known;
-    const facts = { name: displayName(container.name) };
+  async leaseKeyFor(container: Reported, network: number): Promise<string | undefined> {
+    const known = this.get(container.id);
+    const named = { name: displayName(container.name) };
+    if (known?.leaseKey !== undefined)
+      return this.#keyToAskWith(container.id, { ...known, ...named }, known.leaseKey, network);
     const description = await this.describe(container).catch(
       fallBackTo(undefined, "wrong-labels-are-reported-at-the-start"),
     );
-    return description && leaseKeyOf({ ...facts, ...withLabels(facts, labelledIn(description)) });
+    const facts = description && { ...named, ...withLabels(named, labelledIn(description)) };
+    return facts && this.#keyToAskWith(container.id, facts, leaseKeyOf(facts), network);
   }
 
   /**
-   * Returns the lease key of a container that is being attached. Undefined if it is a pod, or if the request gives no
+   * Like `leaseKeyFor`, for a container that is being attached. Undefined if it is a pod, or if the request gives no
    * name.
    */
-  leaseKeyOfJoining({
-    id,
-    spec: { name, pod } = {},
-    labelled,
-  }: Pick<Joining, "id" | "spec" | "labelled">): string | undefined {
+  leaseKeyOfJoining(
+    { id, spec: { name, pod } = {}, labelled }: Pick<Joining, "id" | "spec" | "labelled">,
+    network: number,
+  ): string | undefined {
     if (name === undefined || pod !== undefined) return undefined;
-    const facts = { ...this.#table.ofContainer({ containerId: id })[0], name };
-    return leaseKeyOf({ ...facts, ...withLabels(facts, labelled) });
+    const named = { ...this.#table.ofContainer({ containerId: id })[0], name };
+    const facts = { ...named, ...withLabels(named, labelled) };
+    return this.#keyToAskWith(id, facts, leaseKeyOf(facts), network);
+  }
+
+  #keyToAskWith(id: string, claimant: Claimant, ownKey: string, network: number): string {
+    const hasOwnLease = this.get(id)?.leaseKey === ownKey && this.leasedTo(leaseKeyOn(network, ownKey)).length > 0;
+    return leaseKeyOn(network, hasOwnLease ? ownKey : (this.#inheritedKey(claimant, network) ?? ownKey));
+  }
+
+  /** Returns the lease key of the container's predecessor on a network, unless a policy may tell the two apart. */
+  #inheritedKey(claimant: Claimant, network: number): string | undefined {
+    const isPredecessor = (stored: StoredContainer) => stored.name === claimant.name && lastAddressOn(stored, network);
+    return [...this.#all.values()].find((stored) => isPredecessor(stored) && !this.#differenceOf(stored, claimant))
+      ?.leaseKey;
+  }
+
+  /** Returns what lets policies tell two containers apart, or undefined if nothing does. */
+  #differenceOf({ labelled: before }: Claimant, { labelled: after }: Claimant): ChangeCause | undefined {
+    if ((before?.namespace ?? "default") !== (after?.namespace ?? "default")) return { kind: "namespace" };
+    const keys = changedLabels(before?.labels, after?.labels).filter(this.#deps.isSelected);
+    return keys.length > 0 ? { kind: "labels", keys } : undefined;
   }
 
   /** Returns the addresses that are leased under this key. The key must come from `leaseKeyOn`. */
@@ -186,7 +221,7 @@ export class StoredContainers {
   }
 
   /**
-   * Refuses a container whose address is leased to a container with other labels. Call it before the labels are
+   * Refuses a container whose address is leased to a container that policies may treat differently. Call it before the labels are
    * applied. The check is needed because a container whose port is still closed got its address before its labels were
    * known, and other hosts may still give that address the permissions of the previous container.
    * @throws NETWORK_REFUSED until the address's quarantine has ended
@@ -195,10 +230,12 @@ export class StoredContainers {
     const { ipam, clock } = this.#deps;
     const own = [leaseKeyOf(described), this.#all.get(identityOf(described))?.leaseKey];
     const { leases } = ipam();
-    const isForeign = (leaseKey: string | undefined) =>
-      leaseKey !== undefined && !own.includes(withoutNetwork(leaseKey));
+    const isForeign = (network: number, leaseKey: string | undefined) =>
+      leaseKey !== undefined && ![...own, this.#inheritedKey(described, network)].includes(withoutNetwork(leaseKey));
     const closed = this.#rowsWith(described).filter(isClosed);
-    const foreign = closed.flatMap((row) => row.addresses).find(({ address }) => isForeign(leases.get(address)));
+    const foreign = closed.flatMap((row) =>
+      row.addresses.filter(({ address }) => isForeign(row.network, leases.get(address))),
+    )[0];
     if (foreign === undefined) return;
     const since = this.#refusedSince.get(described.hostInterface) ?? clock.now();
     this.#refusedSince.set(described.hostInterface, since);
@@ -216,21 +253,80 @@ export class StoredContainers {
     // Pods are not stored, because Kubernetes keeps their labels and never restarts a pod that has ended.
     if (row.pod !== undefined) return;
     const description = isRuntimeId(row.description?.id ?? "") ? row.description : undefined;
+    const before = this.#all.get(identityOf(row));
+    const byNetwork = Map.groupBy(this.#rowsWith(row), ({ network }) => network);
+    const isElsewhere = ({ network }: LastAddress) => !byNetwork.has(network);
+    const addresses = [
+      ...(before?.addresses?.filter(isElsewhere) ?? []),
+      ...[...byNetwork].flatMap(([network, rows]) => this.#lastAddressOf(row, network, rows) ?? []),
+    ];
     const stored = {
       name: row.name,
       leaseKey: leaseKeyOf(row),
+      labelled: row.labelled,
+      addresses: addresses.toSorted((a, b) => a.network - b.network),
       description,
-      kept: this.#all.get(identityOf(row))?.kept,
+      kept: before?.kept,
     };
-    this.#write([[identityOf(row), stored]]);
+    // Take the last addresses over from the predecessors, so that the next container with this name has only one.
+    const replaced = this.#replacedBy(row).map(
+      ([identity, old]) => [identity, { ...old, addresses: old.addresses?.filter(isElsewhere) }] as const,
+    );
+    this.#write([...replaced, [identityOf(row), stored]]);
     const { leases } = this.#deps.ipam();
-    for (const [leaseKey, rows] of Map.groupBy(this.#rowsWith(row), (sibling) =>
-      leaseKeyOn(sibling.network, stored.leaseKey),
-    )) {
-      const addresses = rows.flatMap((sibling) => sibling.addresses.map(({ address }) => address));
-      if (addresses.some((address) => leases.get(address) !== leaseKey))
-        await this.#deps.request({ kind: "lease", leaseKey, addresses });
+    for (const [network, rows] of byNetwork) {
+      const leaseKey = leaseKeyOn(network, stored.leaseKey);
+      const held = rows.flatMap((sibling) => sibling.addresses.map(({ address }) => address));
+      if (held.some((address) => leases.get(address) !== leaseKey))
+        await this.#deps.request({ kind: "lease", leaseKey, addresses: held });
     }
+  }
+
+  /**
+   * Returns the other stored containers with the row's name, except those that run beside it. Names are unique in
+   * Docker and in podman, so a row of the same runtime is only left over from a container that has just ended.
+   */
+  #replacedBy(row: EndpointRow): readonly (readonly [identity: string, stored: StoredContainer])[] {
+    const isLeftOver = (other: EndpointRow) => startsClosed(row) && other.runtime?.kind === row.runtime?.kind;
+    const running = this.#table.all().filter((other) => other.name === row.name && !isLeftOver(other));
+    const spared = new Set([row, ...running].map(identityOf));
+    return [...this.#all].filter(([identity, { name }]) => name === row.name && !spared.has(identity));
+  }
+
+  /** Compares the addresses of a container's `rows` on one network with its own or its predecessor's last address. */
+  #lastAddressOf(row: EndpointRow, network: number, rows: readonly EndpointRow[]): LastAddress | undefined {
+    const held = rows.flatMap(({ addresses }) => addresses);
+    const candidates = [this.#all.get(identityOf(row)), ...this.#replacedBy(row).map(([, stored]) => stored)];
+    const earlier = candidates.find((stored) => lastAddressOn(stored, network));
+    const last = lastAddressOn(earlier, network);
+    if (held.some(({ address }) => address === last?.address)) return last;
+    if (held[0] === undefined) return undefined;
+    const { address } = held[0];
+    if (earlier === undefined || last === undefined) return { network, address };
+    // A fixed address or another subnet is the user's choice.
+    if (this.#fixed.has(address) || !cidrContains(subnetOf(held[0]), last.address)) return { network, address };
+    const change = { from: last.address, atMs: this.#deps.unixMs(), cause: this.#causeOfChange(row, earlier, last) };
+    return { network, address, change };
+  }
+
+  #causeOfChange(row: EndpointRow, earlier: StoredContainer, { network, address }: LastAddress): ChangeCause {
+    const leaseKey = leaseKeyOn(network, earlier.leaseKey ?? "");
+    return (
+      this.#differenceOf(earlier, row) ?? { kind: this.leasedTo(leaseKey).includes(address) ? "unidentified" : "taken" }
+    );
+  }
+
+  /** Records that a user has asked for these addresses, so that a move to one of them causes no warning. */
+  noteFixed(requests: readonly AddressRequest[]): void {
+    for (const requested of requests) if (requested.kind === "exact") this.#fixed.add(requested.address.address);
+  }
+
+  /** Returns a warning for each running container whose address has recently changed. */
+  warnings(): readonly string[] {
+    return this.#table.all().flatMap((row) => {
+      const last = lastAddressOn(this.#all.get(identityOf(row)), row.network);
+      return changeWarningOf(row, last, this.#deps.unixMs()) ?? [];
+    });
   }
 
   /**
@@ -312,6 +408,8 @@ export class StoredContainers {
     for (const [port, since] of this.#refusedSince)
       if (this.#table.get(port)?.phase !== "plugged" && this.#deps.clock.now() - since >= quarantineMs)
         this.#refusedSince.delete(port);
+    for (const address of this.#fixed)
+      if (this.#deps.ipam().explainAddress(address).state.kind !== "here") this.#fixed.delete(address);
     const running = new Set(this.#table.all().map(identityOf));
     const idle = [...this.#all].filter(([identity]) => !running.has(identity));
     const now = this.#deps.unixMs();
@@ -347,6 +445,10 @@ export class StoredContainers {
       else this.#all.set(identity, stored);
     if (haveNamesChanged) for (const notify of this.#watchers) notify();
   }
+}
+
+function lastAddressOn(stored: StoredContainer | undefined, network: number): LastAddress | undefined {
+  return stored?.addresses?.find((last) => last.network === network);
 }
 
 /**

@@ -194,6 +194,7 @@ export class DockerAdapter implements RuntimeAdapter {
       ...specOf(container, joined),
       netns,
       isHealthy: isHealthy(container),
+      isThrowAway: container.isThrowAway,
       // Without `--dns`, leave the row's resolvers unchanged: Docker keeps the host's DNS servers as they were at the
       // container's start.
       resolvers: dnsServers.length > 0 ? await this.resolversFor(dnsServers) : undefined,

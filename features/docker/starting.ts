@@ -4,7 +4,6 @@
  * whose lock Docker holds. A wrong guess is caught before the container's port opens.
  */
 import type { Reported } from "../containers/descriptions.ts";
-import { leaseKeyOn } from "../containers/stored-containers.ts";
 import { reportedOf } from "./adapter.ts";
 import type { DockerOverlay } from "./plugin.ts";
 
@@ -30,26 +29,25 @@ export async function leaseKeyOfStarting(
   name?: string,
 ): Promise<string | undefined> {
   const { number } = overlay.networks.get(network);
-  const leaseKey = overlay.containers.stored.hasIdleLease(number)
-    ? await findLeaseKey(overlay, network, name)
-    : undefined;
-  return leaseKey && leaseKeyOn(number, leaseKey);
+  return overlay.containers.stored.hasIdleLease(number) ? findLeaseKey(overlay, network, name) : undefined;
 }
 
 async function findLeaseKey(overlay: DockerOverlay, network: string, name: string | undefined) {
   const { stored } = overlay.containers;
+  const { number } = overlay.networks.get(network);
   const filters =
     name === undefined ? { network: [network], status: ["created", "exited", "restarting"] } : { name: [name] };
   const listed = (await overlay.adapter.listContainers(filters, overlay.adapter.isUp ? busyMs : startingMs))?.map(
     reportedOf,
   );
-  if (listed === undefined)
-    return stored.existing().find((candidate) => candidate.name === name && candidate.description?.runtime === "docker")
-      ?.leaseKey;
+  if (listed === undefined) {
+    const known = stored.existing().find((own) => own.name === name && own.description?.runtime === "docker");
+    return known?.description && stored.leaseKeyFor(known.description, number);
+  }
   const container =
     name === undefined ? await onlyLocked(listed, overlay) : listed.find((candidate) => candidate.name === name);
   if (container === undefined || !stored.mayHaveLease(container)) return undefined;
-  return stored.leaseKeyFor(container);
+  return stored.leaseKeyFor(container, number);
 }
 
 /**

@@ -176,7 +176,7 @@ export class PodmanAdapter implements RuntimeAdapter {
   }
 
   async #specOf(container: InspectedContainer): Promise<ContainerSpec> {
-    const { id, labels, image, netns, pod, resolvConf } = container;
+    const { id, labels, image, netns, pod, resolvConf, isThrowAway } = container;
     const own =
       pod === undefined ? { name: container.name, isHealthy: isHealthy(container) } : await this.#inspectPod(pod);
     const joined = container.networks.flatMap(({ network, aliases }) => {
@@ -188,7 +188,7 @@ export class PodmanAdapter implements RuntimeAdapter {
     const ownNetworks = joined
       .filter(({ driver }) => !driver.startsWith("weave"))
       .map(({ name, isInternal }) => ({ name, hasEgress: !isInternal }));
-    return { id, runtime: "podman", labels, image, netns, ...own, networks, ownNetworks, resolvConf };
+    return { id, runtime: "podman", labels, image, netns, ...own, networks, ownNetworks, resolvConf, isThrowAway };
   }
 
   /** A pod is healthy if each of its containers that has a health check runs and passes it. */

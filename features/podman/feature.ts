@@ -22,7 +22,6 @@ import type { Joining } from "../containers/life-cycle/requests.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import { settingsOf } from "../containers/settings.ts";
-import { leaseKeyOn } from "../containers/stored-containers.ts";
 import type { Feature } from "../feature.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { PodmanAdapter } from "./adapter.ts";
@@ -260,7 +259,7 @@ function unlessImageIsUnknown(error: unknown): undefined {
 }
 
 /**
- * Returns the starting container's lease key: the hash of its name and labels by which it gets its previous address
+ * Returns the starting container's lease key, by which it gets its own or its predecessor's address
  * again (`Joining.leaseKey`). Returns undefined if the container has no lease, or if its labels are unknown.
  */
 async function leaseKeyOfStarting(
@@ -268,8 +267,8 @@ async function leaseKeyOfStarting(
   setup: Setup,
   created: Reported | undefined,
 ): Promise<string | undefined> {
-  const leaseKey = created && stored.mayHaveLease(created) ? await stored.leaseKeyFor(created) : undefined;
-  return leaseKey && leaseKeyOn(networks.get(setup.network.name ?? defaultNetworkName).number, leaseKey);
+  const { number } = networks.get(setup.network.name ?? defaultNetworkName);
+  return created && stored.mayHaveLease(created) ? stored.leaseKeyFor(created, number) : undefined;
 }
 
 /**

@@ -27,6 +27,7 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { ineffectivePodLabelError } from "../containers/weave-labels.ts";
 import { ResolvedRules } from "../dns/resolved-rules.ts";
 import { rowsOf } from "../feature.ts";
+import { AddressHandovers } from "./address-handovers.ts";
 import { ClusterDomain } from "./cluster-domain.ts";
 import { ConnectionCheck } from "./connection-check.ts";
 import type { PolicyDeps } from "./deps.ts";
@@ -35,6 +36,7 @@ import { type Judge, judgeOf } from "./judge.ts";
 import { MemberAddresses } from "./member-addresses.ts";
 import { MeshDomain } from "./mesh-domain.ts";
 import type { PodTag } from "./objects/objects.ts";
+import { podPeersOf } from "./objects/policy.ts";
 import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
 import { judgedAddresses } from "./pod-interface.ts";
 import {
@@ -45,6 +47,7 @@ import {
   policyStatusView,
   policyVerdictView,
 } from "./policy-view.ts";
+import { type DomainPolicies, keysTestedBy } from "./selected-labels.ts";
 import type { Service } from "./verdict.ts";
 import { readViewpoints, type Viewpoints } from "./viewpoint.ts";
 
@@ -75,6 +78,7 @@ export class HostPolicy {
   ];
   /** Keeps the rules with `domainNames` in step with the DNS responses. */
   readonly resolvedRules: ResolvedRules;
+  readonly policies: DomainPolicies;
   readonly #deps: PolicyDeps;
   readonly #cluster: ClusterDomain;
   readonly #mesh: MeshDomain;
@@ -90,6 +94,12 @@ export class HostPolicy {
     this.#memberAddresses = new MemberAddresses(deps);
     this.#mesh = new MeshDomain(deps, this.#memberAddresses, () => this.#cluster.hasAgent);
     this.#cluster = new ClusterDomain(deps, isExpected, this.#mesh.objects);
+    this.policies = {
+      mesh: derived({ objects: this.#mesh.revision }, () => this.#mesh.objects.policies),
+      cluster: derived({ objects: this.#cluster.revision }, () =>
+        this.#cluster.hasAgent && !this.#cluster.isKnown ? undefined : this.#cluster.objects.policies,
+      ),
+    };
     this.#established = deps.platform.establishedOf({
       clock: deps.clock,
       event: deps.event,
@@ -121,7 +131,13 @@ export class HostPolicy {
     this.#cluster.readStored();
     watchValues((names) => this.#readValues(names));
     revisions.members.watch(() => this.#cluster.readName());
+    const selected = derived(
+      { policies: this.policies.mesh },
+      ({ policies }) => new Set(keysTestedBy([...policies.values()].flatMap(podPeersOf))),
+    );
+    const handovers = new AddressHandovers(this.#deps.clock, (key) => selected.get().has(key));
     directory.watch((change) => {
+      if (this.#meshRules.isFiltering && handovers.read(change)) this.#connectionCheck.schedule();
       this.#mesh.readDirectory(change);
       this.#cluster.readDirectory(change);
     });

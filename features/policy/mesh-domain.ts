@@ -57,6 +57,7 @@ export class MeshDomain implements PolicyDomain {
   readAll(): void {
     this.shared.readAll();
     this.#others.readAll();
+    this.revision.advance();
   }
 
   /** Reads the changed shared values with these names. Returns false if none of them concerns policies. */

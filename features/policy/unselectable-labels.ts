@@ -5,7 +5,7 @@
  */
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Cluster } from "./objects/cluster.ts";
-import type { Policy } from "./objects/policy.ts";
+import { type Policy, podPeersOf } from "./objects/policy.ts";
 
 /** One warning for each policy and each container of this host with a hidden label that the policy tests for. */
 export function unselectableLabelWarnings(
@@ -24,13 +24,10 @@ export function unselectableLabelWarnings(
   );
 }
 
-function existenceTestsOf({ id, subjects, ingress = [], egress = [] }: Policy) {
-  const peers = [subjects, ...[...ingress, ...egress].flatMap((rule) => rule.peers ?? [])];
-  return peers
-    .filter((peer) => peer.kind === "pods")
-    .flatMap(({ namespaces, pods }) =>
-      pods.requirements
-        .filter(({ operator }) => operator === "Exists" || operator === "DoesNotExist")
-        .map(({ key }) => ({ policy: id, namespaces, key })),
-    );
+function existenceTestsOf(policy: Policy) {
+  return podPeersOf(policy).flatMap(({ namespaces, pods }) =>
+    pods.requirements
+      .filter(({ operator }) => operator === "Exists" || operator === "DoesNotExist")
+      .map(({ key }) => ({ policy: policy.id, namespaces, key })),
+  );
 }

@@ -40,6 +40,11 @@ export interface InspectedContainer extends ListedContainer {
   readonly hostname: string;
   /** `starting`, `healthy` or `unhealthy`; undefined without a health check. */
   readonly health: string | undefined;
+  /**
+   * The container was started with `--rm`, and is not a service of systemd. Quadlet runs all services with that flag,
+   * and podman gives them the label PODMAN_SYSTEMD_UNIT.
+   */
+  readonly isThrowAway: boolean;
   /** For the infra container of a podman pod, which holds the pod's network namespace: the pod's id. */
   readonly pod: string | undefined;
   /** The path on the host of the resolv.conf that the runtime wrote for the container. */
@@ -104,6 +109,7 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     netns: pid === undefined ? undefined : netnsOfProcess(pid),
     hostname: textsIn([config?.Hostname, config?.Domainname]).join("."),
     health: state?.Health?.Status || undefined,
+    isThrowAway: hostConfig?.AutoRemove === true && !config?.Labels?.["PODMAN_SYSTEMD_UNIT"],
     pod: (sent.IsInfra && sent.Pod) || undefined,
     resolvConf: sent.ResolvConfPath || undefined,
     dnsServers: textsIn(hostConfig?.Dns),

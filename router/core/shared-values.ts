@@ -15,6 +15,7 @@ import { memberships } from "../../features/multicast/memberships.ts";
 import { declarations } from "../../features/networks/declaration.ts";
 import { networkLimits } from "../../features/networks/limit-report.ts";
 import { policyValues } from "../../features/policy/objects/shared-values.ts";
+import { clusterSelectedLabels } from "../../features/policy/selected-labels.ts";
 import { publishApprovals } from "../../features/publish/ports.ts";
 import type { SharedValue } from "../../features/shared-value.ts";
 import { announcements } from "../../features/subnet-routes/announcement.ts";
@@ -34,6 +35,7 @@ const kinds: readonly Kind[] = [
   declarations,
   networkLimits,
   ...policyValues,
+  clusterSelectedLabels,
   announcements,
   routeApprovals,
   useApprovals,

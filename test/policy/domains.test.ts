@@ -1,7 +1,7 @@
 /** Two clusters and a plain host in one mesh, with the real feature, records and directories: who can pose, and what joining admits. */
 
 import fc from "fast-check";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import {
   anonymousClient,
   type ClusterPolicyObject,
@@ -16,15 +16,18 @@ import { a, b, type MemoryHost, MemoryMesh, rowOf } from "../../features/contain
 import { ResolvedNames } from "../../features/dns/resolved-names.ts";
 import { MemoryDnsPlatform } from "../../features/dns/testing/memory-platform.ts";
 import { type RuleSet, wholeOf } from "../../features/policy/compiler/rule-set.ts";
+import { ConnectionCheck } from "../../features/policy/connection-check.ts";
 import type { PolicyDeps } from "../../features/policy/deps.ts";
 import { HostPolicy } from "../../features/policy/host-policy.ts";
 import type { Judge } from "../../features/policy/judge.ts";
 import { type PolicyTable, policyTables } from "../../features/policy/listing.ts";
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
+import { SelectedLabels } from "../../features/policy/selected-labels.ts";
 import { memoryPolicyPlatform } from "../../features/policy/testing/memory-platform.ts";
 import type { Services } from "../../features/policy/viewpoint.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
+import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import { applicable } from "./applicable.ts";
 import { lets } from "./interpret.ts";
 
@@ -72,7 +75,8 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
   });
   const services = vi.fn((): Services => ({ offers: [], client: undefined }));
   const judges: Judge[] = [];
-  const clock = { now: () => 0, after: () => () => {} };
+  const time = { ms: 0 };
+  const clock = { now: () => time.ms, after: () => () => {} };
   const deps = {
     ...host.context,
     directory: host.directory,
@@ -88,7 +92,9 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     kernel: { watch: () => {}, set: nothing },
   } as unknown as PolicyDeps;
   const policy = new HostPolicy({ isExpected: domain !== "home", rest: () => {} }, deps);
+  const selected = new SelectedLabels(deps, policy.policies);
   await policy.begin();
+  await selected.begin();
   await host.record.begin();
 
   /** Runs `db`, and `web` with these claims, under these policies. */
@@ -138,7 +144,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     };
     return [passes(peer, own) ? "in" : [], passes(own, peer) ? "out" : []].flat().join();
   }
-  return { ...host, policy, services, judges, tables, locked, run, rulesLet, open };
+  return { ...host, time, selected, policy, services, judges, tables, locked, run, rulesLet, open };
 }
 
 async function mixedMesh() {
@@ -522,3 +528,75 @@ test("a failure of the cluster's rules is reported, and does not hold up the mes
   expect(await red.open(domains.home.web, besidePods)).toBe("in,out");
   expect(red.policy.state()).toEqual({ state: "failing", problem: "locked" });
 });
+
+const testing = (operator: "In" | "NotIn" | "Exists" | "DoesNotExist", matchLabels = {}): Peer => ({
+  podSelector: {
+    matchLabels,
+    matchExpressions: [{ key: "tier", operator, values: operator.endsWith("In") ? ["front"] : [] }],
+  },
+});
+const tierOfHome = testing("NotIn", domains.home.owner);
+const manyKeys = Object.fromEntries(Array.from({ length: 300 }, (_, number) => [`key${number}`, "x"]));
+
+test.each<[string, boolean, Domain, readonly PolicyObject[], (readonly ClusterPolicyObject[])?]>([
+  ["no policy tests it", false, "home", [allowing(everybody)]],
+  ["a subject tests it", true, "home", [{ ...allowing(everybody), spec: testing("In") }]],
+  ["a peer tests it with NotIn", true, "home", [allowing(testing("NotIn"))]],
+  ["a peer tests it with Exists", true, "home", [allowing(testing("Exists"))]],
+  ["a peer tests it with DoesNotExist", true, "home", [allowing(testing("DoesNotExist"))]],
+  ["a ClusterNetworkPolicy tests it", true, "home", [], [guard(["Deny", testing("In")])]],
+  [
+    "it is tested on namespaces",
+    false,
+    "home",
+    [allowing({ ...everybody, namespaceSelector: testing("In").podSelector })],
+  ],
+  ["a cluster tests it on containers", true, "red", [allowing(tierOfHome)]],
+  ["a cluster's ClusterNetworkPolicy tests it on containers", true, "red", [], [guard(["Deny", tierOfHome])]],
+  ["a cluster tests it on its own pods", false, "red", [allowing(testing("In"))]],
+  ["a cluster tests it on another cluster's pods", false, "red", [allowing(testing("In", domains.blue.owner))]],
+  [
+    "a cluster tests more keys than it can share",
+    true,
+    "red",
+    [allowing({ podSelector: { matchLabels: { ...manyKeys, ...domains.home.owner } } })],
+  ],
+])("if %s, a label of containers counts as selected: %s", async (_, isSelected, author, policies, guards) => {
+  const hosts = await mixedMesh();
+  await hosts[author].run(honest, policies, guards);
+  await hosts.mesh.settled();
+  expect(hosts.home.selected.has("tier")).toBe(isSelected);
+});
+
+test.each([false, true])("a label stays selected for a minute after its policy (restart: %s)", async (restarts) => {
+  const { mesh, home: first, red } = await mixedMesh();
+  await red.run(honest, [allowing(tierOfHome)]);
+  await mesh.settled();
+  await red.run(honest, []);
+  await mesh.settled();
+  const home = restarts ? await hostOf(mesh, "home", first) : first;
+  home.time.ms += quarantineMs - 1;
+  expect(home.selected.has("tier")).toBe(true);
+  home.time.ms += 1;
+  expect(home.selected.has("tier")).toBe(false);
+  for (const task of home.selected.tasks) await task.run();
+  expect((await hostOf(mesh, "home", home)).selected.has("tier")).toBe(false);
+});
+
+test.each([
+  ["a selected label", true, { ...honest, labels: { tier: "back" } }],
+  ["the namespace", true, { ...honest, namespace: "bank", labels: { tier: "front" } }],
+  ["another label", false, { ...honest, labels: { tier: "front", version: "2" } }],
+])(
+  "an address passes to a container that differs in %s; connections are checked again: %s",
+  async (_, isChecked, next) => {
+    const { mesh, home } = await mixedMesh();
+    await home.run({ ...honest, labels: { tier: "front" } }, [allowing(testing("In"))]);
+    await mesh.settled();
+    const schedule = vi.spyOn(ConnectionCheck.prototype, "schedule");
+    onTestFinished(() => schedule.mockRestore());
+    home.table.remove([rowOf("web", domains.home.web).hostInterface]);
+    await home.put(rowOf("next", domains.home.web, { labelled: { namespace: next.namespace, labels: next.labels } }));
+    expect(schedule.mock.calls.length > 0).toBe(isChecked);
+  },
+);

@@ -37,7 +37,7 @@ export interface Joining {
   readonly network?: string | undefined;
   readonly addressRequests: readonly AddressRequest[];
   /**
-   * A lease key (a hash of a container's name and labels) from `leaseKeyOn`. Addresses that were last used under this
+   * A lease key (a hash of a container's name and labels) from `leaseKeyFor`. Addresses that were last used under this
    * key are allocated first. Set it only for a container whose labels are not known yet.
    */
   readonly leaseKey?: string | undefined;
@@ -87,7 +87,14 @@ export interface Observed
   extends Partial<
     Pick<
       EndpointRow,
-      "isUnhealthy" | "priority" | "isForeign" | "ownNetworks" | "resolvers" | "dnsServers" | "published"
+      | "isUnhealthy"
+      | "priority"
+      | "isForeign"
+      | "isThrowAway"
+      | "ownNetworks"
+      | "resolvers"
+      | "dnsServers"
+      | "published"
     >
   > {
   /** The container's DNS names from its runtime. They replace the names that the runtime gave earlier. */

@@ -127,7 +127,7 @@ export class MemoryMesh {
     } as unknown as FeatureContext;
     const [table, storedNames] = [new EndpointTable(files), new StoredNames(context.store)];
     const containers = new StoredContainers(
-      { ...context, imageLabels: async () => undefined, unixMs: () => Date.now() },
+      { ...context, imageLabels: async () => undefined, unixMs: () => Date.now(), isSelected: () => true },
       table,
     );
     const isExposed = new ExposedFlag(context.store);

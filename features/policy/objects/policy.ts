@@ -92,6 +92,12 @@ export function selectsPod(peer: PodPeer, pod: Pod, namespaces: ReadonlyMap<stri
   return labels !== undefined && selects(peer.namespaces, labels) && selects(peer.pods, pod.labels);
 }
 
+/** Returns all selectors of pods in a policy: that of its subjects, and those in its rules. */
+export function podPeersOf({ subjects, ingress = [], egress = [] }: Policy): readonly PodPeer[] {
+  const peers = [...ingress, ...egress].flatMap((rule) => rule.peers ?? []);
+  return [subjects, ...peers.filter((peer) => peer.kind === "pods")];
+}
+
 export function podPeerOf(namespaces: PodPeer["namespaces"], pods: Selector): PodPeer {
   const of = typeof namespaces === "string" ? namespaces : `(${namespaces.text})`;
   return {

@@ -1,8 +1,9 @@
 /** docs/guides/compose.md as a reader follows it, with its own files and lines, on two hosts that were launched after Docker. */
 import { readFileSync } from "node:fs";
 import { beforeAll, describe, expect, test } from "vitest";
+import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { blocksOf } from "../../markdown.ts";
-import { containerLab, soon } from "../support/container-lab.ts";
+import { containerLab, networkPolicy, soon } from "../support/container-lab.ts";
 import { dockerClient, dockerRelease } from "../support/runtimes/docker-host.ts";
 
 const hosts = ["h1", "h2"] as const;
@@ -66,6 +67,35 @@ describe("the guide", () => {
     await follow("shop", move);
     expect(await type("h1", "shop", "docker compose run --rm client")).toContain("hello");
     expect(await follow("fixed", fixedStart)).toContain("hello");
+  });
+
+  test("a re-created service keeps its address, unless a policy selects the label that changed", async () => {
+    const up = async (labels: object) => {
+      const services = { site: { image: "nginx", stop_signal: "SIGKILL", labels } };
+      const networks = { default: { name: "weave", external: true } };
+      await lab.file("blog/compose.yaml", JSON.stringify({ services, networks }));
+      // Compose 2 creates the new container under a temporary name, and Compose 1 gives that name to the old one.
+      const compose = dockerRelease < 26 ? "/usr/bin/docker-compose" : "docker compose";
+      const id = await sh("h1", `cd ${lab.folder}/blog; ${compose} up -d >&2; ${compose} ps -q site`);
+      return sh("h1", `docker inspect -f {{.NetworkSettings.Networks.weave.IPAddress}} ${id}`);
+    };
+    const first = await up({ tier: "a", version: "1" });
+    await lab.apply(networkPolicy("blog/open", { podSelector: { matchLabels: { tier: "a" } }, ingress: [{}] }));
+    await lab.settled();
+    expect(await up({ tier: "a", version: "2", "traefik.enable": "true" })).toBe(first);
+    expect(await lab.warnings("h1")).not.toContain("changed from");
+
+    const second = await up({ tier: "b", version: "2" });
+    expect(second).not.toBe(first);
+    const notice = new RegExp(
+      `container blog.site.1 changed from ${first} to ${second}, because .*\\(tier\\)\\. Reload`,
+    );
+    await soon(() => sh("h1", "weave status --json")).toMatch(notice);
+    await labKill(lab.name, "h1", "router");
+    await labStart(lab.name, "h1");
+    expect((await sh("h1", "weave status --ready --wait 60; weave status")).replace(/\s+/g, " ")).toMatch(notice);
+    await sh("h1", "docker rm -f $(docker ps -q --filter name=blog)");
+    expect(await lab.warnings("h1")).not.toContain("changed from");
   });
 
   test("two networks across two hosts are isolated as Docker's own", async () => {

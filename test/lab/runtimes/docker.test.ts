@@ -182,9 +182,9 @@ test("a container with the route default leaves by no network of Docker, wheneve
   await soon(() => leaves()).toBe(true);
 });
 
-test("a container gets its last address again, and one with other labels or another name does not", async () => {
-  const started = (name: string, app: string) =>
-    run("h1", name, `-l app=${app} busybox`).then(() => addressOf("h1", name));
+test("a container gets its last address again, and one with another selected label or another name does not", async () => {
+  const started = (name: string, app: string, version = 1) =>
+    run("h1", name, `-l app=${app} -l version=${version} busybox`).then(() => addressOf("h1", name));
   const kept = await started("kept", "a");
   await sh("h1", "docker kill kept");
   expect(await started("kept2", "a")).not.toBe(kept);
@@ -192,6 +192,8 @@ test("a container gets its last address again, and one with other labels or anot
   expect(await started("kept", "b")).not.toBe(kept);
   await sh("h1", "docker rm -f kept");
   expect(await started("kept", "a")).toBe(kept);
+  await sh("h1", "docker rm -f kept");
+  expect(await started("kept", "a", 2)).toBe(kept);
 
   // A copy holds the lock of the stopped container, so it seems to be the one that connects.
   await sh("h1", `docker kill kept; docker run -d --name foreign busybox; mkfifo ${lab.folder}/gate`);

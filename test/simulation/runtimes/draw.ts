@@ -33,7 +33,8 @@ export function drawRuntimeScenario(seed: number): Scenario {
   const mayHaveAllowlist = ({ runtime }: Command) => runtime === "podman" || (runtime === "docker" && seed % 2 === 0);
   const labelled = commands.map(([afterMs, command]) => {
     const hasAllowlist = command.kind === "run" && mayHaveAllowlist(command) && randomBelow(random, 3) === 0;
-    return [afterMs, hasAllowlist ? { ...command, hasAllowlist } : command] as const;
+    const more = command.kind === "run" && { version: String(afterMs), ...(hasAllowlist && { hasAllowlist }) };
+    return [afterMs, { ...command, ...more }] as const;
   });
   return runtimeScenario(seed, [...labelled, ...faults]);
 }

@@ -13,7 +13,7 @@ import type { ModelContainer } from "./runtime.ts";
 import { allowedName, networkNames, routedNetwork } from "./work.ts";
 
 /** Whether the port's frames get as far as the policies. */
-function isOpen(machine: Machine, { port, network, isGated }: Veth): boolean {
+export function isOpen(machine: Machine, { port, network, isGated }: Veth): boolean {
   const isIn = (section: string) => machine.table(section)?.sets?.[0]?.elements?.some(({ key }) => key === port);
   const isAllowed = allowedPorts(machine).includes(port);
   if (network !== undefined) return isAllowed && !isIn("closed");
@@ -46,7 +46,7 @@ function isProtected({ policyRules }: Machine, { address }: Veth): boolean {
   return result;
 }
 
-function vethsOf(machine: Machine, { netns, pid }: ModelContainer): readonly Veth[] {
+export function vethsOf(machine: Machine, { netns, pid }: ModelContainer): readonly Veth[] {
   return netns === undefined || pid === undefined ? [] : machine.veths.within(netns);
 }
 

@@ -12,6 +12,7 @@ import { runPromises } from "../promises.ts";
 import type { World } from "../world.ts";
 import { CniModel } from "./cni.ts";
 import { DockerModel } from "./docker.ts";
+import { LeaseRules } from "./lease-rules.ts";
 import { PodmanModel } from "./podman.ts";
 import { brokenAlways, brokenAtRest } from "./rules.ts";
 import { networkNames, type RuntimeFault, type RuntimeWork, runtimeNames } from "./work.ts";
@@ -26,6 +27,7 @@ export class RuntimeHost {
   readonly #site: Site;
   readonly #reader: Site;
   readonly #models;
+  readonly #leaseRules: LeaseRules;
   /** Those that wait for their phase. */
   readonly #crashes = new Set<Crash>();
 
@@ -35,6 +37,7 @@ export class RuntimeHost {
     this.#world = world;
     this.#site = site;
     this.#reader = new Site(world, lan, world.host(1));
+    this.#leaseRules = new LeaseRules(world, site.machine);
     this.#models = {
       docker: new DockerModel(site, "docker"),
       podman: new PodmanModel(site, "podman"),
@@ -53,8 +56,9 @@ export class RuntimeHost {
     world.time.afterEach = () => {
       runPromises();
       for (const { router } of [site, this.#reader]) router?.barrierChecker.afterEvent();
-      if (world.violations.length === 0)
-        for (const rule of brokenAlways(site.machine, this.#containers())) world.violate(rule);
+      if (world.violations.length > 0) return;
+      for (const rule of brokenAlways(site.machine, this.#containers())) world.violate(rule);
+      for (const rule of this.#leaseRules.brokenAlways(this.#containers())) world.violate(rule);
     };
   }
 
@@ -94,7 +98,10 @@ export class RuntimeHost {
       const [{ router, machine }, reader] = [this.#site, this.#reader.router];
       if (!router?.isReady || !reader?.isReady) return ["a router's features never begin"];
       if (Object.values(this.#models).some(({ commands }) => commands > 0)) return ["a command never ends"];
-      return [...brokenAtRest(machine, this.#containers(), router, reader)];
+      return [
+        ...brokenAtRest(machine, this.#containers(), router, reader),
+        ...this.#leaseRules.brokenAtRest(this.#containers(), router),
+      ];
     };
     const end = world.time.now + restWithinMs;
     while (world.violations.length === 0 && world.time.now < end && broken().length > 0) world.run(1_100);

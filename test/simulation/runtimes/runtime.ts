@@ -304,9 +304,10 @@ export abstract class Runtime {
   }
 }
 
-export function labelsOf({ app, hasRoute, hasAllowlist }: Settings): Readonly<Record<string, string>> {
+export function labelsOf({ app, version, hasRoute, hasAllowlist }: Settings): Readonly<Record<string, string>> {
   return {
     app,
+    ...(version && { version }),
     ...(hasRoute && { "weave.route": routedNetwork }),
     ...(hasAllowlist && { "weave.egress": `${routedNetwork},${allowedName}` }),
   };

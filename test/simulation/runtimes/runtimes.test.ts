@@ -77,6 +77,23 @@ test("multicast moves to the remaining network if the router sees an interface l
   expect([violations, eventsByName["call repeated"]]).toEqual([[], 1]);
 });
 
+test.each(["docker", "podman"] as const)(
+  "%s: a re-created container keeps both of its addresses, unless the label that the policy selects has changed",
+  async (runtime) => {
+    const run = { kind: "run", runtime, container: `${runtime}0`, networks: networkNames } as const;
+    const settings = { hasRoute: false, hasHealthCheck: false };
+    const { violations, eventsByName } = await played(
+      runtimeScenario(2, [
+        [0, { ...run, ...settings, app: "web", version: "1" }],
+        [2_000, { ...run, ...settings, app: "web", version: "2", hasRoute: true }],
+        [4_000, { ...run, ...settings, app: "web" }],
+        [6_000, { ...run, ...settings, app: "db" }],
+      ]),
+    );
+    expect([violations, eventsByName["address inherited"], eventsByName["address changed"]]).toEqual([[], 4, 2]);
+  },
+);
+
 test("a scenario shrinks to the steps that matter, and still plays", async () => {
   const scenario = drawRuntimeScenario(3);
   const kept = shrink(scenario, ({ steps }) => steps.includes(7) && steps.includes(55), 150);

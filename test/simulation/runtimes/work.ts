@@ -16,6 +16,8 @@ export const chosenMac = "02:00:00:00:00:42";
 
 export interface Settings {
   readonly app: string;
+  /** The value of the label `version`, which no policy selects. */
+  readonly version?: string | undefined;
   readonly networks: readonly string[];
   readonly hasRoute: boolean;
   readonly hasHealthCheck: boolean;

@@ -1,0 +1,98 @@
+/** The warning about a container whose address has changed, with the real allocator. */
+import { expect, test } from "vitest";
+import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
+import type { IpamRequest } from "../../ipam-crdt/ipam-types.ts";
+import { addressIn, allocated, started } from "../../ipam-crdt/testing/started-world.ts";
+import { MemoryDisk } from "../../ipam-crdt/testing/world.ts";
+import { reportedForMs } from "./address-changes.ts";
+import type { EndpointRow } from "./endpoint-row.ts";
+import { EndpointTable } from "./endpoint-table.ts";
+import { StoredContainers } from "./stored-containers.ts";
+import { inSandbox, rowFilesInMemory, rowOf } from "./testing/memory-mesh.ts";
+
+const labelled = { namespace: "shop", labels: { app: "web" } };
+
+/** A host on which Docker's container `web` has run with the address `first`, and has stopped. */
+async function afterWeb() {
+  const world = started(1);
+  const time = { ms: 0 };
+  const table = new EndpointTable(rowFilesInMemory());
+  const deps = {
+    store: new MemoryDisk(),
+    ipam: () => world.node(0).ipam?.status(),
+    request: async (body: IpamRequest) => world.request(world.node(0), body),
+    clock: { now: () => time.ms },
+    unixMs: () => time.ms,
+    isSelected: (key: string) => key === "app",
+  };
+  const launch = () => new StoredContainers(deps as never, table);
+  const stored = launch();
+  const [first = "", second = ""] = ["a", "b"].map((id) => addressIn(allocated(world, 0, id)).replace(/\/.*/, ""));
+  const stop = () => table.remove(table.all().map(({ hostInterface }) => hostInterface));
+  async function run(id: string, address: string, more: Partial<EndpointRow> = {}) {
+    const row = rowOf(id, address, { name: "web", labelled, ...inSandbox(id), ...more });
+    table.put(row);
+    await stored.keep(row);
+  }
+  await run("old", first);
+  stop();
+  return { time, stored, launch, first, second, run, stop };
+}
+
+test.each([
+  ["old", {}, /Docker did not say which container.*one at a time, use Docker 29 or later, or set it with --ip/],
+  ["new", { labelled: { ...labelled, labels: { app: "web", version: "2" } } }, /Docker did not say/],
+  ["new", { labelled: { ...labelled, labels: { app: "db", version: "2" } } }, /policies select changed \(app\)/],
+  ["new", { labelled: { ...labelled, namespace: "bank" } }, /its namespace changed/],
+])("the warning for the container %s with %j names both addresses and the cause", async (id, more, cause) => {
+  const { stored, first, second, run } = await afterWeb();
+  await run(id, second, more);
+  expect(stored.warnings()).toEqual([expect.stringContaining(`container web changed from ${first} to ${second},`)]);
+  expect(stored.warnings()[0]).toMatch(cause);
+});
+
+test("the warning says if another container has taken the address", async () => {
+  const { stored, first, second, run } = await afterWeb();
+  await run("other", first, { name: "other" });
+  await run("old", second);
+  expect(stored.warnings()).toEqual([expect.stringMatching(/container web .* was given away/)]);
+});
+
+test("the warning outlasts a launch and a re-creation, is hidden while the container is stopped, and ends after a day", async () => {
+  const { time, launch, second, run, stop } = await afterWeb();
+  await run("old", second);
+  stop();
+  expect(launch().warnings()).toEqual([]);
+  time.ms += reportedForMs - 1;
+  await run("new", second);
+  expect(launch().warnings()).toHaveLength(1);
+  time.ms += 1;
+  expect(launch().warnings()).toEqual([]);
+});
+
+test.each([
+  ["a container with another name", { name: "blog" }],
+  ["a throw-away container", { isThrowAway: true }],
+  ["another network", { network: 7 }],
+  ["another subnet", { addresses: [parseAddressWithPrefix("10.39.7.1/24") as Cidr] }],
+])("there is no warning for %s", async (_, more) => {
+  const { stored, second, run } = await afterWeb();
+  await run("new", second, more);
+  expect(stored.warnings()).toEqual([]);
+});
+
+test("there is no warning for an address that the user has asked for", async () => {
+  const { stored, second, run } = await afterWeb();
+  stored.noteFixed([{ kind: "exact", address: parseAddressWithPrefix(`${second}/12`) as Cidr }]);
+  await run("new", second);
+  expect(stored.warnings()).toEqual([]);
+});
+
+test("there is no warning for running containers of two runtimes that have one name", async () => {
+  const { stored, first, second, run } = await afterWeb();
+  for (const _round of [1, 2]) {
+    await run("old", first);
+    await run("pod", second, { runtime: { kind: "podman" } });
+  }
+  expect(stored.warnings()).toEqual([]);
+});

@@ -1,0 +1,59 @@
+/** The rules for an address that passes from one container to the next. They compare the ports that have been open. */
+import type { Millis } from "../../../base/time.ts";
+import { quarantineMs } from "../../../ipam-crdt/assigned-addresses.ts";
+import type { Machine } from "../features/machine.ts";
+import type { FeatureRouter } from "../features/router.ts";
+import type { World } from "../world.ts";
+import { isOpen, vethsOf } from "./rules.ts";
+import type { ModelContainer } from "./runtime.ts";
+
+export class LeaseRules {
+  readonly #world: World;
+  readonly #machine: Machine;
+  /** The container whose port was last open with each address, and when. */
+  readonly #holders = new Map<string, { readonly container: ModelContainer; readonly openAt: Millis }>();
+  /** The last address of each name, keyed by "NAME NETWORK". */
+  readonly #last = new Map<string, { readonly id: string; readonly address: string; readonly hasChanged: boolean }>();
+
+  constructor(world: World, machine: Machine) {
+    this.#world = world;
+    this.#machine = machine;
+  }
+
+  /** Call it after every event. The policy selects the label `app`, and not the label `version`. */
+  *brokenAlways(containers: readonly ModelContainer[]): Iterable<string> {
+    const { now } = this.#world.time;
+    for (const container of containers)
+      for (const veth of vethsOf(this.#machine, container)) {
+        if (veth.network === undefined || !isOpen(this.#machine, veth)) continue;
+        const { container: before = container, openAt = now } = this.#holders.get(veth.address) ?? {};
+        const isAlike = before.name === container.name && before.app === container.app;
+        if (!isAlike && container.address === undefined && now - openAt < quarantineMs)
+          yield `${container.name} (${container.app}) has ${veth.address} straight from ${before.name} (${before.app})`;
+        this.#holders.set(veth.address, { container, openAt: now });
+        this.#note(container, `${container.name} ${veth.network}`, veth.address);
+      }
+  }
+
+  #note({ id, address: fixed }: ModelContainer, key: string, address: string): void {
+    const last = this.#last.get(key);
+    if (last?.id === id && last.address === address) return;
+    const isKept = last?.address === address;
+    if (last !== undefined) this.#world.count(isKept ? "address inherited" : "address changed");
+    const hasChanged = isKept ? last.hasChanged : last !== undefined && fixed === undefined;
+    this.#last.set(key, { id, address, hasChanged });
+  }
+
+  /** The router warns of each changed address. The model of CNI gives its containers no name, and so no lease. */
+  *brokenAtRest(containers: readonly ModelContainer[], router: FeatureRouter): Iterable<string> {
+    const warnings = router.features.containers.stored.warnings();
+    for (const container of containers.filter(({ name }) => !name.startsWith("cni")))
+      for (const { network, address } of vethsOf(this.#machine, container)) {
+        const isReported = warnings.some(
+          (text) => text.includes(` ${container.name} `) && text.includes(`to ${address},`),
+        );
+        if (this.#last.get(`${container.name} ${network}`)?.hasChanged && !isReported)
+          yield `no warning says that the address of ${container.name} has changed to ${address}`;
+      }
+  }
+}
