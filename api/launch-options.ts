@@ -149,6 +149,11 @@ const table = {
     default: "on",
     help: "count the connections of containers, and keep a week of them on disk, for weave flows, weave policy and the map: on, or off, which deletes the record",
   },
+  "deferred-starts": {
+    value: "HOW",
+    default: "on",
+    help: "keep containers' addresses across reboots with Docker before 29, by starting the containers one at a time after Docker has started: on or off",
+  },
   // By default the metrics are served on loopback only, because they name every host of the mesh.
   "metrics-addr": {
     value: "ADDR",

@@ -4845,7 +4845,9 @@ components:
           items:
             type: object
             properties:
-              name: {enum: [datapath, bridge, addresses, peers, protection, policy, names], type: string}
+              name:
+                enum: [datapath, bridge, addresses, peers, protection, policy, names, starts]
+                type: string
               ok: {type: boolean}
               detail: {type: string}
             required: [name, ok, detail]

@@ -197,6 +197,7 @@ export function featuresOf(
       protection: context.kernel.protections.missing().join("; ") || undefined,
       policy: policy.state().problem ?? undefined,
       names: names.problem() ?? docker.namesProblem(),
+      starts: docker.startsProblem(),
     });
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, ingress, policy, ready });
   const docker = new HostDocker(
@@ -206,6 +207,7 @@ export function featuresOf(
       overlay,
       names,
       needsFirstQueries: () => policy.hasDomainNames,
+      defersStarts: config.defersStarts,
     },
     platform.docker,
   );

@@ -16,7 +16,10 @@ import type { DockerDaemon } from "../../host/runtimes/docker-daemon.ts";
 const networksFile = "/network/files/local-kv.db";
 
 const HostConfig = fieldsOf({ Dns: optionalListOf(v.unknown()) });
-const ContainerConfig = fieldsOf({ NetworkSettings: v.optional(fieldsOf({ Networks: optionalObject }), {}) });
+const ContainerConfig = fieldsOf({
+  NetworkSettings: v.optional(fieldsOf({ Networks: optionalObject }), {}),
+  HasBeenManuallyStopped: v.optional(v.unknown()),
+});
 
 export interface FileReader {
   /** Undefined if the file cannot be read. */
@@ -57,9 +60,29 @@ export class DaemonFiles {
 
   /** The names of a container's networks, for the time in which Docker starts and its API does not answer. */
   networksOf(id: string): readonly string[] {
+    return Object.keys(this.#configOf(id).NetworkSettings.Networks);
+  }
+
+  /** Whether a user stopped the container, which matters to the policy `unless-stopped`. False if that is unknown. */
+  wasStoppedByUser(id: string): boolean {
+    return this.#configOf(id).HasBeenManuallyStopped === true;
+  }
+
+  #configOf(id: string) {
     const folder = this.containersFolder();
-    const config = read(ContainerConfig, this.#jsonAt(folder && `${folder}/${id}/config.v2.json`));
-    return Object.keys(config.NetworkSettings.Networks);
+    return read(ContainerConfig, this.#jsonAt(folder && `${folder}/${id}/config.v2.json`));
+  }
+
+  /**
+   * Returns a text that differs for each run of dockerd: the kernel's boot id, and the process's id and start time
+   * (field 22 in proc_pid_stat(5)). Undefined if the router sees no dockerd.
+   */
+  instance(): string | undefined {
+    const pid = this.#find()?.pid;
+    const stat = pid === undefined ? undefined : this.#reader.readText(`/proc/${pid}/stat`);
+    if (stat === undefined) return undefined;
+    const startTime = stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19];
+    return [this.#reader.readText("/proc/sys/kernel/random/boot_id")?.trim(), pid, startTime].join(" ");
   }
 
   /**

@@ -63,11 +63,17 @@ export class HostDocker implements Feature {
   /**
    * @param socket the path of the router's API socket
    * @param parts.needsFirstQueries tells whether firewall rules depend on the DNS server's responses
+   * @param parts.defersStarts the option `deferred-starts`
    */
   constructor(
     context: FeatureContext,
     socket: string,
-    parts: { readonly overlay: Overlay; readonly names: MeshNames; readonly needsFirstQueries: () => boolean },
+    parts: {
+      readonly overlay: Overlay;
+      readonly names: MeshNames;
+      readonly needsFirstQueries: () => boolean;
+      readonly defersStarts: boolean;
+    },
     platform: DockerPlatform,
   ) {
     this.#context = context;
@@ -84,6 +90,7 @@ export class HostDocker implements Feature {
       platform,
       adapter,
       server: resolvers && { isNeeded: parts.needsFirstQueries, enter: (key, inside) => resolvers.enter(key, inside) },
+      defersStarts: parts.defersStarts,
       swept: (done) => void this.#swept(done),
     });
     if (resolvers !== undefined) containers.namespaces.declare(resolvers);
@@ -119,7 +126,13 @@ export class HostDocker implements Feature {
     await this.#dnsTakeOver.start();
     await this.#networksFollower.start();
     await this.#network.begin();
+    this.#overlay.deferredStarts.begin();
     this.#hasReadAll = !this.#hasContainers();
+  }
+
+  /** Returns why containers still wait for the router to start them, or undefined if none does. */
+  startsProblem(): string | undefined {
+    return this.#overlay.deferredStarts.problem();
   }
 
   /**
@@ -148,6 +161,7 @@ export class HostDocker implements Feature {
       follower.warnings(),
       egressPorts.warnings(),
       this.#overlay.firstQueries.warnings(),
+      this.#overlay.deferredStarts.warnings(),
       this.#network.problem ?? [],
       this.#dns?.resolvers.warnings() ?? [],
     ].flat();
@@ -161,6 +175,7 @@ export class HostDocker implements Feature {
 
   close(): void {
     this.#network.close();
+    this.#overlay.deferredStarts.close();
     this.#overlay.egressPorts.close();
     this.#overlay.follower.close();
     this.#dns?.redirection.close();

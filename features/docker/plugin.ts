@@ -5,6 +5,7 @@ import type { FollowerHooks, RuntimeFollower } from "../containers/runtime-follo
 import type { FeatureContext } from "../feature.ts";
 import type { DockerAdapter } from "./adapter.ts";
 import { CallOrder } from "./call-order.ts";
+import { DeferredStarts } from "./deferred-starts.ts";
 import { EgressPorts } from "./egress-ports.ts";
 import { FirstQueries, type FirstQueriesServer } from "./first-queries.ts";
 import { MulticastRoutes } from "./multicast-routes.ts";
@@ -22,6 +23,7 @@ export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "
   readonly pools: PoolLock;
   readonly calls: CallOrder;
   readonly firstQueries: FirstQueries;
+  readonly deferredStarts: DeferredStarts;
   /**
    * For each pool, the IPv6 address derived from its last IPv4 allocation. Docker's request for an IPv6 address does
    * not name the IPv4 address.
@@ -34,16 +36,18 @@ interface DockerParts extends Pick<FollowerHooks, "swept"> {
   readonly adapter: DockerAdapter;
   /** The host's DNS server, or undefined if the host has none. */
   readonly server: FirstQueriesServer | undefined;
+  /** The option `deferred-starts`. */
+  readonly defersStarts: boolean;
 }
 
 /**
- * Builds the parts of Docker's plugin. Nothing runs until the caller begins `egressPorts` and starts the tasks of
- * `follower`.
+ * Builds the parts of Docker's plugin. Nothing runs until the caller begins `egressPorts` and `deferredStarts`, and
+ * starts the tasks of `follower`.
  */
 export function dockerOverlay(
   context: FeatureContext,
   overlay: Overlay,
-  { platform, adapter, server, swept }: DockerParts,
+  { platform, adapter, server, swept, defersStarts }: DockerParts,
 ): DockerOverlay {
   const routes = new NetworkRoutes(overlay, adapter.networks);
   overlay.containers.namespaces.declare(routes);
@@ -59,6 +63,7 @@ export function dockerOverlay(
     egressPorts: new EgressPorts({ ...context, overlay, adapter }, platform.egress),
     routes,
     firstQueries: new FirstQueries(overlay, adapter, server, platform, context.event),
+    deferredStarts: new DeferredStarts({ ...context, overlay, adapter, api: platform.api, isEnabled: defersStarts }),
     pools: new PoolLock(context.clock),
     calls: new CallOrder(context.clock, (owner) => overlay.containers.markAbandoned(owner)),
     latestIpv6: new Map(),

@@ -22,6 +22,7 @@ const fewContainers = 32;
  * Returns the lease key, for `Joining.leaseKey`, of the container that Docker is starting. Undefined if the container
  * is unknown, or has no lease.
  * @param name the container's name, if Docker sent it
+ * @throws DOCKER_REFUSED if the router defers the start (deferred-starts.ts)
  */
 export async function leaseKeyOfStarting(
   overlay: DockerOverlay,
@@ -35,6 +36,7 @@ export async function leaseKeyOfStarting(
 async function findLeaseKey(overlay: DockerOverlay, network: string, name: string | undefined) {
   const { stored } = overlay.containers;
   const { number } = overlay.networks.get(network);
+  if (name === undefined) await overlay.deferredStarts.deferIfDockerStarts();
   const filters =
     name === undefined ? { network: [network], status: ["created", "exited", "restarting"] } : { name: [name] };
   const listed = (await overlay.adapter.listContainers(filters, overlay.adapter.isUp ? busyMs : startingMs))?.map(
@@ -57,6 +59,8 @@ async function findLeaseKey(overlay: DockerOverlay, network: string, name: strin
  */
 async function onlyLocked(stopped: readonly Reported[], overlay: DockerOverlay): Promise<Reported | undefined> {
   const { stored } = overlay.containers;
+  if (overlay.deferredStarts.isStarting)
+    return overlay.deferredStarts.identify(stopped, (others, timeoutMs) => locked(others, overlay, timeoutMs));
   // Stop guessing after a wrong guess, because its cause may last. For example, `docker cp` locks a container too.
   if (stored.hasRefused) return undefined;
   const { known = [], others = [] } = Object.groupBy(stopped, (candidate) =>
@@ -74,6 +78,7 @@ async function onlyLocked(stopped: readonly Reported[], overlay: DockerOverlay):
 async function locked(
   containers: readonly Reported[],
   { adapter, clock }: DockerOverlay,
+  timeoutMs = lockedMs,
 ): Promise<readonly Reported[]> {
   if (containers.length === 0) return [];
   const silent = new Set(containers);
@@ -82,7 +87,7 @@ async function locked(
   );
   // Start the timeout only after Docker has answered a ping, which needs no lock, because on a busy host all answers
   // are late.
-  const patience = adapter.answers().then(() => clock.sleep(lockedMs + 2 * containers.length));
+  const patience = adapter.answers().then(() => clock.sleep(timeoutMs + 2 * containers.length));
   await Promise.race([Promise.all(answers), patience]);
   return [...silent];
 }

@@ -184,6 +184,8 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     floodFilter: choice(settings.get("flood-filter"), ["nftables", "xdp", "off"]),
     /** Whether the host counts which addresses exchange traffic. */
     countFlows: choice(settings.get("flows"), ["on", "off"]) === "on",
+    /** Whether the router defers the starts that dockerd makes at its own start, to keep the containers' addresses. */
+    defersStarts: choice(settings.get("deferred-starts"), ["on", "off"]) === "on",
     proxy,
     /** Problems that do not prevent the launch. */
     warnings: [...warnings, ...proxyWarnings] as readonly string[],

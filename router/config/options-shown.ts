@@ -42,6 +42,7 @@ const secrecy: Readonly<Record<keyof RouterConfig, "shown" | "secret">> = {
   dns: "shown",
   floodFilter: "shown",
   countFlows: "shown",
+  defersStarts: "shown",
   proxy: "shown",
   warnings: "shown",
 };

@@ -8,7 +8,8 @@
  *   is ready: otherwise hosts that start together would wait for each other;
  * - `protection`: the kernel has accepted all rules and settings that protect containers (host/filter/protections.ts);
  * - `policy`: the rules of NetworkPolicy are in force, if there are any;
- * - `names`: the DNS server answers, also in the Docker containers that ran before the router started.
+ * - `names`: the DNS server answers, also in the Docker containers that ran before the router started;
+ * - `starts`: no container waits for the router to start it (features/docker/deferred-starts.ts).
  *
  * Only `bridgeProblem` does I/O: it asks the kernel by netlink, and keeps the answer for a second.
  */
@@ -36,11 +37,12 @@ export interface Problems {
   readonly protection: string | undefined;
   readonly policy: string | undefined;
   readonly names: string | undefined;
+  readonly starts: string | undefined;
 }
 
 /** Runs all readiness checks. `now` must be from the monotonic clock that drives the state machines. */
 export function readiness(status: RouterStatus, now: Millis, problems: Problems): ReadyView {
-  const { bridge, protection, policy, names } = problems;
+  const { bridge, protection, policy, names, starts } = problems;
   const checks: readonly Check[] = [
     datapathCheck(status, now),
     { name: "bridge", ok: bridge === undefined, detail: bridge ?? `${overlayBridge} and ${overlayTap} are up` },
@@ -49,6 +51,7 @@ export function readiness(status: RouterStatus, now: Millis, problems: Problems)
     { name: "protection", ok: protection === undefined, detail: protection ?? "all protections are in force" },
     { name: "policy", ok: policy === undefined, detail: policy ?? "no policy waits to be enforced" },
     { name: "names", ok: names === undefined, detail: names ?? "no container waits for the DNS server" },
+    { name: "starts", ok: starts === undefined, detail: starts ?? "no container waits for its start" },
   ];
   return { ready: checks.every(({ ok }) => ok), checks };
 }

@@ -191,6 +191,11 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
     "containers do not find the mesh's names",
     "see the warnings of weave status, and check that docker ps answers",
   ],
+  starts: [
+    "docker-starts",
+    "containers with a restart policy are not running",
+    "wait until Docker has started, and see the warnings of weave status",
+  ],
 };
 
 function readiness({ ready, status }: MeshFacts): readonly Finding[] {

@@ -1,0 +1,427 @@
+/**
+ * The workaround by which containers keep their addresses when dockerd starts (README.md#deferred-starts). dockerd
+ * restarts its containers before its API answers, and before release 29 it does not say which one asks for an address.
+ * So the router refuses those requests, and starts the containers itself as soon as the API answers.
+ */
+import * as v from "valibot";
+import type { Controller } from "../../base/controller.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
+import { isSameJson, jsonIn, messageIn } from "../../base/json/values.ts";
+import { event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import type { DockerApi } from "../../host/runtimes/docker.ts";
+import { parseInspected, type SentInspection } from "../../host/runtimes/runtime-container.ts";
+import { atMost } from "../../host/serialize.ts";
+import type { Reported } from "../containers/descriptions.ts";
+import type { Overlay } from "../containers/overlay.ts";
+import type { FeatureContext } from "../feature.ts";
+import type { DockerAdapter } from "./adapter.ts";
+import { refusal } from "./error.ts";
+
+interface Deps extends Pick<FeatureContext, "store" | "clock" | "controllers" | "event"> {
+  readonly overlay: Pick<Overlay, "endpoints" | "containers">;
+  readonly adapter: DockerAdapter;
+  readonly api: DockerApi;
+  /** The option `deferred-starts`. If it is off, the router still makes the starts that it has already deferred. */
+  readonly isEnabled: boolean;
+}
+
+/** The stored state. It exists while the option is on, and afterwards until the last deferred start is done. */
+const State = v.object({
+  /** The last dockerd whose failed starts have been listed (`DaemonFiles.instance`). */
+  daemon: v.string(),
+  /** Whether Docker's API lets the router start containers. An authorization plugin may deny that. */
+  mayStart: v.boolean(),
+  /** The containers to start. `startedAt` is absent until the router has inspected the container. */
+  due: v.array(v.object({ id: v.string(), startedAt: v.optional(v.string()) })),
+});
+type State = v.InferOutput<typeof State>;
+
+/** The facts about a container that decide whether and when to start it. */
+interface Inspected {
+  readonly id: string;
+  readonly name: string;
+  readonly status: string;
+  /** Why its last start failed. Docker clears this text when a start succeeds. */
+  readonly error: string;
+  /** The time of its last successful start, in RFC 3339. */
+  readonly startedAt: string;
+  readonly hasRestartPolicy: boolean;
+  /** Whether its restart policy makes a starting dockerd start it. */
+  readonly isRestartedByDocker: boolean;
+  /** The number of its networks whose driver is weave. */
+  readonly weaveNetworks: number;
+  /** The names or ids of the containers that must run first: those whose namespaces it shares, and its links. */
+  readonly needs: readonly string[];
+}
+
+/** Returns those of the containers whose lock Docker holds for longer than `timeoutMs`. */
+type LockTest = (containers: readonly Reported[], timeoutMs: Millis) => Promise<readonly Reported[]>;
+
+const stateKey = "docker/deferred-starts";
+/** Docker logs this error, and stores it in the container's `State.Error`. */
+const deferral = "weave defers this start so that the container keeps its address, and starts the container shortly";
+/** How long a ping must stay unanswered before the router concludes that dockerd is still starting. */
+const silentMs: Millis = 1_000;
+/** The timeout of the lock test. It can be generous, because the test ends early unless a container is locked. */
+const lockedMs: Millis = 1_000;
+/** How long one container that hangs, for example on a volume, may delay the others. */
+const turnMs: Millis = 30_000;
+const requestMs: Millis = 600_000;
+const retryMs: Millis = 1_000;
+/** How often Docker may fail a container's start before the router gives up. */
+const failuresMax = 3;
+/** How often a container may be refused because another one starts with it. After that it gets a new address. */
+const collisionsMax = 5;
+
+export class DeferredStarts {
+  readonly #deps: Deps;
+  readonly #controller: Controller;
+  #state: State | undefined;
+  /** The ping that all requests share while dockerd starts. */
+  #ping: { readonly sentAt: Millis; readonly ended: Promise<unknown> } | undefined;
+  /** Whether the router has refused a start since it last listed the failed starts. */
+  #hasRefused = false;
+  /** What has happened since the router began to start containers. Undefined if it is not starting any. */
+  #round: Round | undefined;
+  /** The warning about each container that Docker could not start, keyed by its id. */
+  readonly #failed = new Map<string, string>();
+  #rowsChanged = () => {};
+  #isClosed = false;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    const stored = v.safeParse(State, jsonIn(deps.store.get(stateKey)));
+    this.#state = stored.success ? stored.output : undefined;
+    this.#controller = deps.controllers.add({
+      name: "the containers whose start weave has deferred",
+      warningKind: "containers",
+      inputs: { starts: deps.adapter.starts },
+      apply: () => this.#apply(),
+    });
+    deps.overlay.endpoints.watch(() => this.#rowsChanged());
+    deps.adapter.watchInspections(({ id, isRunning }) => isRunning && this.#failed.delete(id));
+  }
+
+  /** Does not wait for any start, because Docker needs the router's API for it. */
+  begin(): void {
+    void this.#controller.start();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Returns why the host is not ready, or undefined if no container waits for the router. */
+  problem(): string | undefined {
+    if (this.#state === undefined || this.#deps.adapter.files.instance() === undefined) return undefined;
+    if (this.#state.due.length > 0) return "weave has not yet started all containers whose start it has deferred";
+    const mayHaveDeferred = this.#isNewDaemon() && this.#deps.overlay.containers.stored.idsOf("docker").length > 0;
+    return mayHaveDeferred ? "Docker is starting, and containers may be waiting for its API" : undefined;
+  }
+
+  warnings(): readonly string[] {
+    const { adapter } = this.#deps;
+    const failed = [...this.#failed].flatMap(([id, text]) => (adapter.containers.has(id) ? text : []));
+    const waiting =
+      "containers have not started, because weave starts them when Docker's API answers. If docker ps answers and this warning stays, run weave set deferred-starts=off and restart Docker";
+    return this.#hasRefused && !adapter.isUp ? [waiting, ...failed] : failed;
+  }
+
+  /**
+   * Refuses a request for an address if dockerd is starting. Call it only for a request that names no container.
+   * @throws DOCKER_REFUSED
+   */
+  async deferIfDockerStarts(): Promise<void> {
+    const { api, adapter, clock, isEnabled } = this.#deps;
+    if (!isEnabled || !this.#state?.mayStart || adapter.isUp || !this.#isNewDaemon()) return;
+    // Share one ping. Docker makes a network's requests one at a time, so separate timeouts would add up.
+    this.#ping ??= {
+      sentAt: clock.now(),
+      ended: api.ask("/_ping", { timeoutMs: requestMs }).then(() => {
+        this.#ping = undefined;
+      }),
+    };
+    const { sentAt, ended } = this.#ping;
+    // Sleep twice, so that a router that was stalled reads a response that has already arrived.
+    const silence = clock.sleep(Math.max(0, sentAt + silentMs - clock.now())).then(() => clock.sleep(10));
+    const isSilent = await Promise.race([ended.then(() => false), silence.then(() => true)]);
+    if (!isSilent || adapter.isUp) return;
+    this.#hasRefused = true;
+    throw refusal(deferral);
+  }
+
+  /** Whether the router is starting containers. `identify` then replaces the usual guess. */
+  get isStarting(): boolean {
+    return this.#round !== undefined;
+  }
+
+  /**
+   * Returns the container that asks for an address, or undefined if that is uncertain. Docker holds that container's
+   * lock. So it is the one that the router is starting, provided that no other container is locked.
+   * @param stopped the containers of the network that are not running
+   * @throws DOCKER_REFUSED if several containers are starting, and the router can repeat each of these starts
+   */
+  async identify(stopped: readonly Reported[], locked: LockTest): Promise<Reported | undefined> {
+    const round = this.#round;
+    if (round === undefined) return undefined;
+    const own = stopped.filter(({ id }) => id === round.current);
+    const isOther = ({ id }: Reported) => !round.requests.has(id);
+    const others = (await locked(stopped.filter(isOther), lockedMs)).filter(isOther);
+    // Do not trust another container's lock after a wrong guess. For example, `docker cp` holds it too.
+    if (others.length > 0 && this.#deps.overlay.containers.stored.hasRefused) return undefined;
+    const suspects = [...own, ...others];
+    if (suspects.length <= 1) return suspects[0];
+    // An application that exits until its database runs is restarted by Docker, which no user waits for. Never refuse
+    // any other start, because it may come from a command.
+    const restarting = await this.#deps.adapter.listContainers({ status: ["restarting"] }, lockedMs);
+    const isRepeatable = others.every((other) => restarting?.some(({ id }) => id === other.id));
+    const mayCollide = suspects.every(({ id }) => (round.collisions.get(id) ?? 0) < collisionsMax);
+    if (!isRepeatable || !mayCollide || this.#round !== round) return undefined;
+    for (const { id } of suspects) round.collisions.set(id, (round.collisions.get(id) ?? 0) + 1);
+    const kept = this.#due.filter((entry) => !others.some(({ id }) => id === entry.id));
+    this.#update({ due: [...kept, ...others.map(({ id }) => ({ id }))] });
+    throw refusal(deferral);
+  }
+
+  get #due(): State["due"] {
+    return this.#state?.due ?? [];
+  }
+
+  /** Whether a dockerd runs whose failed starts have not been listed. */
+  #isNewDaemon(): boolean {
+    const daemon = this.#deps.adapter.files.instance();
+    return daemon !== undefined && daemon !== this.#state?.daemon;
+  }
+
+  async #apply(): Promise<void> {
+    const { adapter, isEnabled } = this.#deps;
+    const daemon = adapter.files.instance();
+    if (!adapter.isUp || daemon === undefined) return;
+    if (this.#state !== undefined && this.#state.daemon !== daemon) {
+      // List the containers once for each dockerd. A start that fails later was requested by a user, who sees the error.
+      const stopped = await adapter.listContainers({ status: ["exited", "restarting"] }, turnMs);
+      if (stopped === undefined) throw new Error("Docker does not list its containers. Check docker ps");
+      await adapter.networks.including([]);
+      this.#failed.clear();
+      this.#hasRefused = false;
+      this.#update({ daemon, due: this.#state.mayStart ? stopped.map(({ id }) => ({ id })) : [] });
+    }
+    await this.#startAll(daemon);
+    if (this.#isClosed || !adapter.isUp || this.#due.length > 0) return;
+    if (!isEnabled) return this.#store(undefined);
+    // Ask to start a container that cannot exist, to learn whether the API would allow a start.
+    const answer = await this.#deps.api.ask(`/containers/${"0".repeat(64)}/start`, {
+      method: "POST",
+      timeoutMs: turnMs,
+    });
+    if (answer === undefined) throw new Error("Docker does not answer. Check docker ps");
+    if (answer.status !== 404)
+      this.#deps.event(event("warn", "docker-starts-not-deferred", { reason: messageIn(answer.text) ?? answer.text }));
+    this.#store({ daemon, mayStart: answer.status === 404, due: [] });
+  }
+
+  /** Starts the due containers, until each has run or has been given up, or dockerd has ended. */
+  async #startAll(daemon: string): Promise<void> {
+    const { adapter, clock } = this.#deps;
+    const round = new Round();
+    const mayGoOn = () => !this.#isClosed && adapter.isUp && adapter.files.instance() === daemon;
+    this.#round = round;
+    try {
+      for (let pass = 0; this.#due.length > 0 && mayGoOn(); pass++) {
+        const containers = await this.#inspectDue(round);
+        if (pass > 0 && containers.length > 0) await clock.sleep(retryMs);
+        for (const container of inStartOrder(containers)) if (mayGoOn()) await this.#takeTurn(container, round);
+        await this.#awaitRequests(round);
+        if (round.problem !== undefined && mayGoOn()) throw new Error(round.problem);
+      }
+    } finally {
+      this.#round = undefined;
+    }
+  }
+
+  async #awaitRequests({ requests }: Round): Promise<void> {
+    await Promise.race([Promise.all(requests.values()), this.#deps.clock.sleep(turnMs)]);
+  }
+
+  /** Inspects the due containers, and forgets those that need no start. Returns the others. */
+  async #inspectDue(round: Round): Promise<readonly Inspected[]> {
+    const limited = atMost(this.#deps.adapter.sweptAtOnce);
+    const results = new Map<State["due"][number], Inspected | undefined>();
+    const inspect = async (entry: State["due"][number]) => {
+      const container = await this.#inspect(entry.id);
+      const isDue = container && isWaiting(container, entry.startedAt) && (await this.#needsWeave(container));
+      results.set(entry, isDue && !this.#failed.has(entry.id) ? container : undefined);
+    };
+    const idle = this.#due.filter(({ id }) => !round.requests.has(id));
+    await Promise.all(idle.map((entry) => limited(() => inspect(entry)).catch(round.fail)));
+    // An entry has no result if its start hangs, its inspection failed, or `identify` has added it meanwhile.
+    const due = this.#due.flatMap((entry) => {
+      const container = results.get(entry);
+      return results.has(entry) ? (container ? { id: entry.id, startedAt: container.startedAt } : []) : entry;
+    });
+    this.#update({ due });
+    return [...results.values()].flatMap((container) => container ?? []);
+  }
+
+  /** Whether the container is on a weave network, or depends on a container that is. */
+  async #needsWeave({ id, weaveNetworks, needs }: Inspected, seen: readonly string[] = []): Promise<boolean> {
+    if (weaveNetworks > 0) return true;
+    for (const key of seen.includes(id) ? [] : needs) {
+      const needed = await this.#inspect(key);
+      if (needed !== undefined && (await this.#needsWeave(needed, [...seen, id]))) return true;
+    }
+    return false;
+  }
+
+  /** Begins the container's start, and resolves when it has its addresses. The rest overlaps with the next start. */
+  async #takeTurn(container: Inspected, round: Round): Promise<void> {
+    const { clock, overlay } = this.#deps;
+    const { id, needs, weaveNetworks } = container;
+    if (needs.length > 0) await this.#awaitRequests(round);
+    const rows = () => overlay.endpoints.all().filter(({ description }) => description?.id === id);
+    const earlier = new Set(rows().map(({ hostInterface }) => hostInterface));
+    const joined = new Promise<void>((resolve) => {
+      this.#rowsChanged = () => {
+        const added = rows().filter(({ hostInterface }) => !earlier.has(hostInterface));
+        if (weaveNetworks > 0 && added.length >= weaveNetworks) resolve();
+      };
+    });
+    const request = this.#start(container, round)
+      .catch(round.fail)
+      .finally(() => round.requests.delete(id));
+    round.requests.set(id, request);
+    round.current = id;
+    await Promise.race([request, joined, clock.sleep(turnMs)]);
+    round.current = undefined;
+    this.#rowsChanged = () => {};
+  }
+
+  /** Makes one attempt to start the container. @throws if Docker does not even try */
+  async #start({ id, name, startedAt }: Inspected, round: Round): Promise<void> {
+    // Inspect it again, because a user may have started and stopped it while it waited for its turn.
+    const before = await this.#inspect(id);
+    if (before === undefined || !isWaiting(before, startedAt)) return;
+    const answer = await this.#deps.api.ask(`/containers/${id}/start`, { method: "POST", timeoutMs: requestMs });
+    if (answer === undefined) throw new Error(`Docker did not answer the request to start ${name}. Check docker ps`);
+    if (answer.status === 204) return this.#deps.event(event("info", "docker-container-started", { container: name }));
+    const reason = messageIn(answer.text) ?? `status ${answer.status}`;
+    const after = await this.#inspect(id);
+    if (answer.status === 304 || after === undefined || !isWaiting(after, startedAt) || reason.includes(deferral))
+      return;
+    // Docker stores the error of each start that it attempts. Any other error means that it rejected the request.
+    if (!reason.includes(after.error)) {
+      this.#update({ mayStart: false });
+      throw new Error(
+        `Docker does not let weave start ${name}: ${reason}. Run docker start ${name}, or restart Docker`,
+      );
+    }
+    // A container cannot start before those that it needs, so do not count the attempt while one of them is still due.
+    for (const key of after.needs) {
+      const needed = await this.#inspect(key);
+      if (needed && round.collisions.has(needed.id) && needed.error.includes(deferral)) return;
+    }
+    round.failures.set(id, (round.failures.get(id) ?? 0) + 1);
+    if ((round.failures.get(id) ?? 0) < failuresMax) return;
+    this.#deps.event(event("warn", "docker-container-not-started", { container: name, reason }));
+    this.#failed.set(
+      id,
+      `container ${name} did not start with Docker: ${reason}. Fix that, and run docker start ${name}`,
+    );
+  }
+
+  /** Returns undefined if the container does not exist. @throws if Docker does not answer */
+  async #inspect(key: string): Promise<Inspected | undefined> {
+    const { api, adapter } = this.#deps;
+    const answer = await api.ask(`/containers/${encodeURIComponent(key)}/json`, { timeoutMs: turnMs });
+    if (answer?.status === 404) return undefined;
+    if (answer?.status !== 200) throw new Error(`Docker does not report ${key.slice(0, 12)}. Check docker inspect`);
+    const sent = JSON.parse(answer.text) as SentInspection;
+    const { id, name, networks } = parseInspected(sent);
+    const { RestartPolicy: policy, NetworkMode, PidMode, IpcMode, Links } = sent.HostConfig ?? {};
+    const weaves = adapter.networks.names();
+    const shared = [NetworkMode, PidMode, IpcMode].flatMap((mode) => /^container:(.+)/.exec(mode ?? "")?.[1] ?? []);
+    // A link has the form `/db:/web/alias`.
+    const linked = ((Links ?? []) as readonly string[]).flatMap((link) => /^\/([^:]+):/.exec(link)?.[1] ?? []);
+    return {
+      id,
+      name,
+      status: sent.State?.Status ?? "",
+      error: sent.State?.Error ?? "",
+      startedAt: sent.State?.StartedAt ?? "",
+      hasRestartPolicy: (policy?.Name || "no") !== "no",
+      isRestartedByDocker: isRestartedByDocker(sent, () => adapter.files.wasStoppedByUser(id)),
+      weaveNetworks: networks.filter(({ network }) => weaves.includes(network)).length,
+      needs: [...shared, ...linked],
+    };
+  }
+
+  #update(changes: Partial<State>): void {
+    if (this.#state !== undefined) this.#store({ ...this.#state, ...changes });
+  }
+
+  #store(state: State | undefined): void {
+    const isChanged = !isSameJson(state, this.#state);
+    this.#state = state;
+    try {
+      if (isChanged) this.#deps.store.write([{ key: stateKey, value: state && Buffer.from(JSON.stringify(state)) }]);
+    } catch {
+      // Start the containers even on a full disk. If this router crashes, the next one lists the failed starts again.
+      ignoreError("deferred-starts-are-listed-again");
+    }
+  }
+}
+
+/** One run of the router's starts. All keys are container ids. */
+class Round {
+  /** The start requests that Docker has not answered. The promises never reject. */
+  readonly requests = new Map<string, Promise<void>>();
+  /** The container whose turn it is to get its addresses. */
+  current: string | undefined;
+  readonly failures = new Map<string, number>();
+  readonly collisions = new Map<string, number>();
+  /** The first error that kept the router from starting a container. The other containers still get their turn. */
+  problem: string | undefined;
+
+  readonly fail = ({ message }: Error): void => {
+    this.problem ??= message;
+  };
+}
+
+/**
+ * Whether Docker tried to start the container, failed, and has not run it since.
+ * @param startedAt the container's `startedAt` when this function last returned true, if it did
+ */
+function isWaiting(container: Inspected, startedAt: string | undefined): boolean {
+  const { status, error, hasRestartPolicy } = container;
+  const isDeferred = error.includes(deferral);
+  // After a failed restart, Docker still reports the container as restarting for a moment.
+  const isDown = status === "exited" ? error !== "" : status === "restarting" && isDeferred;
+  if (!isDown || !hasRestartPolicy) return false;
+  // Accept other errors than the deferral: a sidecar fails with Docker's own, and so does a start that found no router.
+  return startedAt === undefined ? isDeferred || container.isRestartedByDocker : startedAt === container.startedAt;
+}
+
+/** Follows `ShouldRestart` in Moby's package restartmanager. */
+function isRestartedByDocker({ HostConfig, State, RestartCount }: SentInspection, wasStopped: () => boolean): boolean {
+  const { Name: policy, MaximumRetryCount: retriesMax } = HostConfig?.RestartPolicy ?? {};
+  if (policy === "unless-stopped") return !wasStopped();
+  if (policy === "on-failure") return State?.ExitCode !== 0 && (!retriesMax || (RestartCount ?? 0) < retriesMax);
+  return policy === "always";
+}
+
+/** Sorts the containers as they last started, such as by Compose's `depends_on`, but each after those that it needs. */
+function inStartOrder(containers: readonly Inspected[]): readonly Inspected[] {
+  const seen = new Set<Inspected>();
+  const withNeeded = (container: Inspected | undefined): readonly Inspected[] => {
+    if (container === undefined || seen.has(container)) return [];
+    seen.add(container);
+    const find = (key: string) =>
+      containers.find(({ name }) => name === key) ?? containers.find(({ id }) => id.startsWith(key));
+    return [...container.needs.flatMap((key) => withNeeded(find(key))), container];
+  };
+  const byTime = containers.toSorted((a, b) => Date.parse(a.startedAt) - Date.parse(b.startedAt));
+  // Containers that need others come last, because they must wait until the earlier starts are complete.
+  const { first = [], last = [] } = Object.groupBy(byTime, ({ needs }) => (needs.length === 0 ? "first" : "last"));
+  return [...first, ...last].flatMap(withNeeded);
+}
