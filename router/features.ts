@@ -100,6 +100,7 @@ export function featuresOf(
     {
       ...context,
       unixMs: platform.containers.unixMs,
+      uptimeMs: platform.containers.uptimeMs,
       isSelected: (key) => lateSelectedLabels.get().has(key),
       imageLabels: (runtime, image) => lateContainers.get().imageLabels(runtime, image),
     },

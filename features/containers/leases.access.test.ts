@@ -29,6 +29,7 @@ async function afterWeb(more: Partial<EndpointRow> = {}, selected = web.selected
       ...(deps as unknown as FeatureContext),
       imageLabels: async () => undefined,
       unixMs: () => Date.now(),
+      uptimeMs: () => Number.POSITIVE_INFINITY,
       isSelected: (key) => selected.includes(key),
     },
     table,

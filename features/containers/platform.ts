@@ -1,5 +1,6 @@
 /** The host operations that containers and the runtimes' plugins use, in addition to `FeatureContext.kernel`. */
 
+import { uptime } from "node:os";
 import { randomMac } from "../../host/containers/attach.ts";
 import { resolveContainer } from "../../host/runtimes/container.ts";
 import { readRefusedSenders } from "../../host/spoofing/spoof.ts";
@@ -14,6 +15,8 @@ export interface ContainersPlatform {
   readonly randomMac: () => string;
   /** The wall clock, in milliseconds since the Unix epoch. */
   readonly unixMs: () => number;
+  /** The time since the machine booted, in milliseconds. */
+  readonly uptimeMs: () => number;
 }
 
 export const realContainersPlatform: ContainersPlatform = {
@@ -22,4 +25,5 @@ export const realContainersPlatform: ContainersPlatform = {
   readRefusedSenders,
   randomMac,
   unixMs: () => Date.now(),
+  uptimeMs: () => uptime() * 1_000,
 };

@@ -6,12 +6,12 @@ import type { IpamRequest } from "../../ipam-crdt/ipam-types.ts";
 import { addressIn, allocated, started } from "../../ipam-crdt/testing/started-world.ts";
 import { MemoryDisk } from "../../ipam-crdt/testing/world.ts";
 import { EndpointTable } from "./endpoint-table.ts";
-import { keptAfterRemovalMs, StoredContainers } from "./stored-containers.ts";
+import { keptAfterBootMs, keptAfterRemovalMs, StoredContainers } from "./stored-containers.ts";
 import { closedPort, rowFilesInMemory, rowOf } from "./testing/memory-mesh.ts";
 
 function host() {
   const world = started(1);
-  const time = { ms: 0 };
+  const time = { ms: 0, bootedAtMs: 0 };
   const table = new EndpointTable(rowFilesInMemory());
   const deps = {
     store: new MemoryDisk(),
@@ -19,6 +19,7 @@ function host() {
     request: async (body: IpamRequest) => world.request(world.node(0), body),
     clock: { now: () => time.ms },
     unixMs: () => time.ms,
+    uptimeMs: () => time.ms - time.bootedAtMs,
     isSelected: () => true,
   };
   const launch = () => new StoredContainers(deps as never, table);
@@ -42,6 +43,19 @@ test("a container that returns gets a whole hour after its second removal, and a
   time.ms += 1;
   await launch().reconcile();
   expect([leased(), launch().get("web")]).toEqual([[], undefined]);
+});
+
+test("the lease of a container that was removed at shutdown waits for it after a night without power", async () => {
+  const { time, launch, address, leased } = host();
+  await launch().keep(rowOf("web", address));
+  launch().removed("web");
+  time.bootedAtMs = 12 * keptAfterRemovalMs;
+  time.ms = time.bootedAtMs + keptAfterBootMs - 1;
+  await launch().reconcile();
+  expect(leased()).toEqual([address]);
+  time.ms += 1;
+  await launch().reconcile();
+  expect(leased()).toEqual([]);
 });
 
 test("a lease that a successor has taken over outlives the container that had it first", async () => {

@@ -23,7 +23,13 @@ async function hostWithWeb() {
   const row = rowOf("web", address, { labelled: { namespace: "default", labels: { app: "web" } } });
   const launch = () =>
     new StoredContainers(
-      { ...deps, imageLabels: async () => undefined, unixMs: () => Date.now(), isSelected: () => true },
+      {
+        ...deps,
+        imageLabels: async () => undefined,
+        unixMs: () => Date.now(),
+        uptimeMs: () => Number.POSITIVE_INFINITY,
+        isSelected: () => true,
+      },
       table,
     );
   table.put(row);

@@ -54,6 +54,8 @@ type Deps = Pick<FeatureContext, "store" | "ipam" | "request" | "clock"> & {
   readonly imageLabels: ImageLabels;
   /** The wall clock, in milliseconds since the Unix epoch. */
   readonly unixMs: () => number;
+  /** The time since the machine booted. */
+  readonly uptimeMs: () => Millis;
   /** Whether a policy on any host may test the label with this key. */
   readonly isSelected: (key: string) => boolean;
 };
@@ -63,6 +65,11 @@ type Claimant = Pick<StoredContainer, "name" | "labelled">;
 
 const keyPrefix = "containers/";
 export const keptAfterRemovalMs: Millis = 3_600_000;
+/**
+ * How long after a boot no removed container expires. Quadlet removes its containers at shutdown, and CNI containers
+ * count as removed once they stop. Their leases must last until they are back, however long the machine was off.
+ */
+export const keptAfterBootMs: Millis = 600_000;
 /**
  * The most leases that one `reconcile` ends. Each needs an IPAM request, and the router accepts 1,024 requests at a
  * time.
@@ -414,7 +421,8 @@ export class StoredContainers {
     const idle = [...this.#all].filter(([identity]) => !running.has(identity));
     const now = this.#deps.unixMs();
     const removed = idle.filter(([, stored]) => stored.removedAtMs === undefined && !isFollowed(stored));
-    const expired = idle.filter(([, { removedAtMs = now }]) => Math.abs(now - removedAtMs) >= keptAfterRemovalMs);
+    const mayExpire = this.#deps.uptimeMs() >= keptAfterBootMs ? idle : [];
+    const expired = mayExpire.filter(([, { removedAtMs = now }]) => Math.abs(now - removedAtMs) >= keptAfterRemovalMs);
     this.#write([
       ...removed.map(([identity, stored]) => [identity, { ...stored, removedAtMs: now }] as const),
       ...expired.map(([identity]) => [identity, undefined] as const),

@@ -127,7 +127,13 @@ export class MemoryMesh {
     } as unknown as FeatureContext;
     const [table, storedNames] = [new EndpointTable(files), new StoredNames(context.store)];
     const containers = new StoredContainers(
-      { ...context, imageLabels: async () => undefined, unixMs: () => Date.now(), isSelected: () => true },
+      {
+        ...context,
+        imageLabels: async () => undefined,
+        unixMs: () => Date.now(),
+        uptimeMs: () => Number.POSITIVE_INFINITY,
+        isSelected: () => true,
+      },
       table,
     );
     const isExposed = new ExposedFlag(context.store);

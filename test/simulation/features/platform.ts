@@ -55,6 +55,7 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
       readRefusedSenders: none,
       randomMac: () => ["02", ...Buffer.from(router.context.random.bytes(5)).toString("hex").match(/../g)!].join(":"),
       unixMs,
+      uptimeMs: () => world.skippedMs + world.time.now,
     },
     dns: new MemoryDnsPlatform(machine.journals),
     docker: dockerPlatform(site, router),
