@@ -13,12 +13,16 @@ export function addressChanges<Present extends Address>(
   wanted: readonly Address[],
   own: { readonly former: readonly Address[]; readonly labels: readonly string[] },
 ): Difference<Address, Present> {
-  const presentKeys = new Set(present.map(keyOf));
+  const presentByKey = new Map(present.map((address) => [keyOf(address), address]));
+  const isPresent = (address: Address) => {
+    const found = presentByKey.get(keyOf(address));
+    return found !== undefined && (address.isDeprecated === undefined || address.isDeprecated === found.isDeprecated);
+  };
   const wantedKeys = new Set(wanted.map(keyOf));
   const formerKeys = new Set(own.former.map(keyOf));
   const isOwn = (address: Address) => formerKeys.has(keyOf(address)) || own.labels.includes(address.label ?? "");
   return {
-    missing: wanted.filter((address) => !presentKeys.has(keyOf(address))),
+    missing: wanted.filter((address) => !isPresent(address)),
     stale: present.filter((address) => !wantedKeys.has(keyOf(address)) && isOwn(address)),
   };
 }

@@ -89,7 +89,7 @@ export class Routing {
     const netns = this.#netns;
     const numbers = [...this.#numbers];
     await this.#writeSysctls(wanted.sysctls ?? {});
-    const addresses = await this.#addressChanges(wanted.addresses ?? []);
+    const addresses = await this.#addressChanges(wanted);
     const newAddresses = await this.#onUsableDevices(addresses.missing);
     await addAddresses(newAddresses, netns);
     await this.#writeMacEntries(wanted.macEntries ?? []);
@@ -122,8 +122,8 @@ export class Routing {
         await this.#sysctls.write({ [name]: value });
   }
 
-  async #addressChanges(wanted: readonly Address[]) {
-    const former = this.#former;
+  async #addressChanges({ addresses: wanted = [], claims }: RoutingState) {
+    const former = [...this.#former, ...(claims?.addresses ?? [])];
     this.#former = [...new Set([...former, ...wanted])];
     const present = this.#former.length + this.#labels.size === 0 ? [] : await listAddresses(undefined, this.#netns);
     return addressChanges(present, wanted, { former, labels: [...this.#labels] });

@@ -90,6 +90,8 @@ export interface RoutingState {
         readonly rules?: readonly RoutingRule[];
         /** Claims the IPv4 addresses with these labels. An address's default label is the name of its device. */
         readonly addressLabels?: readonly string[];
+        /** Claims the addresses that are equal to these addresses. */
+        readonly addresses?: readonly Address[];
       }
     | undefined;
   /** Sysctl values by path below /proc/sys. A sysctl that is no longer declared keeps its last value. */

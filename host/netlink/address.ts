@@ -1,5 +1,6 @@
 /** The IP addresses of interfaces. */
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
+import { familyOf, ipOf, lengthOf, type Prefix } from "../../base/ip.ts";
 import { indexesOf, namesOf } from "./link.ts";
 import {
   AF_INET,
@@ -17,11 +18,12 @@ import {
   struct,
 } from "./rtnetlink.ts";
 
-const RTM = { NEWADDR: 20, GETADDR: 22 };
-const IFA = { ADDRESS: 1, LOCAL: 2, LABEL: 3, BROADCAST: 4 };
+const RTM = { NEWADDR: 20, DELADDR: 21, GETADDR: 22 };
+const IFA = { ADDRESS: 1, LOCAL: 2, LABEL: 3, BROADCAST: 4, CACHEINFO: 6 };
 const IFA_F = { TEMPORARY: 1, NODAD: 2, DADFAILED: 8, DEPRECATED: 0x20, TENTATIVE: 0x40 };
 const RT_SCOPE = { UNIVERSE: 0, LINK: 253 };
 const ifaddrmsgBytes = 8;
+const cacheInfoBytes = 16;
 
 export interface Address {
   readonly device: string;
@@ -31,6 +33,13 @@ export interface Address {
   readonly isLocal?: boolean;
   /** The address's label (IPv4 only). Default: the device's name. */
   readonly label?: string | undefined;
+  /** The kernel avoids the address as a source (IPv6 only). If absent, an existing address stays as it is. */
+  readonly isDeprecated?: boolean;
+  /**
+   * The same address on another device, which must remain the device that the kernel finds for it. Programs name the
+   * interface for IPv4 multicast by its address, and the kernel takes the device that got the address last.
+   */
+  readonly original?: Address;
 }
 
 interface ListedAddress extends Address, Listed {
@@ -61,6 +70,7 @@ export async function listAddresses(device?: string, netns?: string): Promise<re
       address,
       isLocal: scope !== RT_SCOPE.UNIVERSE,
       isPreferred: (flags & (IFA_F.TENTATIVE | IFA_F.DADFAILED | IFA_F.DEPRECATED)) === 0,
+      isDeprecated: (flags & IFA_F.DEPRECATED) !== 0,
       isTemporary: family === AF_INET6 && (flags & IFA_F.TEMPORARY) !== 0,
       label: attributes.text(IFA.LABEL),
       deletion,
@@ -80,24 +90,42 @@ export async function ipv4Addresses(device: string, netns?: string): Promise<rea
  */
 export async function addAddresses(addresses: readonly Address[], netns?: string): Promise<void> {
   const indexOf = await indexesOf(
-    addresses.map(({ device }) => device),
+    addresses.flatMap(({ device, original }) => [device, original?.device]),
     netns,
   );
-  const requests = addresses.map(({ device, address, isLocal, label }): Request => {
-    const { family, bytes, length } = encodeIp(address);
-    const start = [family, length, family === AF_INET6 ? IFA_F.NODAD : 0, isLocal ? RT_SCOPE.LINK : RT_SCOPE.UNIVERSE];
-    return {
-      what: `add the address ${address} to ${device}`,
-      type: RTM.NEWADDR,
-      flags: NLM_F_CREATE | NLM_F_REPLACE,
-      header: struct(ifaddrmsgBytes, start, { 4: indexOf(device) }),
-      attributes(to) {
-        to.bytes(IFA.LOCAL, bytes);
-        to.bytes(IFA.ADDRESS, bytes);
-        if (label !== undefined) to.text(IFA.LABEL, label);
-        if (family === AF_INET && length < 31) to.u32(IFA.BROADCAST, bytes.readUInt32BE() | (0xffff_ffff >>> length));
-      },
-    };
+  const add = (address: Address) => additionOf(address, indexOf(address.device));
+  const remove = (address: Address): Request => ({
+    ...add(address),
+    what: `delete the address ${address.address} of ${address.device}`,
+    type: RTM.DELADDR,
+    flags: 0,
+  });
+  const requests = addresses.flatMap((address) => {
+    const { original } = address;
+    if (original === undefined || familyOf(original.address) === "IPv6") return add(address);
+    // Add the original again, so that it is the newer one. A stand-in with a shorter prefix keeps the device's routes
+    // meanwhile. The kernel handles all of these requests in one system call, so a crash cannot separate them.
+    const standIn = { ...original, address: `${ipOf(original.address)}/${lengthOf(original.address as Prefix) - 1}` };
+    return [add(address), add(standIn), remove(original), add(original), remove(standIn)];
   });
   await send(requests, netns);
+}
+
+function additionOf({ device, address, isLocal, label, isDeprecated }: Address, deviceIndex: number): Request {
+  const { family, bytes, length } = encodeIp(address);
+  const start = [family, length, family === AF_INET6 ? IFA_F.NODAD : 0, isLocal ? RT_SCOPE.LINK : RT_SCOPE.UNIVERSE];
+  return {
+    what: `add the address ${address} to ${device}`,
+    type: RTM.NEWADDR,
+    flags: NLM_F_CREATE | NLM_F_REPLACE,
+    header: struct(ifaddrmsgBytes, start, { 4: deviceIndex }),
+    attributes(to) {
+      to.bytes(IFA.LOCAL, bytes);
+      to.bytes(IFA.ADDRESS, bytes);
+      if (label !== undefined) to.text(IFA.LABEL, label);
+      if (family === AF_INET && length < 31) to.u32(IFA.BROADCAST, bytes.readUInt32BE() | (0xffff_ffff >>> length));
+      // In struct ifa_cacheinfo, the preferred lifetime is zero, and the valid lifetime is infinite.
+      if (isDeprecated) to.bytes(IFA.CACHEINFO, struct(cacheInfoBytes, [], { 4: 0xffff_ffff }));
+    },
+  };
 }

@@ -156,6 +156,10 @@ class RuleCompiler {
       if (port !== undefined) this.#put({ name: "immediate", dreg: first + 1, data: bytesOf("inet_service", port) });
       const ports = port === undefined ? {} : { protoMin: first + 1 };
       this.#put({ name: "nat", type: destinationNat, family: natFamilyOf(type), addrMin: first, ...ports });
+    } else if ("translateSource" in statement) {
+      const type = addressType[familyOf(statement.translateSource)];
+      this.#load(type, statement.translateSource);
+      this.#put({ name: "nat", type: sourceNat, family: natFamilyOf(type), addrMin: first });
     } else if ("takeSource" in statement) {
       const type = this.#select(statement.takeSource);
       this.#put({ name: "nat", type: sourceNat, family: natFamilyOf(type), addrMin: first });

@@ -31,6 +31,7 @@ import {
   remove,
   removeFromMark,
   set,
+  translateSource,
   translateTo,
   update,
 } from "./rules.ts";
@@ -231,6 +232,7 @@ const nat: TableCase = {
 };
 
 const natting: readonly (readonly [chain: string, text: string, rule: Rule])[] = [
+  ["base0", "udp dport 7 snat to 192.168.1.3", [match("udp dport", "==", 7), translateSource("192.168.1.3")]],
   ["base0", "masquerade", [masquerade()]],
   ["base0", "masquerade fully-random", [masquerade({ isRandom: true })]],
   [

@@ -101,6 +101,7 @@ export type Statement =
     }
   | { readonly masquerade: { readonly isRandom?: boolean; readonly port?: Source } }
   | { readonly translateTo: string; readonly port?: number | undefined }
+  | { readonly translateSource: string }
   | { readonly takeSource: "ip saddr" | "ct original ip daddr" | "ip6 saddr" | "ct original ip6 daddr" }
   | { readonly forwardTo: number }
   | { readonly notrack: true }
@@ -237,6 +238,8 @@ export const masquerade = (how: { readonly isRandom?: boolean; readonly port?: S
 });
 /** Destination NAT to an IPv4 or IPv6 address. Without `port`, the destination port is unchanged. */
 export const translateTo = (address: string, port?: number): Statement => ({ translateTo: address, port });
+/** Source NAT to an IPv4 or IPv6 address. */
+export const translateSource = (address: string): Statement => ({ translateSource: address });
 /**
  * Source NAT to the packet's own source address. It changes nothing, but a connection gets source NAT only once, so no
  * later chain can masquerade it.

@@ -102,6 +102,11 @@ const table = {
   "ct original proto-dst": tracked("inet_service", "protoDst", original),
   "ct original zone": tracked("zone", "zone", original),
   "ct reply proto-src": tracked("inet_service", "protoSrc", reply),
+  /**
+   * 1 if the packet's socket is bound to all addresses, and 0 if to a single one (NFT_SOCKET_WILDCARD). A packet without
+   * a socket matches neither.
+   */
+  "socket wildcard": { type: "boolean", load: { name: "socket", key: 2 } },
   /** The IPv4 next hop of the packet's route (NFT_RT_NEXTHOP4). */
   "rt ip nexthop": { type: "ipv4_addr", of: "ip", load: { name: "rt", key: 1 } },
   /** The offset and flags of an IPv6 fragment header, matched as a bit mask. The bits 0xfff8 are the offset. */
