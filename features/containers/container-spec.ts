@@ -5,7 +5,7 @@
 import type { OwnNetwork } from "../../api/policy-types.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Subscription } from "../../host/runtimes/docker.ts";
-import type { PublishedPort } from "../../host/runtimes/runtime-container.ts";
+import type { NetworkStack, PublishedPort } from "../../host/runtimes/runtime-container.ts";
 import type { Reported } from "./descriptions.ts";
 
 /** The runtimes that keep stopped containers, and that report labels only on request. */
@@ -26,12 +26,13 @@ export interface ContainerSpec extends Reported {
   readonly ownNetworks: readonly OwnNetwork[];
   /** Only podman reports this field; see `InspectedContainer.resolvConf`. */
   readonly resolvConf?: string | undefined;
-  /** Only Docker reports this field and the next three. `EndpointRow` describes them. */
+  /** Only Docker reports this field and the next four. `EndpointRow` describes them. */
   readonly isForeign?: boolean;
   /** If this is absent, the endpoint table keeps the DNS resolvers that the container had at its start. */
   readonly resolvers?: readonly string[] | undefined;
   readonly dnsServers?: readonly string[] | undefined;
   readonly published?: readonly PublishedPort[] | undefined;
+  readonly networkStack?: NetworkStack | undefined;
 }
 
 export interface NetworkSpec {

@@ -4,6 +4,7 @@ import { labels, type Parsed } from "../../api/schema.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { type Attachment, startsClosed, TrackedAttachmentSchema } from "../../host/containers/attachment.ts";
+import { networkStacks } from "../../host/runtimes/runtime-container.ts";
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import type { Description } from "./descriptions.ts";
 import { checkedAddress } from "./dns-name.ts";
@@ -84,6 +85,8 @@ export const RowSchema = v.object({
    */
   dnsServers: v.optional(texts),
   published: v.optional(v.array(PublishedPortSchema)),
+  /** Only for Docker's containers, and absent until the router has read the container's settings. */
+  networkStack: v.optional(v.picklist(networkStacks)),
 });
 
 export function factsOf({ name, description, labelled, isUnhealthy }: ContainerFacts): ContainerFacts {

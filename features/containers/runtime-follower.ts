@@ -162,7 +162,7 @@ export class RuntimeFollower {
   }
 
   #observed(row: EndpointRow, spec: ContainerSpec): Observed {
-    const { ownNetworks, published, resolvers, dnsServers } = spec;
+    const { ownNetworks, published, resolvers, dnsServers, networkStack } = spec;
     // Only Docker's rows have a network here. podman passes a container's names to its plugin, and never changes them
     // while it runs.
     const network = networkOf(row, spec);
@@ -173,6 +173,7 @@ export class RuntimeFollower {
       ownNetworks,
       published,
       dnsServers,
+      networkStack,
       ...(resolvers && { resolvers }),
       ...(network && { priority: network.priority, runtimeNames: this.#deps.names.ofRuntime(network.names) }),
     };

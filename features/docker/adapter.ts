@@ -189,10 +189,11 @@ export class DockerAdapter implements RuntimeAdapter {
     const known = { ...container, ownMemberships: joined.filter(({ on }) => !isWeaves(on)) };
     this.#containers.set(id, known);
     for (const inspected of this.#inspectionWatchers) inspected(known);
-    const { netns, dnsServers, published } = container;
+    const { netns, dnsServers, published, networkStack } = container;
     return {
       ...specOf(container, joined),
       netns,
+      networkStack,
       isHealthy: isHealthy(container),
       isThrowAway: container.isThrowAway,
       // Without `--dns`, leave the row's resolvers unchanged: Docker keeps the host's DNS servers as they were at the

@@ -8,6 +8,7 @@ import { read } from "../../base/json/read.ts";
 import { fieldsOf, optionalListOf, optionalObject } from "../../base/json/schema.ts";
 import { type Fields, fieldsIn } from "../../base/json/values.ts";
 import type { DockerDaemon } from "../../host/runtimes/docker-daemon.ts";
+import { type NetworkStack, networkStackOf } from "../../host/runtimes/runtime-container.ts";
 
 /**
  * Docker 28 and later keeps this file in its data folder open, which shows where that folder is. The API names the
@@ -15,7 +16,12 @@ import type { DockerDaemon } from "../../host/runtimes/docker-daemon.ts";
  */
 const networksFile = "/network/files/local-kv.db";
 
-const HostConfig = fieldsOf({ Dns: optionalListOf(v.unknown()) });
+const HostConfig = fieldsOf({
+  Dns: optionalListOf(v.unknown()),
+  Privileged: v.optional(v.unknown()),
+  CapAdd: optionalListOf(v.unknown()),
+  Runtime: v.optional(v.unknown()),
+});
 const ContainerConfig = fieldsOf({
   NetworkSettings: v.optional(fieldsOf({ Networks: optionalObject }), {}),
   HasBeenManuallyStopped: v.optional(v.unknown()),
@@ -54,8 +60,24 @@ export class DaemonFiles {
    * query.
    */
   dnsServersOf(id: string): readonly unknown[] {
-    const folder = this.containersFolder();
-    return read(HostConfig, this.#jsonAt(folder && `${folder}/${id}/hostconfig.json`)).Dns;
+    return this.#hostConfigOf(id).Dns;
+  }
+
+  /** The `NetworkStack` of a container that is starting. Undefined if its file cannot be read. */
+  networkStackOf(id: string): NetworkStack | undefined {
+    const config = this.#hostConfigOf(id);
+    return config.Runtime === undefined ? undefined : networkStackOf(config);
+  }
+
+  /**
+   * Returns the id of a process's container, from the name of its cgroup.
+   * @param netns the path of the process's network namespace in /proc
+   */
+  containerOf(netns: string): string | undefined {
+    return this.#reader
+      .readText(netns.replace(/ns\/net$/, "cgroup"))
+      ?.match(/[0-9a-f]{64}/g)
+      ?.at(-1);
   }
 
   /** The names of a container's networks, for the time in which Docker starts and its API does not answer. */
@@ -131,6 +153,11 @@ export class DaemonFiles {
           ]
         : []),
     ];
+  }
+
+  #hostConfigOf(id: string) {
+    const folder = this.containersFolder();
+    return read(HostConfig, this.#jsonAt(folder && `${folder}/${id}/hostconfig.json`));
   }
 
   #flag(name: string): readonly string[] {

@@ -116,6 +116,11 @@ export class EgressPorts {
     return [this.#problem ?? [], this.#swarm.problem ?? []].flat();
   }
 
+  /** Resolves when the rows name the ports that docker_gwbridge has now, or that has failed. Never rejects. */
+  update(): Promise<void> {
+    return this.#poll();
+  }
+
   /** Creates docker_gwbridge if it is missing. @throws DOCKER_REFUSED */
   ensureBridge(): Promise<void> {
     return this.#kernel.ensureEgressBridge();

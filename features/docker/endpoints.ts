@@ -13,6 +13,7 @@ import type { Fields } from "../../base/json/values.ts";
 import { dockerPartOf, type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import type { NetworkStack } from "../../host/runtimes/runtime-container.ts";
 import { assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
 import { settingsIn } from "../containers/descriptions.ts";
@@ -187,6 +188,7 @@ export async function joinEndpoint(
     await overlay.egressPorts.hold();
     return answered.response;
   }
+  overlay.oneAddress.joining(known);
   const { row, sandbox } = await prepareStart(request, overlay, signal);
   const response = answerToJoin(row, sandbox, overlay);
   await lifeCycle.run({ kind: "report", ports: { [row.hostInterface]: { sandbox: { ...sandbox, response } } } });
@@ -222,9 +224,11 @@ async function prepareStart(
   if (container !== undefined) await assertNotAttached(before, container, request.SandboxKey ?? "", overlay);
   const sandbox = await sandboxFor(request, before, container, overlay);
   const resolvers = container?.resolvers ?? (await adapter.resolversFor([]));
+  const networkStack = await networkStackOf(container, sandbox, overlay);
+  const priority = container?.networks.find(({ network }) => network === before.network)?.priority;
   await containers.lifeCycle.run({
     kind: "report",
-    ports: { [port]: { sandbox, resolvers, dnsServers: container?.dnsServers } },
+    ports: { [port]: { sandbox, resolvers, dnsServers: container?.dnsServers, networkStack, priority } },
     container,
   });
   // Inspect a known container again, because Docker sends no event when it joins an endpoint a second time.
@@ -240,6 +244,22 @@ async function prepareStart(
     egressPorts.hold(),
   ]);
   return { row, sandbox: dockerPartOf(row)?.sandbox ?? sandbox };
+}
+
+/**
+ * Returns a starting container's `NetworkStack`, from an earlier inspection or from Docker's files. While dockerd starts,
+ * the container is found by the first process in its namespace. If that fails, the inspection after the start reports it.
+ */
+async function networkStackOf(
+  container: StartingContainer | undefined,
+  { key }: Sandbox,
+  { adapter: { files, containers }, containers: { kernel } }: DockerOverlay,
+): Promise<NetworkStack | undefined> {
+  if (container !== undefined) return containers.get(container.id)?.networkStack ?? files.networkStackOf(container.id);
+  const namespace = await kernel.namespaceOfSandbox(key);
+  const path = namespace && (await kernel.namespacesByIdentity()).get(namespace.identity);
+  const id = path === undefined ? undefined : files.containerOf(path);
+  return id === undefined ? undefined : files.networkStackOf(id);
 }
 
 /**
@@ -290,7 +310,9 @@ async function sandboxFor(
   const isFirst = container === undefined || container.multicastNetwork === request.NetworkID;
   const isTaken = answered.some(({ hasMulticast }) => hasMulticast) || siblings.some(({ inside }) => inside);
   const isDnsLate = (await containers.kernel.namespaceOfSandbox(key)) === undefined;
-  return { key, rank, routes: containers.hostRoutes.firstRoutesOf(row), hasMulticast: isFirst && !isTaken, isDnsLate };
+  const order = answered.reduce((next, taken) => Math.max(next, taken.order + 1), 0);
+  const routes = containers.hostRoutes.firstRoutesOf(row);
+  return { key, rank, order, routes, hasMulticast: isFirst && !isTaken, isDnsLate };
 }
 
 /** Refuses a container whose label `weave.route` would have no effect. @throws ROUTE_REFUSED, DOCKER_REFUSED */
@@ -356,24 +378,27 @@ export async function deleteEndpoint(request: PluginRequest, overlay: Overlay): 
 }
 
 /**
- * Handles `Leave`, which only restores /etc/hosts. Docker itself moves the interface back to the host, and then calls
- * `DeleteEndpoint`.
+ * Handles `Leave`, which undoes what `endpointInfo` did. Docker itself moves the interface back to the host, and then
+ * calls `DeleteEndpoint`.
  */
 export async function leaveEndpoint(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
   const row = rowOf(request, overlay);
-  if (row !== undefined) await overlay.platform.changeHostsFile(overlay.adapter.files, "restore", row);
+  if (row === undefined) return {};
+  await overlay.platform.changeHostsFile(overlay.adapter.files, "restore", row);
+  await overlay.oneAddress.leaving(row);
   return {};
 }
 
 /**
  * Returns additional fields of an endpoint for `docker network inspect`. Docker also makes this call between `Join` and
- * the container's start, so /etc/hosts is corrected here.
+ * the container's start, so /etc/hosts is corrected here, and the egress address is hidden.
  */
 export async function endpointInfo(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
   const row = rowOf(request, overlay);
-  if (row !== undefined) await overlay.platform.changeHostsFile(overlay.adapter.files, "correct", row);
-  const addresses = row?.addresses.map(formatCidr).join(" ");
-  return { Value: row === undefined ? {} : { "works.weave.interface": row.hostInterface, addresses } };
+  if (row === undefined) return { Value: {} };
+  await overlay.platform.changeHostsFile(overlay.adapter.files, "correct", row);
+  await overlay.oneAddress.connected(row);
+  return { Value: { "works.weave.interface": row.hostInterface, addresses: row.addresses.map(formatCidr).join(" ") } };
 }
 
 function rowOf(request: PluginRequest, { endpoints }: Overlay): EndpointRow | undefined {

@@ -199,10 +199,7 @@ export class FirstQueries {
    */
   async #containerIn({ identity }: Namespace): Promise<string> {
     const path = (await this.#overlay.containers.kernel.namespacesByIdentity()).get(identity) ?? "";
-    const id = this.#platform.files
-      .readText(path.replace(/ns\/net$/, "cgroup"))
-      ?.match(/[0-9a-f]{64}/g)
-      ?.at(-1);
+    const id = this.#adapter.files.containerOf(path);
     if (id !== undefined) return id;
     throw new Error(
       "the router does not find the container's first process. Run the router in the host's PID namespace",

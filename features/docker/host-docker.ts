@@ -39,6 +39,7 @@ export class HostDocker implements Feature {
   readonly tasks: readonly Task[];
   readonly handlers: NonNullable<Feature["handlers"]> = {
     "POST /{call}": async ({ call, ...request }, signal) => {
+      if (call === "Plugin.Activate") await this.#overlay.oneAddress.showWhileDockerStarts();
       const answer = await answerDocker(call, request, this.#overlay, signal);
       if (answer === undefined)
         throw apiError("API_NOT_FOUND", `there is no /${call}; api/openapi.yaml describes the API`, { path: call });

@@ -6,8 +6,10 @@ import { readText } from "../../host/files/text-file.ts";
 import { gateDevice } from "../../host/filter/gate.ts";
 import { forgetConnections } from "../../host/filter/tracked-connections.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
+import { listAddresses } from "../../host/netlink/address.ts";
 import { getLink, type Link } from "../../host/netlink/link.ts";
 import { resolveNeighbours } from "../../host/netlink/neighbour.ts";
+import { listRoutes, localTable, mainTable, ownProtocol } from "../../host/netlink/route.ts";
 import { listChains } from "../../host/nftables/listing.ts";
 import { type DockerApi, dockerApi } from "../../host/runtimes/docker.ts";
 import { isDockerRunning, openFilesOf, pathInDocker } from "../../host/runtimes/docker-daemon.ts";
@@ -21,6 +23,7 @@ import type { FileReader } from "./daemon-files.ts";
 import { readDockerDns } from "./docker-dns.ts";
 import { areDockersRulesMissing } from "./docker-rules.ts";
 import { ensureEgressBridge } from "./egress-bridge.ts";
+import type { Addressing } from "./egress-nat.ts";
 import { changeHostsFile } from "./hosts-file.ts";
 import { raiseBarrier } from "./start-barrier.ts";
 import type { SwarmKernel } from "./swarm-isolation.ts";
@@ -37,6 +40,7 @@ export interface EgressKernel extends SwarmKernel {
   readonly pinForwardingEntries: typeof pinForwardingEntries;
   readonly resolveNeighbours: typeof resolveNeighbours;
   readonly forgetConnections: typeof forgetConnections;
+  addressingIn(netns: string): Promise<Addressing>;
 }
 
 export interface DockerPlatform {
@@ -75,6 +79,14 @@ export const realDockerPlatform: DockerPlatform = {
     pinForwardingEntries,
     resolveNeighbours,
     forgetConnections,
+    async addressingIn(netns) {
+      const [addresses, main, local] = await Promise.all([
+        listAddresses(undefined, netns),
+        listRoutes({ family: "IPv4", table: mainTable }, netns),
+        listRoutes({ family: "IPv4", table: localTable, protocol: ownProtocol }, netns),
+      ]);
+      return { addresses, routes: [...main, ...local] };
+    },
     chainNames: async () => (await listChains()).map(({ name }) => name),
     isEgressBridgeUnisolated,
     filterForeignBridge,

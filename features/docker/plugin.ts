@@ -11,6 +11,7 @@ import { FirstQueries, type FirstQueriesServer } from "./first-queries.ts";
 import { MulticastRoutes } from "./multicast-routes.ts";
 import { neighbourSettings } from "./neighbour-settings.ts";
 import { NetworkRoutes } from "./network-routes.ts";
+import { OneAddress } from "./one-address.ts";
 import type { DockerPlatform } from "./platform.ts";
 import { PoolLock } from "./pool-lock.ts";
 
@@ -20,6 +21,7 @@ export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "
   readonly follower: RuntimeFollower;
   readonly egressPorts: EgressPorts;
   readonly routes: NetworkRoutes;
+  readonly oneAddress: OneAddress;
   readonly pools: PoolLock;
   readonly calls: CallOrder;
   readonly firstQueries: FirstQueries;
@@ -53,6 +55,7 @@ export function dockerOverlay(
   overlay.containers.namespaces.declare(routes);
   overlay.containers.namespaces.declare(new MulticastRoutes(overlay.networks));
   overlay.containers.namespaces.declare(neighbourSettings);
+  const egressPorts = new EgressPorts({ ...context, overlay, adapter }, platform.egress);
   return {
     ...overlay,
     clock: context.clock,
@@ -60,7 +63,8 @@ export function dockerOverlay(
     platform,
     adapter,
     follower: overlay.containers.follow(adapter, { swept, running: async () => {} }),
-    egressPorts: new EgressPorts({ ...context, overlay, adapter }, platform.egress),
+    egressPorts,
+    oneAddress: new OneAddress({ ...overlay, adapter, egressPorts, kernel: platform.egress }),
     routes,
     firstQueries: new FirstQueries(overlay, adapter, server, platform, context.event),
     deferredStarts: new DeferredStarts({ ...context, overlay, adapter, api: platform.api, isEnabled: defersStarts }),

@@ -57,6 +57,8 @@ const SandboxSchema = v.object({
   key: v.string(),
   /** A number that distinguishes this interface from the container's other interfaces. It starts at 0. */
   rank: v.number(),
+  /** Greater than that of each interface that the container had when Docker connected this one. */
+  order: v.optional(v.number(), 0),
   /** The networks that the reply to `Join` routed through the host, in the format of `Attachment.routes`. */
   routes: v.array(v.string()),
   /** The reply to `Join` included the multicast routes. */

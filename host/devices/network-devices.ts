@@ -24,6 +24,8 @@ export const anyBridge = `${overlayBridge}*`;
 
 /** Docker gives the containers of all our networks a second interface on this bridge, as their egress interface. */
 export const egressBridge = "docker_gwbridge";
+/** The nftables table that hides a container's address on that bridge. It is in the container's namespace. */
+export const egressNatTable = "weave_egress_nat";
 
 /**
  * On a Kubernetes node that offers Services to the mesh: the interface of the anonymous client, the one address under

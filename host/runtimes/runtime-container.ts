@@ -54,6 +54,37 @@ export interface InspectedContainer extends ListedContainer {
   readonly published: readonly PublishedPort[];
   /** The container can change the netfilter rules in its namespace, because it is privileged or has CAP_NET_ADMIN. */
   readonly mayChangeRules: boolean;
+  readonly networkStack: NetworkStack;
+}
+
+/** Who handles the packets in a container's network namespace. */
+export type NetworkStack = (typeof networkStacks)[number];
+export const networkStacks = [
+  /** The host's kernel, with settings that the container cannot change. */
+  "plain",
+  /** The host's kernel, but the container may change its addresses, routes and rules. */
+  "self-managed",
+  /** An OCI runtime that may bypass the namespace's rules, as gVisor and Kata do, or grant CAP_NET_ADMIN, as Sysbox does. */
+  "other-runtime",
+] as const;
+
+/** The fields of a container's `HostConfig` that decide its `NetworkStack`. */
+interface Privileges {
+  readonly Privileged?: unknown;
+  readonly CapAdd?: readonly unknown[] | null | undefined;
+  readonly Runtime?: unknown;
+}
+
+/** The names under which runc and its equivalents are usually registered. */
+const plainRuntimes = /^(|runc|crun|youki|nvidia|io\.containerd\.runc\.v\d|io\.containerd\.runtime\.v1\.linux)$/;
+
+export function networkStackOf(config: Privileges): NetworkStack {
+  if (!plainRuntimes.test(textsIn([config.Runtime])[0] ?? "")) return "other-runtime";
+  return mayChangeRules(config) ? "self-managed" : "plain";
+}
+
+function mayChangeRules({ Privileged, CapAdd }: Privileges): boolean {
+  return Privileged === true || textsIn(CapAdd).some((name) => /^(CAP_)?(NET_ADMIN|ALL)$/i.test(name));
 }
 
 /** A container on one of its runtime's networks, of any driver. */
@@ -114,9 +145,8 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     resolvConf: sent.ResolvConfPath || undefined,
     dnsServers: textsIn(hostConfig?.Dns),
     published: publishedIn(settings?.Ports ?? {}),
-    mayChangeRules:
-      hostConfig?.Privileged === true ||
-      textsIn(hostConfig?.CapAdd).some((name) => /^(CAP_)?(NET_ADMIN|ALL)$/i.test(name)),
+    mayChangeRules: mayChangeRules(hostConfig ?? {}),
+    networkStack: networkStackOf(hostConfig ?? {}),
   };
 }
 

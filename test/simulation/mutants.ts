@@ -625,6 +625,22 @@ export const mutants: readonly Mutant[] = [
     replace: "false",
   },
   {
+    name: "the egress interface shows the mesh address without NAT",
+    story: "the lives of containers",
+    violation: "without NAT",
+    file: "features/docker/egress-nat.ts",
+    find: "leaving.push([isLeaving, ...isGlobal, translateSource(own)]);",
+    replace: "leaving.push([isLeaving, ...isGlobal]);",
+  },
+  {
+    name: "the egress interface keeps Docker's address",
+    story: "the lives of containers",
+    violation: "gets its ports at",
+    file: "features/docker/egress-nat.ts",
+    find: "[...copies, { device, address: ipv4 }]",
+    replace: "copies",
+  },
+  {
     name: "multicast stays without a route when its network is left",
     story: "the lives of containers",
     violation: "sends multicast by",

@@ -95,6 +95,7 @@ export interface Observed
       | "resolvers"
       | "dnsServers"
       | "published"
+      | "networkStack"
     >
   > {
   /** The container's DNS names from its runtime. They replace the names that the runtime gave earlier. */

@@ -64,7 +64,7 @@ export function inSandbox(key: string, container?: string): Pick<EndpointRow, "r
       kind: "docker",
       endpoint: "",
       container,
-      sandbox: { key, rank: 0, routes: [], hasMulticast: false, isDnsLate: false },
+      sandbox: { key, rank: 0, order: 0, routes: [], hasMulticast: false, isDnsLate: false },
     },
   };
 }

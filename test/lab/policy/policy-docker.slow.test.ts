@@ -14,7 +14,7 @@ import type { Probe } from "../../policy/judge.ts";
 import { clusterPolicy, containerLab, isFull, networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import { netnsOf } from "../support/datapath/fast-path-lab.ts";
 import { answersTo, type PolicyProber, startProber } from "../support/policy/policy-prober.ts";
-import { dockerRelease } from "../support/runtimes/docker-host.ts";
+import { dockerRelease, egressAddressOf } from "../support/runtimes/docker-host.ts";
 import { machine, siteAddressOf, siteOf } from "../support/topologies/site.ts";
 import { expectOnlyPorts, streamsProgram, streamsTo } from "../support/traffic/streams.ts";
 
@@ -63,7 +63,8 @@ async function startBox(host: string, name: string, flags: string, floating: rea
   const shown = await inside({ host, netns }, "ip -o address show scope global");
   const addressOf = (kind: string) => new RegExp(`${kind} ([^/]+)`).exec(shown)?.[1] ?? "";
   for (const address of floating) await inside({ host, netns }, `ip address add ${address}/32 dev eth0`);
-  const [ipv4, ipv6, egressAddress] = [addressOf("eth0 +inet"), addressOf("eth0 +inet6"), addressOf("eth1 +inet")];
+  const [ipv4, ipv6] = [addressOf("eth0 +inet"), addressOf("eth0 +inet6")];
+  const egressAddress = await sh(host, egressAddressOf(name));
   boxes.push({ host, name, netns, ipv4, ipv6, egressAddress, floating });
 }
 

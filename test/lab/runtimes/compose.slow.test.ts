@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { blocksOf } from "../../markdown.ts";
 import { containerLab, networkPolicy, soon } from "../support/container-lab.ts";
-import { dockerClient, dockerRelease } from "../support/runtimes/docker-host.ts";
+import { dockerClient, dockerRelease, egressAddressOf } from "../support/runtimes/docker-host.ts";
 
 const hosts = ["h1", "h2"] as const;
 const lookUp = (name: string) => `nslookup -type=a ${name} | sed -n "3,\\$s/^Address: //p"`;
@@ -116,11 +116,7 @@ describe("the guide", () => {
         await type(host, "store", `docker compose -p ${project} run --rm -T ${service} sh -c '${script.join("; ")}'`)
       ).split("\n");
     // Its address on Docker's gateway bridge, which the containers of all networks share.
-    const egressAddress = await type(
-      "h2",
-      "store",
-      "docker compose -p store exec -T db ip -4 address show eth1 | grep -Po 'inet \\K[0-9.]+'",
-    );
+    const egressAddress = await type("h2", "store", egressAddressOf("$(docker compose -p store ps -q db)"));
     expect(await inService("h2", "store", "client", lookUp("api"), lookUp("db"), get(db), get(egressAddress))).toEqual([
       front,
       "failed",

@@ -4,7 +4,7 @@
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { containerLab, soon } from "../support/container-lab.ts";
-import { dockerRelease } from "../support/runtimes/docker-host.ts";
+import { dockerRelease, egressAddressOf } from "../support/runtimes/docker-host.ts";
 
 const lab = containerLab({ hosts: 2, ipv6: true, containers: 0 });
 const hosts = [
@@ -126,7 +126,7 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
     expect(await inside("on-none", get(`${gateway}:8080`), get(`${gateway}:8082`))).toEqual(["hello", "hello"]);
     for (const name of ["web", "apart", "foreign"])
       expect(await inside(name, get(near), get(`10.99.0.${number}:8082`)), name).toEqual(["hello", "hello"]);
-    const [egressAddress = ""] = await inside("apart", 'ip -4 address show eth1 | grep -o "172[0-9.]*"');
+    const [egressAddress = ""] = await type(egressAddressOf("apart"));
     const attempts = ["web", "on-none"].map((name) => inside(name, get(egressAddress, 1)));
     expect(await Promise.all(attempts)).toEqual([["failed"], ["failed"]]);
   });

@@ -10,6 +10,7 @@ import { egressBridge } from "../../../host/devices/network-devices.ts";
 import { listNamespaces, netnsIdentityIfAny } from "../../../host/netns.ts";
 import { type Box, containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import { type LabProgram, programOf, until } from "../support/mesh-lab.ts";
+import { egressAddressOf } from "../support/runtimes/docker-host.ts";
 import { webImage } from "../support/runtimes/podman-host.ts";
 import { clearRuntimes, installRuntimes, runtimesOf } from "../support/runtimes/runtime-drivers.ts";
 
@@ -107,7 +108,7 @@ test.each([
   await sh(`docker run -d --name late --network ${network} -l weave.namespace=docker -l app=docker-jailed ${webImage}`);
   await soon(() => pings("late", gateway)).toBe(true);
   await sh(`docker network connect weave late; ${afterwards}`);
-  const address = /172\.[\d.]+/.exec(await sh("docker exec late ip -4 address"))?.[0];
+  const address = await sh(egressAddressOf("late"));
   await soon(() => sh("cat /run/weave/endpoints/*")).toContain(`"${address}"`);
   expect(await pings("late", gateway)).toBe(false);
   await sh("docker rm --force late");

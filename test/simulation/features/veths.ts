@@ -1,13 +1,17 @@
 /** A model of one host's veth pairs and of its containers' network namespaces. It outlives the router. */
 import { isDeepStrictEqual } from "node:util";
 import { formatIpv4 } from "../../../base/address.ts";
+import { pushAll } from "../../../base/lists.ts";
 import type { ContainerKernel } from "../../../features/containers/container-kernel.ts";
 import type { EgressKernel } from "../../../features/docker/platform.ts";
 import { type Attachment, hostInterfaceName } from "../../../host/containers/attachment.ts";
 import { portIdentityOf } from "../../../host/containers/port.ts";
 import { egressBridge } from "../../../host/devices/network-devices.ts";
+import { addressChanges } from "../../../host/kernel/addresses.ts";
+import { routeChanges } from "../../../host/kernel/routes.ts";
 import { sharedRouteChanges } from "../../../host/kernel/shared-routes.ts";
 import type { KernelState, TableSpec } from "../../../host/kernel/state.ts";
+import type { Address } from "../../../host/netlink/address.ts";
 import type { LinkSummary } from "../../../host/netlink/link-message.ts";
 import { ownProtocol, type Route } from "../../../host/netlink/route.ts";
 import { notANamespace } from "../../../host/netns.ts";
@@ -17,8 +21,9 @@ export interface Netns {
   /** As an inode's number, it is used again when the namespace has ended. */
   readonly number: number;
   readonly paths: string[];
-  /** The main table. */
+  /** The main table, and the routes that weave adds to the local table. */
   routes: (Route & { readonly protocol: number })[];
+  addresses: Address[];
   readonly sysctls: Record<string, string>;
   /** Its nftables tables, by name. */
   readonly tables: Map<string, TableSpec>;
@@ -62,7 +67,7 @@ export class Veths {
     const used = new Set(Array.from(this.namespaces, ({ number }) => number));
     let number = 0;
     while (used.has(number)) number++;
-    const netns = { number, paths, routes: [], sysctls: {}, tables: new Map() };
+    const netns = { number, paths, routes: [], addresses: [], sysctls: {}, tables: new Map() };
     this.namespaces.add(netns);
     return netns;
   }
@@ -89,10 +94,12 @@ export class Veths {
     return veth;
   }
 
-  /** The inner end loses its routes. */
+  /** The inner end loses its routes and addresses, and gets its own address in a container. */
   move(veth: Veth, to: Netns | undefined, device = veth.device): void {
     if (veth.netns) veth.netns.routes = veth.netns.routes.filter((route) => route.device !== veth.device);
+    if (veth.netns) veth.netns.addresses = veth.netns.addresses.filter((address) => address.device !== veth.device);
     Object.assign(veth, { netns: to, device });
+    to?.addresses.push({ device, address: `${veth.address}/16` });
     this.#announce();
   }
 
@@ -170,7 +177,10 @@ export class Veths {
           return this.pairs.get(port)?.netns ? "in a container" : "in the host";
         }),
       workingLinks: async () => new Set([...this.pairs.values()].flatMap(({ netns, port }) => (netns ? port : []))),
-      writeInside: (netns, _owner, state) => inKernel(() => this.#write(existing(netns), state), mayFail),
+      writeInside: async (netns, _owner, state) => {
+        if (state.addresses === undefined) return inKernel(() => this.#write(existing(netns), state), mayFail);
+        for (const step of this.#stepsOf(state)) await inKernel(() => step(existing(netns)), mayFail);
+      },
       dropWaitingPackets: () => inKernel(() => {}),
     };
   }
@@ -193,6 +203,12 @@ export class Veths {
       pinForwardingEntries: nothing,
       resolveNeighbours: nothing,
       forgetConnections: nothing,
+      addressingIn: (path) =>
+        inKernel(() => {
+          const netns = this.namespaceAt(path);
+          if (netns === undefined) throw notANamespace(path);
+          return { addresses: [...netns.addresses], routes: [...netns.routes] };
+        }),
       chainNames: async () => [],
       isEgressBridgeUnisolated: async () => false,
       filterForeignBridge: nothing,
@@ -208,11 +224,44 @@ export class Veths {
     return [{ ...link, kind: "bridge", index: bridgeIndex, name: egressBridge }, ...ends];
   }
 
+  /** The reconciler's steps for a state with addresses, in its order. A crash or a refusal may come between any two. */
+  #stepsOf({ tables = [], sysctls, addresses = [], routes = [], claims }: KernelState) {
+    const has = (netns: Netns, { device }: { readonly device?: string | undefined }) =>
+      this.within(netns).some((veth) => veth.device === device);
+    const changesIn = (netns: Netns) =>
+      addressChanges(
+        netns.addresses,
+        addresses.map(({ device, address }) => ({ device, address })),
+        {
+          former: claims?.addresses ?? [],
+          labels: [],
+        },
+      );
+    const steps: readonly ((netns: Netns) => void)[] = [
+      (netns) => this.#write(netns, { sysctls, tables: tables.filter(({ chains }) => chains.length > 0) }),
+      (netns) =>
+        pushAll(
+          netns.addresses,
+          changesIn(netns).missing.filter((address) => has(netns, address)),
+        ),
+      (netns) => {
+        const { missing } = routeChanges(netns.routes, routes, []);
+        for (const route of missing) if (has(netns, route)) netns.routes.push({ ...route, protocol: ownProtocol });
+      },
+      (netns) => {
+        const { stale } = changesIn(netns);
+        netns.addresses = netns.addresses.filter((address) => !stale.includes(address));
+      },
+      (netns) => this.#write(netns, { tables: tables.filter(({ chains }) => chains.length === 0) }),
+    ];
+    return steps;
+  }
+
   #write(netns: Netns, { sysctls, sharedRoutes, tables = [] }: KernelState): void {
     for (const table of tables) {
       const before = netns.tables.get(table.name);
-      if (table.chains.length === 0) netns.tables.delete(table.name);
-      else netns.tables.set(table.name, table);
+      if (table.chains.length > 0) netns.tables.set(table.name, table);
+      else if (before?.family === table.family) netns.tables.delete(table.name);
       if (!isDeepStrictEqual(before, netns.tables.get(table.name))) this.#changed(`container's table ${table.name}`);
     }
     Object.assign(netns.sysctls, sysctls);

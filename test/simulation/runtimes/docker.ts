@@ -75,6 +75,7 @@ export class DockerModel extends Runtime {
     sandbox.egress ??= this.#addEgress();
     await this.pause(30);
     if (movesNow && !sandbox.egress.netns) this.veths.move(sandbox.egress, container.netns, "gw0");
+    await this.#askForPorts(container);
     this.#announceMembership(container, "connect");
   }
 
@@ -89,7 +90,16 @@ export class DockerModel extends Runtime {
 
   protected async disconnect(container: ModelContainer, network: string): Promise<void> {
     for (const endpoint of this.#endpointsOf(container)) if (endpoint.network === network) await this.#delete(endpoint);
+    if (container.pid !== undefined) await this.#askForPorts(container);
     this.#announceMembership(container, "disconnect");
+  }
+
+  /** Newer releases ask the driver of each endpoint for its published ports, and ignore a failure. */
+  async #askForPorts(container: ModelContainer): Promise<void> {
+    for (const { id, network } of this.#isOld ? [] : this.#endpointsOf(container)) {
+      const ids = { NetworkID: idOfNetwork(network), EndpointID: id };
+      await this.#plugin("NetworkDriver.EndpointOperInfo", ids).catch(ignoreFailure);
+    }
   }
 
   protected override end(container: ModelContainer): void {

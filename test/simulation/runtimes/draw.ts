@@ -61,7 +61,8 @@ function drawCommand(random: Random): Command {
   const networks = pick(random, [["weave"], ["weave"], ["back"], networkNames, networkNames.toReversed()]);
   const hasRoute = runtime !== "cni" && networks.includes("weave") && randomBelow(random, 3) === 0;
   const hasHealthCheck = runtime !== "cni" && randomBelow(random, 2) === 0;
-  return { ...subject, kind, app: pick(random, apps), networks, hasRoute, hasHealthCheck };
+  const isPrivileged = subject.container === "docker2" && hasHealthCheck;
+  return { ...subject, kind, app: pick(random, apps), networks, hasRoute, hasHealthCheck, isPrivileged };
 }
 
 function drawFault(random: Random): RuntimeFault {

@@ -1,9 +1,11 @@
 /** The rules for containers. The truth is in the models of the runtimes and of the kernel; no rule takes its expectation from a row. */
 import { formatIpv4 } from "../../../base/address.ts";
+import { ipOf } from "../../../base/ip.ts";
 import { isKept } from "../../../features/containers/owners.ts";
 import { numberOf } from "../../../features/networks/network.ts";
 import { type RuleSet, wholeOf } from "../../../features/policy/compiler/rule-set.ts";
-import { defaultNetwork } from "../../../host/devices/network-devices.ts";
+import { defaultNetwork, egressNatTable } from "../../../host/devices/network-devices.ts";
+import { localTable } from "../../../host/netlink/route.ts";
 import { lets } from "../../policy/interpret.ts";
 import type { Machine } from "../features/machine.ts";
 import { domain, type FeatureRouter } from "../features/router.ts";
@@ -50,9 +52,36 @@ export function vethsOf(machine: Machine, { netns, pid }: ModelContainer): reado
   return netns === undefined || pid === undefined ? [] : machine.veths.within(netns);
 }
 
+/** A Docker container's egress interface: Docker's address, those that programs see, and the targets of its NAT. */
+function egressOf(machine: Machine, container: ModelContainer) {
+  const { netns } = container;
+  const veth = vethsOf(machine, container).find(({ network }) => network === undefined);
+  if (netns === undefined || veth === undefined) return undefined;
+  const statements = netns.tables.get(egressNatTable)?.chains.flatMap(({ rules }) => rules.flat()) ?? [];
+  return {
+    own: veth.address,
+    shown: netns.addresses.flatMap(({ device, address }) => (device === veth.device ? ipOf(address) : [])),
+    isLocal: netns.routes.some(({ table, destination }) => table === localTable && ipOf(destination) === veth.address),
+    source: statements.find((statement) => "translateSource" in statement)?.translateSource,
+    destination: statements.find((statement) => "translateTo" in statement)?.translateTo,
+  };
+}
+
+/** The host accepts only Docker's address on the egress interface, and sends only to that. */
+function* brokenEgress(machine: Machine, container: ModelContainer): Iterable<string> {
+  const egress = egressOf(machine, container);
+  if (egress === undefined) return;
+  const { own, shown, isLocal, source } = egress;
+  if (shown[0] !== own && source !== own) yield `${container.name} sends from ${shown[0]} without NAT`;
+  if (!shown.includes(own) && !isLocal) yield `${container.name} does not answer ARP for ${own}`;
+  if (container.isPrivileged && (source !== undefined || shown.join() !== own))
+    yield `the egress interface of the privileged ${container.name} has changed`;
+}
+
 /** These hold after every event, also while no router runs. */
 export function* brokenAlways(machine: Machine, containers: readonly ModelContainer[]): Iterable<string> {
   const holders = new Map<string, string>();
+  for (const container of containers) yield* brokenEgress(machine, container);
   for (const container of containers)
     for (const veth of vethsOf(machine, container).filter((own) => isOpen(machine, own))) {
       const what = `the port of ${container.name} with ${veth.address} is open`;
@@ -93,6 +122,11 @@ function* brokenInside(machine: Machine, container: ModelContainer): Iterable<st
     if (netns?.sysctls[`net/ipv4/neigh/${veth.device}/retrans_time_ms`] === "50")
       yield `${name} keeps repeating ARP fast`;
   }
+  const egress = container.isPrivileged ? undefined : egressOf(machine, container);
+  // The model keeps the networks in the order in which they were connected.
+  const meshAddress = veths.find(({ network }) => network === numberOf(networks[0] ?? ""))?.address;
+  if (egress && (egress.shown.join() !== meshAddress || egress.destination !== meshAddress))
+    yield `${name} shows [${egress.shown.join()}] and gets its ports at ${egress.destination}, and not ${meshAddress}`;
   const multicast = netns?.routes.flatMap(({ destination, device }) => (destination === "224.0.0.0/4" ? device : []));
   const first = networks.includes("back") ? "eth-back" : "eth-weave";
   if (name.startsWith("docker") && multicast && multicast.join() !== first)

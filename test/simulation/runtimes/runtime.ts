@@ -281,6 +281,7 @@ export abstract class Runtime {
         Image: "image",
         State: { Running: container.pid !== undefined, Pid: container.pid ?? 0, Health },
         Config: { Labels: labelsOf(container) },
+        HostConfig: { Privileged: container.isPrivileged },
         NetworkSettings: { Networks },
       };
     });

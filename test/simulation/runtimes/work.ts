@@ -23,6 +23,8 @@ export interface Settings {
   readonly hasHealthCheck: boolean;
   /** Whether it has the label `weave.egress`. */
   readonly hasAllowlist?: boolean | undefined;
+  /** Docker's `--privileged`. */
+  readonly isPrivileged?: boolean | undefined;
   /** Docker's `--ip` on the network `weave`. */
   readonly address?: string | undefined;
   /** Whether the container has Docker's `--mac-address`, with the value `chosenMac`. */

@@ -90,6 +90,10 @@ class Interface:
 def interfaces_of(container, path):
     assert ctypes.CDLL(None).setns(os.open(path, os.O_RDONLY), CLONE_NEWNET) == 0
     listed = json.loads(subprocess.check_output(["ip", "-json", "address"]))
+    # On Docker's egress interface the host accepts only the address that weave hides. It remains as a route.
+    routes = json.loads(subprocess.check_output("ip -json -4 route show table local proto 87".split()))
+    for route in routes:
+        next(one for one in listed if one["ifname"] == route["dev"])["addr_info"] = [{"family": "inet", "local": route["dst"]}]
     return [Interface(container, one) for one in listed if one["link_type"] == "ether" and "UP" in one["flags"]]
 
 

@@ -41,7 +41,14 @@ def output_in(path, *command):
 
 
 def links_in(path):
-    return json.loads(output_in(path, "ip", "-json", "address"))
+    """Docker's egress interface is listed with the address that weave hides, and not with its copies of the mesh's addresses."""
+    links = json.loads(output_in(path, "ip", "-json", "address"))
+    hidden = [] if path == request["host"] else json.loads(output_in(path, *"ip -json -4 route show table local proto 87".split()))
+    for route in hidden:
+        link = named(links, "ifname", route["dev"])
+        others = [one for one in link["addr_info"] if one["prefixlen"] not in (32, 128)]
+        link["addr_info"] = [{"local": route["dst"], "scope": "global"}, *others]
+    return links
 
 
 def named(links, field, value):

@@ -38,6 +38,8 @@ const go = (name: string) =>
 const nginx = (name: string) => `get 127.0.0.1/by-name?to=${name}`;
 const addressOn = (device: string) => `ip -4 -o address show ${device} | awk '{ sub("/.*", "", $4); print $4 }'`;
 const egressInterface = "$(ip route get 192.0.2.1 | grep -o 'eth[0-9]*')";
+/** Prints the source address of the default route, and the addresses of its interface. */
+const defaultAddresses = `ip route get 192.0.2.1 | sed -n 's/.*src \\([0-9.]*\\).*/\\1/p'; ${addressOn(egressInterface)}`;
 const mtuOf = (device: string) => `cat /sys/class/net/${device}/mtu`;
 
 const identity: readonly Scenario[] = [
@@ -47,13 +49,25 @@ const identity: readonly Scenario[] = [
     name: "interfaces",
     see: inClient("ls /sys/class/net | grep eth; /usr/bin/hostname -I"),
     bridge: "eth0 <client>",
-    differs: withDocker("eth0 eth1 <client> <other>"),
+    differs: withDocker("eth0 eth1 <client> <client>"),
   },
   {
     name: "the address of the default route",
-    see: inClient("ip route get 192.0.2.1 | sed -n 's/.*src \\([0-9.]*\\).*/\\1/p'"),
-    bridge: "<client>",
-    differs: withDocker("<other>"),
+    see: inClient(defaultAddresses),
+    bridge: "<client> <client>",
+  },
+  {
+    name: "the address of the default route, for a program's first instruction",
+    see: (place) => place.inNew(place.joining(), `{ ${defaultAddresses}; hostname -i; } | sort -u | wc -l`),
+    bridge: "1",
+    // With an older Docker the result depends on which is faster, the program or the router.
+    needs: (engine) => !isDocker(engine) || fromDocker28(engine),
+  },
+  {
+    name: "a container with NET_ADMIN",
+    see: (place) => place.in("server", defaultAddresses),
+    bridge: "<server> <server>",
+    differs: withDocker("<other> <other>"),
   },
   {
     name: "the own host name, for hostname -i, glibc and musl",
@@ -187,6 +201,11 @@ const packets: readonly Scenario[] = [
   },
   { name: "multicast", see: (place) => place.in("client", `udp ${place.port} 239.1.2.3`), bridge: "server-host" },
   {
+    name: "multicast from a socket that is bound to the host name",
+    see: (place) => place.in("client", `export UDP_ADDRESS=$(hostname); udp ${place.port} 239.1.2.3`),
+    bridge: "server-host",
+  },
+  {
     name: "a broadcast to 255.255.255.255",
     see: (place) => place.in("client", `udp ${place.port} 255.255.255.255`),
     bridge: "server-host",
@@ -254,6 +273,21 @@ const ports: readonly Scenario[] = [
     see: (place) =>
       place.on("outside", `python3 ${udpProgram} ask ${place.port + 100} ${siteAddressOf(place.hostOf("server"))}`),
     bridge: "server-host",
+  },
+  {
+    name: "published ports of servers that are bound to the host name",
+    async see(place) {
+      const [port, host] = [place.port + 400, siteAddressOf(place.hostOf("bound"))];
+      await place.start("bound", `-e BOUND_PORT=81 -p ${port}:81 -p ${port}:81/udp`);
+      await becomes(place, "netstat -lnu | grep -c :81", "1", "bound");
+      const seen = [
+        await place.on("outside", `get ${host}:${port}/client; python3 ${udpProgram} ask ${port} ${host}`),
+        await place.on(place.hostOf("bound"), `get 127.0.0.1:${port}`),
+      ];
+      await place.remove("bound");
+      return seen.join(" ");
+    },
+    bridge: "<outside> bound-host bound-host",
   },
 ];
 

@@ -1,12 +1,14 @@
 """udp.py serve PORT: answers each datagram with the host name, also those to the group 239.1.2.3.
-udp.py ask PORT ADDRESS [BYTES]: prints the server's answer, or "failed"."""
+udp.py ask PORT ADDRESS [BYTES]: prints the server's answer, or "failed".
+Both bind the address in UDP_ADDRESS, or else all addresses."""
+import os
 import socket
 import sys
 
 role, port = sys.argv[1], int(sys.argv[2])
 udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+udp.bind((os.environ.get("UDP_ADDRESS", ""), port if role == "serve" else 0))
 if role == "serve":
-    udp.bind(("", port))
     try:
         udp.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, socket.inet_aton("239.1.2.3") + bytes(4))
     except OSError:

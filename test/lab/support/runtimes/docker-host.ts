@@ -14,6 +14,10 @@ import { type LabProgram, type MeshLab, until } from "../mesh-lab.ts";
 /** By path: another client may come first. In a host it is the client of the host's release, and so is /usr/bin/docker-compose. */
 export const dockerClient = "/usr/bin/docker";
 
+/** A line of the shell that prints a container's IPv4 address on docker_gwbridge, which its own programs do not see. */
+export const egressAddressOf = (container: string) =>
+  `docker network inspect docker_gwbridge -f "{{(index .Containers \\"$(docker inspect -f {{.Id}} ${container})\\").IPv4Address}}" | grep -o '^[0-9.]\\+'`;
+
 const releases = [20, 26, 28, 29] as const;
 /** 20 is Debian 12's, and stands for the installed Docker on other systems. 26 is Debian 13's, and 28 is from Debian's next release. 29 needs Go, so only `--full` runs it. */
 export type DockerRelease = (typeof releases)[number];
