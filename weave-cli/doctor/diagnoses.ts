@@ -63,6 +63,7 @@ export const diagnoses = {
   version: "the running router is not the installed version",
   clock: "the clocks of hosts differ by more than 5 s, or this host's clock shows a year that is long past",
   docker: "Docker is installed, but does not run; only a hint",
+  "second-address": "Docker containers see a second address, which is only a hint, or have lost the NAT that hides it",
   "single-host": "two hosts reach each other only through one other host; only a hint",
   "host-names": "programs on this host do not find containers by name; only a hint",
 } as const;

@@ -37,6 +37,7 @@ import { seenAt, waysOf, waysToTargets } from "./known-ways.ts";
 import { type MeshFacts, meshFindings } from "./mesh.ts";
 import { neighbourFindings } from "./neighbours.ts";
 import { routingFindings } from "./routing.ts";
+import { secondAddressFindings } from "./second-addresses.ts";
 import { missingRouterFinding, serviceFindings } from "./service.ts";
 import type { StateRefusal } from "./state.ts";
 import { backupFilterFindings, waysBesideDeadUplinks } from "./uplinks.ts";
@@ -75,6 +76,7 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
       packetFindings({ ...settings, ways: settings.ways.slice(0, waysMax) }, report),
       report === undefined ? [] : serviceFindings(),
       neighbourFindings(),
+      secondAddressFindings(),
     ])
   ).flat();
   // If a finding about the host already says why no router answers, do not add a more general finding.

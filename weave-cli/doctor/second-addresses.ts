@@ -1,0 +1,102 @@
+/**
+ * Names the Docker containers whose programs see a second address, which other hosts cannot reach
+ * (docs/guides/docker.md#one-address). Most programs do not care, so these findings are only hints.
+ */
+import * as v from "valibot";
+import { runPaths } from "../../api/paths.ts";
+import { formatIpv4 } from "../../base/address.ts";
+import { fallBackTo } from "../../base/ignored-errors.ts";
+import { fieldsIn } from "../../base/json/values.ts";
+import { sandboxOf, TrackedAttachmentSchema } from "../../host/containers/attachment.ts";
+import { readRows } from "../../host/containers/endpoint-files.ts";
+import { egressNatTable } from "../../host/devices/network-devices.ts";
+import { routeTo } from "../../host/netlink/route.ts";
+import { listTables } from "../../host/nftables/listing.ts";
+import { askDocker } from "../../host/runtimes/docker.ts";
+import { networkStacks } from "../../host/runtimes/runtime-container.ts";
+import { type Finding, fail, ok } from "./finding.ts";
+
+type Row = v.InferOutput<typeof RowSchema>;
+const RowSchema = v.object({
+  ...TrackedAttachmentSchema.entries,
+  name: v.string(),
+  networkStack: v.optional(v.picklist(networkStacks)),
+});
+
+/** An address outside all of a container's subnets (RFC 5737). */
+const outside = "192.0.2.1";
+const configure =
+  "let servers listen on 0.0.0.0, and make programs announce the output of hostname -i, as in --cluster.advertise-address=$(hostname -i):9094";
+const hint = (what: string, next: string): Finding => ({ ...ok("second-address", what), next });
+
+/** For each state of a container, the finding for the containers with these names. */
+const findings = {
+  "self-managed": (names: string) =>
+    hint(
+      `containers with NET_ADMIN or --privileged see a second address: ${names}`,
+      `drop that capability, or ${configure}`,
+    ),
+  "other-runtime": (names: string) =>
+    hint(`containers with a runtime other than runc or crun see a second address: ${names}`, configure),
+  "on a bridge": (names: string) =>
+    hint(
+      `containers that are also on one of Docker's bridges use its address for their default route and published ports: ${names}`,
+      "docker network disconnect BRIDGE CONTAINER; ports and the internet work without that bridge",
+    ),
+  "not hidden": (names: string) =>
+    hint(
+      `the router has not hidden the second address of these containers: ${names}`,
+      `see weave status for the reason; meanwhile ${configure}`,
+    ),
+  "hidden late": (names: string) =>
+    hint(
+      `Docker is older than 28.1, so these containers saw a second address for a moment after their start: ${names}`,
+      `upgrade Docker, or ${configure}`,
+    ),
+  "rules lost": (names: string) =>
+    fail(
+      "second-address",
+      `a program has deleted the table ${egressNatTable} inside these containers: ${names}`,
+      "without its NAT they reach no address outside the mesh, and their published ports do not answer",
+      "restart them. If a sidecar flushes their nftables rules, give them --cap-add NET_ADMIN too, so that they need no NAT",
+    ),
+};
+
+/** Looks into each running container's namespace. Returns nothing without root. */
+export async function secondAddressFindings(): Promise<readonly Finding[]> {
+  if (process.geteuid?.() !== 0) return [];
+  const rows = readRows(runPaths(process.env).endpoints, RowSchema).filter((row) => sandboxOf(row) && row.inside);
+  const isLate = rows.length > 0 && (await hidesLate());
+  const states: { readonly name: string; readonly state: keyof typeof findings }[] = [];
+  for (const own of Map.groupBy(rows, sandboxOf).values()) {
+    const state = await stateOf(own, isLate).catch(fallBackTo(undefined, "doctor-finds-a-container-gone"));
+    if (state !== undefined) states.push({ name: own[0]?.name ?? "", state });
+  }
+  const namesOf = (all: typeof states) => all.map(({ name }) => name).sort();
+  return Array.from(
+    Map.groupBy(states, ({ state }) => state),
+    ([state, all]) => findings[state](namesOf(all).join(", ")),
+  );
+}
+
+/** Judges the container that has these interfaces. Returns undefined if it has always seen one address. */
+async function stateOf(rows: readonly Row[], isLate: boolean): Promise<keyof typeof findings | undefined> {
+  const { inside, networkStack, egressInterface } = rows[0] as Row;
+  // Such a runtime may take the addresses out of the namespace.
+  if (egressInterface !== undefined && networkStack === "other-runtime") return networkStack;
+  const source = (await routeTo(outside, inside?.netns))?.source;
+  if (source === undefined) return undefined;
+  const isMesh = rows.some(({ addresses }) => addresses.some(({ address }) => formatIpv4(address) === source));
+  if (egressInterface === undefined) return isMesh ? undefined : "on a bridge";
+  if (networkStack === "self-managed") return isMesh ? undefined : networkStack;
+  if (!isMesh) return "not hidden";
+  if (!(await listTables(inside?.netns)).some(({ name }) => name === egressNatTable)) return "rules lost";
+  return isLate ? "hidden late" : undefined;
+}
+
+/** Whether this Docker starts a container without calling its plugin after it has added the egress interface. */
+async function hidesLate(): Promise<boolean> {
+  const version = String(fieldsIn((await askDocker("/version"))?.text ?? "")["Version"]);
+  const [major = Number.NaN, minor = 0] = version.split(".").map((part) => Number.parseInt(part, 10));
+  return major < 28 || (major === 28 && minor < 1);
+}
