@@ -128,7 +128,11 @@ export const InvitedView = v.object({
   token: about(v.string(), "For `weave join TOKEN`."),
   addresses: about(v.array(v.string()), "The addresses in the token."),
   omitted: about(v.array(v.string()), "Further addresses of this host, for which the token has no room."),
-  privateOnly: about(v.boolean(), "The router chose the addresses, and hosts in other networks probably reach none."),
+  privateOnly: about(v.boolean(), "The router chose the addresses, and hosts on the internet probably reach none."),
+  vpns: about(
+    v.array(v.string()),
+    "The interfaces of VPNs and other tunnels on which the router chose an address, such as `tailscale0`.",
+  ),
   id: v.string(),
   expires: expiry,
   ...terms,

@@ -499,7 +499,11 @@ paths:
                     description: Further addresses of this host, for which the token has no room.
                   privateOnly:
                     type: boolean
-                    description: The router chose the addresses, and hosts in other networks probably reach none.
+                    description: The router chose the addresses, and hosts on the internet probably reach none.
+                  vpns:
+                    type: array
+                    items: {type: string}
+                    description: The interfaces of VPNs and other tunnels on which the router chose an address, such as `tailscale0`.
                   id: {type: string}
                   expires: {type: integer, description: "Seconds since 1970; 4294967295: never."}
                   networks:
@@ -519,7 +523,7 @@ paths:
                   cluster:
                     anyOf: [{type: string}, {type: "null"}]
                     description: "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none."
-                required: [token, addresses, omitted, privateOnly, id, expires, networks, ephemeralSeconds, cluster]
+                required: [token, addresses, omitted, privateOnly, vpns, id, expires, networks, ephemeralSeconds, cluster]
         default:
           description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, ADMIN_FULL, NETWORK_UNKNOWN, CLUSTER_NAME_TAKEN, NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}

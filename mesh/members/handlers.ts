@@ -23,8 +23,10 @@ export interface TokenAddresses {
   readonly addresses: readonly string[];
   /** Further addresses of this host, for which the token has no room. */
   readonly omitted: readonly string[];
-  /** True if all addresses are private, so that hosts in other networks probably reach none of them. */
+  /** True if all addresses are private, so that hosts on the internet probably reach none of them. */
   readonly privateOnly: boolean;
+  /** The names of the VPN interfaces that have one of the addresses. */
+  readonly vpns: readonly string[];
 }
 
 export interface MembersOperations {
@@ -100,7 +102,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       const secret = random.bytes(tokenSecretBytes);
       await parts.request({ kind: "invite", secret, uses, seconds, terms });
       if (connect !== undefined) await parts.connect(connect);
-      const given = { addresses, omitted: [], privateOnly: false };
+      const given = { addresses, omitted: [], privateOnly: false, vpns: [] };
       const found = addresses.length > 0 ? given : await parts.addresses();
       // With `connect`, this host dials the new host, so the token needs no address. Private addresses are then
       // omitted, because they are not in the new host's network.

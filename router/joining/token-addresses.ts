@@ -36,25 +36,35 @@ export function tokenAddressesOf(
     .map(({ target, address }) => (target === undefined ? address : withPort(target)))
     .slice(0, membersMax);
   const outside = [...(mapped ? [formatEndpoint(mapped)] : []), ...beyondNat];
-  const all = [...new Set([...outside, ...onePerNetwork(own).map((host) => formatEndpoint({ host, port }))])];
+  const endpointOf = ({ address }: UsableAddress) => formatEndpoint({ host: address, port });
+  const all = [...new Set([...outside, ...onePerNetwork(own).map(endpointOf)])];
   const addresses = all.slice(0, tokenAddressesMax);
+  const onVpns = own.filter((usable) => usable.isTunnel && addresses.includes(endpointOf(usable)));
   // Only IPv4 decides `privateOnly`. A global IPv6 address does not help: home routers drop inbound connections.
   const ipv4 = addresses.flatMap((text) => parseIpv4(parseTarget(text, port)?.host ?? "") ?? []);
   return {
     addresses,
     omitted: all.slice(tokenAddressesMax),
     privateOnly: outside.length === 0 && ipv4.length > 0 && !ipv4.some((address) => publicIpv4.covers(address)),
+    vpns: [...new Set(onVpns.map(({ device }) => device))],
   };
 }
 
 /**
  * Returns one address per IP network, because a host that reaches one address of a network reaches the others too. The
  * first network of each interface comes first, so that an interface with many networks does not displace another.
+ * The first address of each VPN follows those of the first interface, because it may be the only one that other sites
+ * can reach.
  */
-function onePerNetwork(own: readonly UsableAddress[]): readonly string[] {
+function onePerNetwork(own: readonly UsableAddress[]): readonly UsableAddress[] {
   const firsts = (list: readonly UsableAddress[], keyOf: (usable: UsableAddress) => string) =>
     Array.from(Map.groupBy(list, keyOf).values(), ([first]) => first as UsableAddress);
   const networks = firsts(own, ({ address, prefixLength }) => masked(prefixOf(address, prefixLength)));
   const interfaces = firsts(networks, ({ address, index }) => `${index} ${familyOf(address)}`);
-  return Array.from(new Set([...interfaces, ...networks]), ({ address }) => address);
+  const ofUplink = interfaces.filter(({ index }) => index === own[0]?.index);
+  const ofVpns = firsts(
+    interfaces.filter(({ isTunnel }) => isTunnel),
+    ({ device }) => device,
+  );
+  return [...new Set([...ofUplink, ...ofVpns, ...interfaces, ...networks])];
 }

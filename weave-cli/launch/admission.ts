@@ -23,6 +23,7 @@ const firewallAdvice = [
   "An admin must be running (for a token for one host, the admin that printed it), and a member must accept TCP and UDP at an address of the token.",
   "Run weave doctor on that member: it finds a rule of its firewall. Check the provider's firewall too.",
   "If all members are behind NATs, run `weave connect ADDRESS` on the admin, with the public address of this host.",
+  "If the hosts share a VPN such as Tailscale, it must be up on both and allow weave's port: see docs/guides/vpn.md.",
   "If this network permits only HTTPS, see docs/guides/https.md.",
 ];
 

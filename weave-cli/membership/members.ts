@@ -87,13 +87,20 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
     note(`
 weave: warning: the token has no room for ${invited.omitted.join(", ")}.
 If the new host reaches only such an address, make another token: weave invite --address ADDRESS`);
-  if (invited.privateOnly && !json)
+  if (!invited.privateOnly || json) return;
+  // A VPN may lead to the user's other hosts, or only to a provider. The router cannot tell which.
+  if (invited.vpns.length > 0)
+    note(`
+weave: the new host can join through the VPN on ${invited.vpns.join(" or ")}, or from this host's LAN.
+The VPN must allow TCP and UDP port ${router.port} between the hosts. For details, and for hosts outside it, see docs/guides/vpn.md`);
+  else
     note(`
 weave: warning: the token has no public IPv4 address, only ${invited.addresses.join(", ")}.
 A new host can join if it is in the network of one of these addresses. If it is in another network:
   - if a member has a public address, make another token: weave invite --address ADDRESS
   - if only the new host has one, make another token: weave invite --connect ADDRESS
-  - if no host has one, ${mapping}, then invite again`);
+  - if no host has one, ${mapping}, then invite again
+  - or connect both hosts with Tailscale or WireGuard, then invite again: see docs/guides/vpn.md`);
 }
 
 export async function warnOfDenials(client: WeaveClient, cluster: string): Promise<void> {
