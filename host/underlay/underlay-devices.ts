@@ -26,6 +26,8 @@ export interface UnderlayDevice {
   readonly name: string;
   readonly index: number;
   readonly mtu: number;
+  /** The interface is a VPN or another tunnel. */
+  readonly isTunnel: boolean;
 }
 
 /** An address at which other hosts may reach this one. */
@@ -136,6 +138,7 @@ export async function underlayDevices(addresses: readonly string[]): Promise<rea
   );
   const links = await Promise.all([...names].map((name) => getLink(name)));
   return links
-    .flatMap((link) => (link === undefined ? [] : { name: link.name, index: link.index, mtu: link.mtu }))
+    .filter((link) => link !== undefined)
+    .map((link) => ({ name: link.name, index: link.index, mtu: link.mtu, isTunnel: isTunnelLink(link) }))
     .toSorted((a, b) => a.index - b.index);
 }

@@ -23,12 +23,13 @@ const underlay: UnderlayFacts = {
   listeners: [],
   ours: [],
   bereft: undefined,
-  devices: [{ name: "eth0", mtu: 1_500 }],
+  devices: [{ name: "eth0", mtu: 1_500, isTunnel: false }],
   overlayMtu: 1_376,
   tunnelBytes: 124,
   range: "10.32.0.0/12",
   overlapping: [],
 };
+const tailscale = { name: "tailscale0", mtu: 1_280, isTunnel: true };
 const resources: ResourceFacts = {
   memoryAvailableBytes: 4e9,
   connections: { tracked: 800, max: 1_000 },
@@ -106,8 +107,14 @@ describe("each problem is named, with why and what to do", () => {
     ["a bad cable", ways({ lost: 0.1 }), ["warn loss"]],
     [
       "an underlay that no IPv6 would take",
-      underlayFindings({ ...underlay, devices: [{ name: "ppp0", mtu: 500 }] }),
+      underlayFindings({ ...underlay, devices: [{ name: "ppp0", mtu: 500, isTunnel: false }] }),
       ["fail underlay-mtu"],
+    ],
+    ["a VPN with its usual MTU", underlayFindings({ ...underlay, devices: [tailscale] }), []],
+    [
+      "an uplink with a small MTU beside a VPN",
+      underlayFindings({ ...underlay, devices: [{ name: "eth0", mtu: 1_400, isTunnel: false }, tailscale] }),
+      ["warn underlay-mtu"],
     ],
     ["a gateway that does not forward", kernelFindings({ ...kernel, forwards: false }), ["fail ip-forward"]],
     [

@@ -12,7 +12,7 @@ export interface UnderlayFacts {
   /** The process id of a datapath process that still runs although its router has ended. */
   readonly bereft: number | undefined;
   /** Interfaces over which other hosts are reached. */
-  readonly devices: readonly { readonly name: string; readonly mtu: number }[];
+  readonly devices: readonly { readonly name: string; readonly mtu: number; readonly isTunnel: boolean }[];
   /** MTU of containers' interfaces. */
   readonly overlayMtu: number;
   /** The bytes that encapsulation and encryption add to a container's packet. */
@@ -95,6 +95,12 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
   if (small.length > 0) {
     const fitting = Math.max(underlayMtuMin, minOf(small.map(({ mtu }) => mtu)) - tunnelBytes);
     const loss = fitting < 1_280 ? ". Containers have no IPv6 with an MTU below 1280" : "";
+    // A VPN's small MTU is not a misconfiguration, and its user can rarely raise it.
+    if (small.every(({ isTunnel }) => isTunnel))
+      return ok(
+        code,
+        `weave splits the packets that do not fit the VPN (${shown(small)}); weave set mtu=${fitting} on all hosts would avoid that${loss}`,
+      );
     return warn(
       code,
       `containers' MTU ${overlayMtu} needs ${needed} bytes on the underlay, which has ${shown(small)}`,

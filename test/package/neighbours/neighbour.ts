@@ -17,8 +17,6 @@ export interface Neighbour {
   readonly restarts: readonly string[];
   /** Undoes `start`, for the file's next neighbour. */
   readonly stop: string;
-  /** The codes of which `weave doctor` may warn beside it. */
-  readonly warnings?: readonly string[];
 }
 
 /** One mesh for all tests of the file. */
@@ -33,7 +31,7 @@ export function twoHosts(): TwoHosts {
 
 /** `moreTests` defines tests that run last, while the neighbour still runs. */
 export function describeNeighbour(mesh: TwoHosts, neighbour: Neighbour, moreTests?: () => void): void {
-  const { name, hosts, prepare, start, check, restarts, stop, warnings = [] } = neighbour;
+  const { name, hosts, prepare, start, check, restarts, stop } = neighbour;
 
   async function expectBothWorking(): Promise<void> {
     for (const host of hosts) await mesh.eventually(host, check).toBeDefined();
@@ -42,7 +40,7 @@ export function describeNeighbour(mesh: TwoHosts, neighbour: Neighbour, moreTest
 
   async function problemsAt(host: Host): Promise<readonly Finding[]> {
     const { findings }: { findings: Finding[] } = JSON.parse(await mesh.on(host, "weave doctor --json || :"));
-    return findings.filter(({ level, code }) => level === "fail" || (level === "warn" && !warnings.includes(code)));
+    return findings.filter(({ level }) => level === "fail" || level === "warn");
   }
 
   async function expectNoProblems(): Promise<void> {

@@ -74,8 +74,7 @@ async function prepareTailscale(): Promise<void> {
 /** The test control server numbers the nodes as they register. */
 const useExitNode = (node: number) =>
   `systemctl enable --now tailscaled; timeout 60 sh -c 'until tailscale set --exit-node 100.64.0.${node}; do sleep 1; done'`;
-/** `underlay-mtu`: doctor notes that large frames take two datagrams in the VPN. */
-const common = { hosts: ["home"], check: `busybox ping -c1 -W2 ${behindVpn}`, warnings: ["underlay-mtu"] } as const;
+const common = { hosts: ["home"], check: `busybox ping -c1 -W2 ${behindVpn}` } as const;
 const service = (unit: string) => ({
   start: `systemctl enable --now ${unit}`,
   restarts: [`systemctl restart ${unit}`],
@@ -124,7 +123,7 @@ test("Tailscale does not tunnel through the mesh to an exit node that is a membe
 test("doctor's remedies for wg-quick's MTU and kill switch work", async ({ onTestFinished }) => {
   const { start, stop } = service("wg-quick@wg0");
   onTestFinished(() => mesh.onEach(["home"], `iptables -F OUTPUT; ${stop}`));
-  const doctor = "weave doctor || :";
+  const doctor = "weave doctor --verbose || :";
   await mesh.on("home", start);
   await mesh.onEach(bothHosts, `${/weave set mtu=\d+/.exec(await mesh.on("home", doctor))?.[0]}`);
   expect(await mesh.on("home", doctor)).toContain("larger MTU than the mesh: crawler, friend, stranger, web-home");
