@@ -223,7 +223,12 @@ function joiningOf(
     ipv6: network.ipFamily === "IPv4" ? [] : ipv6,
     mtu: network.mtu,
     extras,
-    runtime: { kind: "cni", networkName, configuredRoutes: routes.map(({ dst }) => parseIpOrPrefix(dst) ?? dst) },
+    runtime: {
+      kind: "cni",
+      networkName,
+      configuredRoutes: routes.map(({ dst }) => parseIpOrPrefix(dst) ?? dst),
+      ...(!network.hairpinMode && { isHairpinOff: true }),
+    },
     spec: {
       ...(known && { name: displayName(known) }),
       pod,

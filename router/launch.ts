@@ -52,6 +52,7 @@ import { recoveryPhraseWarnings } from "./joining/recovery-phrase-file.ts";
 import { realTokenFilePlatform, tokenFileFeature } from "./joining/token-file.ts";
 import { scrapedHosts } from "./map/scraped-hosts.ts";
 import { bridgePresenceFeature } from "./network/bridge-presence.ts";
+import { containerPortsFeature } from "./network/container-ports.ts";
 import type { Surroundings } from "./network/datapath-process.ts";
 import { gateFeature } from "./network/gate.ts";
 import { bringUpNetwork } from "./network/network.ts";
@@ -306,6 +307,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     // after all features that declare firewall rules.
     gateFeature(context, kernel, () => features.policy.rewrite()),
     bridgePresenceFeature(context),
+    containerPortsFeature(context, endpoints),
     addresses,
     discovery,
     disk,

@@ -189,9 +189,12 @@ export async function rejoinNetwork(attached: readonly Attachment[]): Promise<vo
   for (const attachment of attached) if (loose.has(attachment.hostInterface)) await rejoin(attachment);
 }
 
-async function rejoin(attachment: Attachment, hostNetns?: string): Promise<void> {
-  const { network, hostInterface: port } = attachment;
-  await addBridgePort(bridgeOf(network), port, { isolated: false, learning: learnsMacs(attachment) }, hostNetns);
+/** Puts a container's port back on its bridge, with the settings that it lost there. @throws HOST_NETLINK_REFUSED */
+export async function rejoin(attachment: Attachment, hostNetns?: string): Promise<void> {
+  const { network, hostInterface: port, runtime } = attachment;
+  const hairpin = !(runtime?.kind === "cni" && runtime.isHairpinOff);
+  const options = { isolated: false, hairpin, learning: learnsMacs(attachment) };
+  await addBridgePort(bridgeOf(network), port, options, hostNetns);
   await pinForwardingEntries([pinnedOf(attachment)], hostNetns);
 }
 

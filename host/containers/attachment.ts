@@ -77,6 +77,8 @@ const RuntimeSchema = v.variant("kind", [
     networkName: v.string(),
     /** The destinations of the routes in the CNI network configuration. */
     configuredRoutes: v.array(v.string()),
+    /** The CNI network configuration has `"hairpinMode": false`. */
+    isHairpinOff: flag,
   }),
   v.object({ kind: v.literal("podman") }),
   v.object({

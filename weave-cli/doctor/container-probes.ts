@@ -128,8 +128,9 @@ function portFindings(
   const subject = `the port ${port.name} of container ${nameOf(attachment, report)}`;
   const why = "the container is cut off from the mesh. Another program, such as a network manager, changed the port";
   if (port.master === bridge) return [fail("container-port", `${subject} is down`, why, `ip link set ${port.name} up`)];
-  const release = port.master === undefined ? "" : `ip link set ${port.name} nomaster, then `;
-  return [fail("container-port", `${subject} is not on the bridge ${bridge}`, why, release + restart)];
+  // The router itself puts a port back that is on no bridge.
+  const remedy = port.master === undefined ? restart : `ip link set ${port.name} nomaster`;
+  return [fail("container-port", `${subject} is not on the bridge ${bridge}`, why, remedy)];
 }
 
 /** Finds containers whose MTU exceeds the mesh's. A bridge drops a frame that is too large, and sends no ICMP error. */

@@ -150,7 +150,7 @@ test("each obstacle to packets is named in the order of causes, and its remedy w
   expect(await reached()).toEqual([true, true, true]);
 
   const [port, other] = (await lab.ok("h4", "ip", "link")).match(/vethwepl\w+/g) ?? [];
-  await shellOf("h4")(`ip link set ${port} nomaster; ip link set ${other} mtu 1400`);
+  await shellOf("h4")(`ip link add alien type bridge; ip link set ${port} master alien; ip link set ${other} mtu 1400`);
   expect(await problemCodesAt(lab, "h4")).toEqual(["fail container-mtu", "fail container-port"]);
   expect(await shellOf("h4")("nft list tables; ip link; bridge fdb")).not.toMatch(/probe|00:00:67:83/);
 });

@@ -154,6 +154,24 @@ describe("a bridged mesh with all features", () => {
     await stepsOn(lab).reaches("h2c1", "h1c1");
   });
 
+  test("a container's port returns to its bridge with its settings, and one that is down fails the barrier", async () => {
+    const ports = (await lab.ok("h1", "ip", "link")).match(/vethwepl\w+/g) ?? [];
+    const forEachPort = (command: string) =>
+      lab.ok("h1", "sh", "-c", `for p in ${ports.join(" ")}; do ${command}; done`);
+    const settings = () => forEachPort("bridge -d link show dev $p; bridge fdb show dev $p | grep static | sort");
+    const intact = await settings();
+    await forEachPort("ip link set $p nomaster");
+    await eventually(settings, timeoutMs).toBe(intact);
+    await stepsOn(lab).reaches("h2c1", "h1c1");
+
+    const barrier = () => lab.client("h1").call("GET /v1/settled", { timeoutMs });
+    await forEachPort("ip link set $p down");
+    const reason = expect.stringMatching(/h1c1 is cut off .* is down\. Run ip link set vethwepl\w+ up/);
+    expect(await barrier()).toMatchObject({ settled: false, failed: [{ reason }] });
+    await forEachPort("ip link set $p up");
+    expect(await barrier()).toMatchObject({ settled: true });
+  });
+
   test("weave reset leaves nothing", () => expectCleanReset(lab));
 });
 
