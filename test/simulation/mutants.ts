@@ -737,6 +737,14 @@ export const mutants: readonly Mutant[] = [
     replace: "",
   },
   {
+    name: "the barrier does not see the containers' life cycle",
+    story: "a container that keeps restarting",
+    violation: "returns before its kernel opens the port",
+    file: "features/containers/containers.ts",
+    find: "    deps.barrier.track(this.lifeCycle);\n",
+    replace: "",
+  },
+  {
     name: "a launch fails if the row of an ended container cannot be written",
     story: "refusals during launches",
     violation: "cannot launch",

@@ -33,6 +33,14 @@ const database = { app: "db", networks: networkNames, hasRoute: true, hasHealthC
 const ofEach = runtimeNames.map((runtime) => ({ runtime, container: `${runtime}0` }));
 
 export const stories = {
+  // The barrier is called after only some of the events.
+  "a container that keeps restarting": runtimeScenario(2, [
+    [0, { kind: "run", runtime: "podman", container: "podman0", ...database }],
+    ...Array.from(
+      { length: 15 },
+      (_, round) => [1_000 * (round + 2), { kind: "restart", runtime: "podman", container: "podman0" }] as const,
+    ),
+  ]),
   "the lives of containers": runtimeScenario(2, [
     ...ofEach.map(
       (subject) => [0, { kind: "run", ...subject, ...database, hasRoute: subject.runtime !== "cni" }] as const,

@@ -117,7 +117,7 @@ export class BarrierChecker {
   #facts(): Facts {
     const { machine } = this.#site;
     const { values, ipam } = this.#router.context;
-    const facts: Facts = new Map();
+    const facts: Facts = new Map(this.#site.runtimes?.facts());
     const policies = policiesOf(this.#router);
     const approvals = approvalsOf(this.#router);
     const published = this.#router.features.published();

@@ -43,4 +43,6 @@ export interface Runtimes {
   /** Called for each row that enters the table, before the endpoint machine's next step. */
   changed(before: EndpointRow | undefined, after: EndpointRow): void;
   isBusy(): boolean;
+  /** What the kernel must do for the containers of the runtimes that have told the router everything. */
+  facts(): Iterable<readonly [fact: string, holds: () => boolean]>;
 }

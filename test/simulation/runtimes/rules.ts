@@ -127,10 +127,25 @@ function* brokenInside(machine: Machine, container: ModelContainer): Iterable<st
   const meshAddress = veths.find(({ network }) => network === numberOf(networks[0] ?? ""))?.address;
   if (egress && (egress.shown.join() !== meshAddress || egress.destination !== meshAddress))
     yield `${name} shows [${egress.shown.join()}] and gets its ports at ${egress.destination}, and not ${meshAddress}`;
-  const multicast = netns?.routes.flatMap(({ destination, device }) => (destination === "224.0.0.0/4" ? device : []));
-  const first = networks.includes("back") ? "eth-back" : "eth-weave";
-  if (name.startsWith("docker") && multicast && multicast.join() !== first)
-    yield `${name} sends multicast by [${multicast.join()}]`;
+  if (!hasRightMulticast(container)) yield `${name} sends multicast by [${multicastDevices(container)}]`;
+}
+
+function multicastDevices({ netns }: ModelContainer): string | undefined {
+  return netns?.routes.flatMap(({ destination, device }) => (destination === "224.0.0.0/4" ? device : [])).join();
+}
+
+function hasRightMulticast(container: ModelContainer): boolean {
+  const first = container.networks.includes("back") ? "eth-back" : "eth-weave";
+  return !container.name.startsWith("docker") || (multicastDevices(container) ?? first) === first;
+}
+
+/** These hold when the barrier returns, if the container's runtime has reported everything before the call. */
+export function* factsAbout(machine: Machine, container: ModelContainer): Iterable<readonly [string, () => boolean]> {
+  // The egress port is left out, because the router polls Docker for its addresses.
+  for (const veth of vethsOf(machine, container).filter(({ network }) => network !== undefined))
+    yield [`opens the port of ${container.name} with ${veth.address}`, () => isOpen(machine, veth)];
+  if (container.pid !== undefined)
+    yield [`routes the multicast of ${container.name}`, () => hasRightMulticast(container)];
 }
 
 /** An allowlist permits the named container on a network that they share, and nothing else by name. */

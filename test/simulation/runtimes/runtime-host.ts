@@ -14,7 +14,7 @@ import { CniModel } from "./cni.ts";
 import { DockerModel } from "./docker.ts";
 import { LeaseRules } from "./lease-rules.ts";
 import { PodmanModel } from "./podman.ts";
-import { brokenAlways, brokenAtRest } from "./rules.ts";
+import { brokenAlways, brokenAtRest, factsAbout } from "./rules.ts";
 import { networkNames, type RuntimeFault, type RuntimeWork, runtimeNames } from "./work.ts";
 
 type Crash = Extract<RuntimeFault, { readonly kind: "crash" }>;
@@ -47,6 +47,11 @@ export class RuntimeHost {
       dockerFor: (router) => this.#models.docker.apiFor(router),
       podmanFor: (router) => this.#models.podman.programFor(router),
       isBusy: () => Object.values(this.#models).some(({ commands, calls }) => commands + calls > 0),
+      facts: () =>
+        Object.values(this.#models)
+          .filter(({ hasReportedAll }) => hasReportedAll)
+          .flatMap(({ containers }) => [...containers.values()])
+          .flatMap((container) => [...factsAbout(site.machine, container)]),
       changed: (...rows) => this.#crashIfDue(...rows),
     };
     world.time.schedule(2_000, () => {

@@ -44,7 +44,11 @@ export abstract class Runtime {
   protected readonly random: Random;
   /** By the container's name. `inspect` waits for it too. */
   protected readonly lock = queuesByName();
-  readonly #subscribers = new Map<(event: Fields) => void, (reason: string) => void>();
+  readonly #subscribers = new Map<
+    (event: Fields) => void,
+    { readonly router: RouterView; readonly end: (reason: string) => void }
+  >();
+  #eventsInTransit = 0;
 
   constructor(site: Site, name: string) {
     this.site = site;
@@ -57,6 +61,12 @@ export abstract class Runtime {
   protected abstract disconnect(container: ModelContainer, network: string): Promise<void>;
   /** Announces a change, if the runtime has an event for it. */
   protected abstract announce(container: ModelContainer, action: string): void;
+
+  /** Whether the router has received, or can ask for, all that the runtime has done. */
+  get hasReportedAll(): boolean {
+    const isSubscribed = [...this.#subscribers.values()].some(({ router }) => router === this.site.router);
+    return isSubscribed && this.commands + this.calls + this.#eventsInTransit === 0;
+  }
 
   protected get veths(): Veths {
     return this.site.machine.veths;
@@ -243,7 +253,7 @@ export abstract class Runtime {
       router.barrierChecker.received();
       take(event);
     };
-    this.#subscribers.set(subscriber, resolve);
+    this.#subscribers.set(subscriber, { router, end: resolve });
     const end = () => {
       this.#subscribers.delete(subscriber);
       resolve("was stopped");
@@ -253,18 +263,21 @@ export abstract class Runtime {
 
   /** The events that are on their way are lost. */
   endEvents(): void {
-    this.site.router?.barrierChecker.received();
-    for (const end of this.#subscribers.values()) end("has ended");
+    for (const { end } of this.#subscribers.values()) end("has ended");
     this.#subscribers.clear();
+    this.site.router?.barrierChecker.received();
   }
 
   /** Each copy has its own delay, so events overtake each other. */
   protected emit(event: Fields): void {
     for (const subscriber of this.#subscribers.keys())
-      for (let copies = this.#isInDisorder ? 1 + randomBelow(this.random, 2) : 1; copies > 0; copies--)
-        void this.pause(this.#isInDisorder ? 1_000 : 1).then(
-          () => this.#subscribers.has(subscriber) && subscriber(event),
-        );
+      for (let copies = this.#isInDisorder ? 1 + randomBelow(this.random, 2) : 1; copies > 0; copies--) {
+        this.#eventsInTransit++;
+        void this.pause(this.#isInDisorder ? 1_000 : 1).then(() => {
+          this.#eventsInTransit--;
+          if (this.#subscribers.has(subscriber)) subscriber(event);
+        });
+      }
   }
 
   /** The answer of `inspect` in Docker's format, which podman follows. Undefined: there is no such container. */
