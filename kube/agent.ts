@@ -6,6 +6,7 @@
 
 import { randomInt } from "node:crypto";
 import { setTimeout as sleepFor } from "node:timers/promises";
+import type { Activity } from "../base/barrier.ts";
 import type { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { seededRandom } from "../base/random.ts";
@@ -33,12 +34,14 @@ export interface AgentOptions extends Omit<Parts, "nodes" | "now"> {
   readonly offeredDomain?: string | undefined;
 }
 
-/** The calls with which the router notifies the agent of its events. */
+/** The running agent, as its router sees it. */
 export interface Agent {
   /** Connections, reachable hosts or members changed. */
   meshChanged(): void;
   /** The router is not ready, or the host's addresses changed. */
   hostChanged(): void;
+  /** The work for which the router's barrier waits. The agent's other work needs the API server. */
+  readonly activities: readonly Activity[];
 }
 
 /** For each reconcile loop of the agent, the minimum time between two runs. */
@@ -79,6 +82,7 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
     return trigger.fire;
   };
 
+  const activities: Activity[] = [];
   let pluginProblem = "";
   async function installPlugins(): Promise<void> {
     try {
@@ -126,7 +130,9 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
     };
     const services = { paths: [serviceRangesPath], keep: () => {}, mayAppear: () => upgraded.wait(signal) };
     void follow(server, services, onAnyChange(servicesChanged), surroundings, signal);
-    void new Policies(parts, surroundings).run(signal);
+    const policies = new Policies(parts, surroundings);
+    activities.push(policies);
+    void policies.run(signal);
     return reconcile;
   }
 
@@ -144,7 +150,7 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
   nodes.onChange(meshChanged);
   void follow(server, { path: "/api/v1/nodes", keep: (node: Node) => node }, nodes, surroundings, signal);
   void follow(server, pods.collection, onAnyChange(start("pods", () => pods.reconcile())), surroundings, signal);
-  return { meshChanged, hostChanged };
+  return { meshChanged, hostChanged, activities };
 }
 
 function failureLog({ say, now }: Parts): (error: WeaveError) => void {

@@ -3,8 +3,10 @@
  * changes. A single change is sent at once and further ones in batches, so a roll-out of a thousand pods costs a few
  * dozen requests. After a request that failed, everything is sent again.
  */
+import type { Activity } from "../base/barrier.ts";
 import type { WeaveError } from "../base/error.ts";
 import type { Millis } from "../base/time.ts";
+import { coalesced } from "../host/serialize.ts";
 import { ClusterState } from "./cluster-state.ts";
 import { follow, type Pacing } from "./collection.ts";
 import { Mirror } from "./mirror.ts";
@@ -27,22 +29,27 @@ const clusterPolicyPaths = ["v1beta1", "v1alpha2"].map(
   (version) => `/apis/policy.networking.k8s.io/${version}/clusternetworkpolicies`,
 );
 
-export class Policies {
+export class Policies implements Activity {
+  readonly name = "the cluster's policies and pods";
+  /** Why the router did not accept the last request. */
+  problem: string | undefined;
   readonly #parts: Pick<Parts, "server" | "router" | "nodes" | "say">;
   readonly #pacing: Pacing;
   readonly #cluster: ClusterState;
   readonly #changed = new Trigger();
   /** The last logged error of the API server. It is cleared when the server next sends an update. */
-  #problem = "";
+  #serverProblem = "";
   #pauseMs = pauseMsFirst;
   /** Whether the router has received all changes so far. If false, the next request sends all objects again. */
   #isInStep = false;
+  /** The request to the router that has not returned yet. */
+  #request: Promise<unknown> | undefined;
 
   constructor(parts: Pick<Parts, "server" | "router" | "nodes" | "say">, pacing: Pacing) {
     this.#parts = parts;
     this.#pacing = pacing;
     this.#cluster = new ClusterState(parts.nodes, () => {
-      this.#problem = "";
+      this.#serverProblem = "";
       this.#changed.fire();
     });
   }
@@ -53,8 +60,8 @@ export class Policies {
     const { sleep, random } = this.#pacing;
     const { namespaces, pods, policies, clusterPolicies } = this.#cluster;
     const failed = ({ code, message }: WeaveError) => {
-      if (message !== this.#problem) say("warn", "policy-unknown", { code, reason: message });
-      this.#problem = message;
+      if (message !== this.#serverProblem) say("warn", "policy-unknown", { code, reason: message });
+      this.#serverProblem = message;
     };
     const watching = { sleep, random, failed };
     const policiesPath = "/apis/networking.k8s.io/v1/networkpolicies";
@@ -78,20 +85,37 @@ export class Policies {
     ]);
   }
 
-  async #tell(): Promise<void> {
-    if (!this.#cluster.isKnown) return;
-    const { router } = this.#parts;
-    const wasInStep = this.#isInStep;
-    this.#isInStep = false;
-    if (wasInStep) await router.call("PATCH /v1/policy/kubernetes", this.#cluster.takeChanges());
-    else await router.call("PUT /v1/policy/kubernetes", this.#cluster.takeAll());
-    this.#isInStep = true;
+  /** Sends the changes that have arrived from the API server at once, for the router's barrier. */
+  pending(): Promise<unknown> | undefined {
+    return this.#cluster.hasNews ? this.#tell() : this.#request;
   }
 
-  /** Waits until there are changes to send. */
+  readonly #tell = coalesced(async () => {
+    if (!this.#cluster.isKnown) return;
+    const { router } = this.#parts;
+    this.#request = this.#isInStep
+      ? router.call("PATCH /v1/policy/kubernetes", this.#cluster.takeChanges())
+      : router.call("PUT /v1/policy/kubernetes", this.#cluster.takeAll());
+    try {
+      await this.#request;
+      this.#isInStep = true;
+      this.problem = undefined;
+    } catch (error) {
+      this.#isInStep = false;
+      this.problem = (error as Error).message;
+      // If the barrier made this request, the loop in `run` must wake up to repeat it.
+      this.#changed.fire();
+      throw error;
+    } finally {
+      this.#request = undefined;
+    }
+  });
+
+  /** Waits until there are changes to send, or a failed request to repeat. */
   async #news(signal: AbortSignal): Promise<void> {
     await this.#pacing.sleep(this.#pauseMs);
     this.#pauseMs = this.#cluster.hasNews ? Math.min(2 * this.#pauseMs, pauseMsMax) : pauseMsFirst;
-    while (!this.#cluster.hasNews && !signal.aborted) await this.#changed.wait(signal);
+    const isDue = () => this.#cluster.hasNews || (this.#cluster.isKnown && this.problem !== undefined);
+    while (!isDue() && !signal.aborted) await this.#changed.wait(signal);
   }
 }

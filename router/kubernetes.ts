@@ -35,7 +35,7 @@ export function kubernetesFeature(
   config: RouterConfig,
   driver: Drive<unknown>,
   router: Router,
-  { kernel, members, event: report }: Pick<FeatureContext, "kernel" | "members" | "event">,
+  { kernel, barrier, members, event: report }: Pick<FeatureContext, "kernel" | "barrier" | "members" | "event">,
 ): Feature {
   const options: AgentOptions = {
     ...agentOptions(config, router, report),
@@ -57,6 +57,7 @@ export function kubernetesFeature(
       const probes = { ready: () => whyNoPackets(router, agent), live: () => router.call("GET /v1/status") };
       await serveProbes(agentProbePort, probes, ending.signal);
       agent = await startAgent(options, ending.signal);
+      for (const activity of agent.activities) barrier.track(activity);
       kernel.watch(({ host }) => {
         if (host) agent?.hostChanged();
       });

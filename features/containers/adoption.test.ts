@@ -4,7 +4,8 @@ import { type Cidr, formatIpv4, parseAddressWithPrefix } from "../../base/addres
 import type { EventOutput } from "../../base/machine.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { Adoption, type AdoptionDeps, claimBorne } from "./adoption.ts";
+import { home, TestMesh } from "../testing/test-mesh.ts";
+import { Adoption, type AdoptionDeps, claimBorne, claimWaitMs } from "./adoption.ts";
 
 const settled = () => new Promise<void>((resolve) => void setImmediate(resolve));
 
@@ -20,6 +21,7 @@ function world() {
   const claims: string[] = [];
   const events: EventOutput[] = [];
   const deps = {
+    ...new TestMesh().launch(home),
     request: async ({ owner, address }: { owner: IpamStatus["allocations"][number]["owner"]; address: Cidr }) => {
       claims.push(owner.container);
       const reason = refuse.get(owner.container);
@@ -59,6 +61,7 @@ test("what is refused is said once, and claimed again until it is the container'
 test("what is detached while its claim waits is not claimed afterwards", async () => {
   const signals: (AbortSignal | undefined)[] = [];
   const adoption = new Adoption({
+    ...new TestMesh().launch(home),
     request: (_body: unknown, _timeoutMs: number, signal?: AbortSignal) => {
       signals.push(signal);
       return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(new Error("withdrawn"))));
@@ -72,6 +75,25 @@ test("what is detached while its claim waits is not claimed afterwards", async (
   await settled();
   expect(signals.map((signal) => signal?.aborted)).toEqual([true, false]);
   expect(adoption.warnings()).toEqual([]);
+});
+
+test("the barrier waits for a claim, but not for long if its host does not answer", async () => {
+  const mesh = new TestMesh();
+  const context = mesh.launch(home);
+  const answer = Promise.withResolvers<void>();
+  const adoption = new Adoption({
+    ...context,
+    request: ({ owner }: { owner: { container: string } }) =>
+      owner.container === "a" ? answer.promise : new Promise(() => {}),
+    ipam: () => ({ allocations: [] }),
+  } as unknown as AdoptionDeps);
+  const isIdleAfter = (ms: number) => mesh.pass(ms).then(() => context.barrier.isIdle());
+  adoption.reconcile([bears("a", "10.32.0.5/12")]);
+  expect(await isIdleAfter(100)).toBe(false);
+  answer.resolve();
+  expect(await isIdleAfter(100)).toBe(true);
+  adoption.reconcile([bears("silent", "10.32.0.6/12")]);
+  expect([await isIdleAfter(claimWaitMs - 100), await isIdleAfter(200)]).toEqual([false, true]);
 });
 
 test("before a container is attached again, what it bears and does not hold is claimed, and a refusal is no hindrance", async () => {

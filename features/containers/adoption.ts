@@ -10,6 +10,7 @@
  */
 
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
+import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -18,13 +19,15 @@ import { atMost } from "../../host/serialize.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
 
-export type AdoptionDeps = Pick<FeatureContext, "request" | "ipam" | "event">;
+export type AdoptionDeps = Pick<FeatureContext, "request" | "ipam" | "event" | "clock" | "barrier">;
 
 /**
  * The timeout is long because a claim waits for the ring, the record of which host owns which addresses. A router may
  * receive the ring long after its launch.
  */
-const claimTimeoutMs: Millis = 3_600_000;
+export const claimTimeoutMs: Millis = 3_600_000;
+/** How long the barrier waits for a claim. The answer may have to come from a host that is offline. */
+export const claimWaitMs: Millis = 5_000;
 const claimsAtOnce = 64;
 const warningsMax = 3;
 
@@ -44,9 +47,11 @@ export class Adoption {
   readonly #deps: AdoptionDeps;
   readonly #wanted = new Map<string, Wanted>();
   readonly #limited = atMost(claimsAtOnce);
+  readonly #claims = new BackgroundJobs("the claims of the addresses that containers use");
 
   constructor(deps: AdoptionDeps) {
     this.#deps = deps;
+    deps.barrier.track(this.#claims);
   }
 
   /**
@@ -63,13 +68,15 @@ export class Adoption {
     const missing = new Map(borne.map((used) => [nameOf(used.owner, used.address), used]));
     for (const name of held) missing.delete(name);
     for (const [name, { isClaimed }] of this.#wanted) if (!missing.has(name) && !isClaimed) this.#wanted.delete(name);
+    const claims: Promise<void>[] = [];
     for (const [name, found] of missing) {
       const before = this.#wanted.get(name);
       if (before?.isClaimed) continue;
       const wanted = { ...found, withdrawal: new AbortController(), isClaimed: true, reason: before?.reason ?? "" };
       this.#wanted.set(name, wanted);
-      void this.#limited(() => this.#claim(wanted));
+      claims.push(this.#limited(() => this.#claim(wanted)));
     }
+    if (claims.length > 0) this.#claims.add(Promise.race([Promise.all(claims), this.#deps.clock.sleep(claimWaitMs)]));
   }
 
   /** Cancels the pending claims of an interface. Call it on a detach, so that no claim succeeds afterwards. */

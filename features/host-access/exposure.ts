@@ -21,15 +21,16 @@ import {
   parseIpv4,
   subnetOf,
 } from "../../base/address.ts";
+import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isPrivateNetwork } from "../../base/public-address.ts";
-import type { Millis } from "../../base/time.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { addressRequestsOf, granted } from "../containers/address-requests.ts";
+import { claimTimeoutMs, claimWaitMs } from "../containers/adoption.ts";
 import { type Gateways, gatewaysAt } from "../containers/dual-address.ts";
 import { exposedOwner, gatewayOwner, hostAddressIn } from "../containers/owners.ts";
 import { assertOutsideOthers, requestIn } from "../containers/placement.ts";
@@ -53,16 +54,12 @@ interface ExposureDeps extends BridgeAddressesDeps {
 
 const ownerIn = (network: number, container: string): AddressOwner => ({ container, interface: bridgeOf(network) });
 const holderOf = ({ name }: Network) => `the address of weave expose --network ${name}`;
-/**
- * The timeout for claiming an address. It is long because a claim waits for the ring (the record of which host owns
- * which addresses), which a router may receive long after its launch.
- */
-const claimTimeoutMs: Millis = 3_600_000;
 
 export class Exposure {
   readonly name = "exposure";
   readonly #deps: ExposureDeps;
   readonly #bridges: BridgeAddresses;
+  readonly #claims = new BackgroundJobs("the claims of this host's gateway addresses");
   readonly #oneHideAtATime = oneAtATime();
   /** The address of each request for a gateway, so that a starting container causes no allocation. */
   readonly #gateways = new Map<string, Promise<Cidr>>();
@@ -70,6 +67,7 @@ export class Exposure {
   constructor(deps: ExposureDeps) {
     this.#deps = deps;
     this.#bridges = new BridgeAddresses(deps);
+    deps.barrier.track(this.#claims);
   }
 
   /** Restores the host's addresses and NAT rules. A failure does not stop the launch. */
@@ -318,9 +316,10 @@ export class Exposure {
       if (address === undefined || found.label === hostLabel) continue;
       if (known.has(formatCidr(address)) || !cidrContains(this.#deps.settings().range, address.address)) continue;
       const facts = { container: gatewayOwner, address: formatCidr(address) };
-      this.#deps
+      const claim = this.#deps
         .request({ kind: "claim", owner: ownerIn(network, gatewayOwner), address }, claimTimeoutMs)
         .catch(({ message }: Error) => this.#deps.event(event("warn", "claim-refused", { ...facts, reason: message })));
+      this.#claims.add(Promise.race([claim, this.#deps.clock.sleep(claimWaitMs)]));
     }
   }
 

@@ -6,8 +6,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { Labels } from "../../../api/policy-types.ts";
+import { Barrier } from "../../../base/barrier.ts";
 import type { Facts } from "../../../base/error.ts";
 import { type Random, randomBelow, seededRandom } from "../../../base/random.ts";
+import { systemClock } from "../../../host/system/clock.ts";
 import { ApiServer } from "../../../kube/api-server.ts";
 import { follow } from "../../../kube/collection.ts";
 import { meshAddresses, Nodes } from "../../../kube/nodes.ts";
@@ -50,7 +52,7 @@ afterEach(async () => {
 });
 
 /** `haste`: how much shorter every pause is. */
-function startAgent(haste = 1, random: Random = seededRandom(1)): void {
+function startAgent(haste = 1, random: Random = seededRandom(1)): Policies {
   const parts = {
     server: new ApiServer({ url: server.url, authority: undefined, token: () => undefined }),
     router,
@@ -59,10 +61,12 @@ function startAgent(haste = 1, random: Random = seededRandom(1)): void {
   };
   const paused = (ms: number) => sleep(ms / haste, undefined, { signal: ending.signal }).catch(() => {});
   const pacing = { sleep: paused, random, failed: () => {} };
+  const policies = new Policies(parts, pacing);
   running = Promise.all([
-    new Policies(parts, pacing).run(ending.signal),
+    policies.run(ending.signal),
     follow(parts.server, { path: "/api/v1/nodes", keep: (node: Node) => node }, parts.nodes, pacing, ending.signal),
   ]);
+  return policies;
 }
 
 async function eventually(what: string, holds: () => boolean): Promise<void> {
@@ -255,6 +259,23 @@ test("a single change is told at once and alone, and after a list that is repeat
   server.setAway(false);
   await untilSame();
   expect(router.requests.filter(isNews)).toEqual(["PUT 50", "PATCH 1", "PATCH 1"]);
+});
+
+test("the barrier sends a change without the pause between requests, and reports a refusal", async () => {
+  // The agent's own pauses outlast the test, so only the barrier sends changes.
+  const barrier = new Barrier(systemClock);
+  barrier.track(startAgent(0.000_1));
+  const settledWith = async (name: string) => {
+    putPod("shop", name);
+    const hasArrived = () => router.known.has(`pods shop/${name}`) || barrier.failures().length > 0;
+    for (const deadline = performance.now() + patienceMs; !hasArrived() && performance.now() < deadline; await sleep(1))
+      await barrier.settled(patienceMs);
+    return { hasPod: router.known.has(`pods shop/${name}`), failed: barrier.failures().map(({ reason }) => reason) };
+  };
+  expect(await settledWith("web-1")).toEqual({ hasPod: true, failed: [] });
+  expect(await settledWith("web-2")).toEqual({ hasPod: true, failed: [] });
+  router.mood = "refusing";
+  expect(await settledWith("web-3")).toEqual({ hasPod: false, failed: ["not now"] });
 });
 
 test("a roll-out of 1,000 pods costs some dozen requests", async () => {
