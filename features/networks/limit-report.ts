@@ -37,7 +37,8 @@ export function limitReportFeature(context: FeatureContext): Feature {
   const controller = context.controllers.add({
     name: "the report of this host's limit on networks",
     warningKind: "networks",
-    inputs: { members: context.revisions.members },
+    // The value is an input too, because other hosts return an outdated report after this host was restored from a backup.
+    inputs: { members: context.revisions.members, reported: shared.at(key) },
     async apply() {
       const limit = networksView(context.members().limit) ?? undefined;
       if (!shared.has(key, limit)) await shared.set(key, limit);
