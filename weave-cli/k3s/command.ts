@@ -18,6 +18,7 @@ import { assertRoot, cliError } from "../error.ts";
 import { requestNodeRole } from "../membership/cluster.ts";
 import { warnOfDenials } from "../membership/members.ts";
 import { note, type OutputOptions, print } from "../output.ts";
+import { packChart } from "./chart.ts";
 import { installerCommands, type K3sSettings, manifests, serverConfiguration, settingsIn } from "./files.ts";
 
 export interface K3sOptions extends OutputOptions {
@@ -67,7 +68,7 @@ export async function prepareK3s(given: string | undefined, options: K3sOptions)
   const fixed = stored ?? (await firstSettings(client, cluster, mesh.range));
   const keptToken = options.replaceToken ? undefined : known?.token;
   if (keptToken === undefined) assertMayInvite(cluster, members, options, stored);
-  const chart = await packedChart();
+  const chart = await packChart(chartsFolder);
   await ensureAuthority();
 
   const meshToken = keptToken ?? (await newToken(client, cluster, `${address}:${status.router.port}`, members));
@@ -196,15 +197,6 @@ async function firstSettings(client: WeaveClient, cluster: string, range: string
     serverToken: randomBytes(32).toString("hex"),
     agentToken: randomBytes(32).toString("hex"),
   };
-}
-
-/**
- * Returns the Helm chart as a tar.gz archive in base64. The archive is reproducible, so that a repeated command does
- * not make k3s upgrade the release.
- */
-async function packedChart(): Promise<string> {
-  const pack = 'tar -C "$1" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner -c weave | gzip -n | base64 -w0';
-  return (await run("bash", ["-o", "pipefail", "-c", pack, "bash", chartsFolder])).stdout;
 }
 
 /**

@@ -1,8 +1,11 @@
 /** test/kubernetes/k3s-guides/guide.test.ts gives these files to real k3s. */
-import { readFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, utimesSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { Ajv } from "ajv";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
+import { packChart } from "./chart.ts";
 import { installerCommands, type K3sSettings, manifests, serverConfiguration, settingsIn } from "./files.ts";
 
 const settings: K3sSettings = {
@@ -21,6 +24,28 @@ const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta
 
 test.each([settings, { ...settings, image: undefined }])("a later run reads the settings back", (given) => {
   expect(settingsIn(serverConfiguration(given, mesh), manifests(given, mesh, "chart"))).toEqual(given);
+});
+
+// k3s upgrades the release whenever its manifests change.
+test("a second run writes the same files, even from a reinstalled chart", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "weave-chart-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  cpSync(new URL("../../deploy/helm", import.meta.url), folder, { recursive: true });
+  const filesFor = async (given: K3sSettings) =>
+    [serverConfiguration(given, mesh), manifests(given, mesh, await packChart(folder))] as const;
+  const first = await filesFor(settings);
+  utimesSync(join(folder, "weave/Chart.yaml"), 1_000, 1_000);
+  expect(await filesFor({ meshToken: "", ...settingsIn(...first) })).toEqual(first);
+});
+
+test("a token that is replaced twice leaves no earlier token, and changes nothing else", () => {
+  const configuration = serverConfiguration(settings, mesh);
+  const first = manifests(settings, mesh, "chart");
+  const replaced = (text: string, meshToken: string) =>
+    manifests({ ...settingsIn(configuration, text), meshToken }, mesh, "chart");
+  const third = replaced(replaced(first, "second"), "third");
+  expect(third).toBe(first.replace(btoa(settings.meshToken), btoa("third")));
+  expect(settingsIn(configuration, third).meshToken).toBe("third");
 });
 
 test("without the manifests, k3s's own settings remain", () => {

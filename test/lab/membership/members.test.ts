@@ -2,7 +2,10 @@
 
 import { expect, test } from "vitest";
 import { scratchNamespace } from "../../../host/testing/scratch-namespace.ts";
+import { applyFile } from "../../../weave-cli/mesh-file/operations.ts";
+import { readMeshFile } from "../../../weave-cli/mesh-file/read.ts";
 import { sendDatagram } from "../support/attacks/forged-datagram.ts";
+import { networkPolicy, selecting } from "../support/container-lab.ts";
 import { meshLab, until } from "../support/mesh-lab.ts";
 import { failure, stepsOn } from "../support/steps.ts";
 import { capture, captured, macOf } from "../support/traffic/tap-capture.ts";
@@ -20,6 +23,29 @@ test("h1 is the admin, and all hosts know the same members", async () => {
     expect(await membersOf(host)).toMatchObject({ admission: "invitation", admin: host === "h1" });
     expect(await membersOn(host)).toBe("h1 admin, h2 member, h3 member, h4 member");
   }
+});
+
+test("a mesh file that is resumed, repeated, pruned and applied again does each step once", async () => {
+  const admin = lab.client("h1");
+  const apply = async (content: object, done?: () => void) => {
+    const { steps } = await applyFile(admin, readMeshFile("file", JSON.stringify(content)), { prune: true }, done);
+    return steps.map(({ action, setting }) => `${action} ${setting}`);
+  };
+  const file = { networks: { front: {}, back: {} }, policies: [networkPolicy("shop/db", selecting("db"))] };
+  const steps = ["add network front", "add network back", "add policy shop/db"];
+  const interrupt = () => {
+    throw new Error("interrupted");
+  };
+  await expect(apply(file, interrupt)).rejects.toThrow("interrupted");
+  expect(await apply(file)).toEqual(steps.slice(1));
+  expect(await apply(file)).toEqual([]);
+  const removals = steps.map((step) => step.replace("add", "remove")).toSorted();
+  expect((await apply({ hosts: {} })).toSorted()).toEqual(removals);
+  expect(await apply({ hosts: {} })).toEqual([]);
+  // Two runs at once may both send a step, which must not fail or create a second network.
+  await Promise.all([apply(file), apply(file)]);
+  expect((await apply({ hosts: {} })).toSorted()).toEqual(removals);
+  await lab.settled(...hosts);
 });
 
 test("a member adds a wildcard or an outside address only with an admin's approval", async () => {
