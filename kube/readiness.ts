@@ -8,7 +8,10 @@ import type { Agent } from "./agent.ts";
  * the agent, which then polls until the datapath recovers.
  * @throws the errors of the router's API
  */
-export async function whyNoPackets(router: Pick<WeaveClient, "call">, agent: Agent | undefined): Promise<string> {
+export async function whyNoPackets(
+  router: Pick<WeaveClient, "call">,
+  agent: Pick<Agent, "hostChanged"> | undefined,
+): Promise<string> {
   const problem = whyNotReady(await router.call("GET /v1/ready"));
   if (problem !== "") agent?.hostChanged();
   return problem;

@@ -151,7 +151,9 @@ test("each obstacle to packets is named in the order of causes, and its remedy w
 
   const [port, other] = (await lab.ok("h4", "ip", "link")).match(/vethwepl\w+/g) ?? [];
   await shellOf("h4")(`ip link add alien type bridge; ip link set ${port} master alien; ip link set ${other} mtu 1400`);
-  expect(await problemCodesAt(lab, "h4")).toEqual(["fail container-mtu", "fail container-port"]);
+  const { failed } = await lab.client("h4").call("GET /v1/settled", {});
+  expect(failed).toMatchObject([{ reason: expect.stringContaining(`Run ip link set ${port} nomaster`) }]);
+  expect(await problemCodesAt(lab, "h4")).toEqual(["fail container-mtu", "fail container-port", "warn router"]);
   expect(await shellOf("h4")("nft list tables; ip link; bridge fdb")).not.toMatch(/probe|00:00:67:83/);
 });
 
