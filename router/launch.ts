@@ -130,7 +130,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
 
   const clock = systemClock;
   const report = (output: EventOutput) => log.event(clock.now(), output);
-  const kernel = new Reconciler();
+  const kernel = Reconciler.real();
   kernel.start(report);
   const spoofing = new AntiSpoofing(kernel);
   const rowFiles = rowFilesIn(paths.endpoints);

@@ -52,7 +52,7 @@ async function main(what: string | undefined): Promise<void> {
     // Except for `stop`, go on: a removal must not end halfway. The command reports a surviving process afterwards.
     if (what === "stop") throw error;
   });
-  const kernel = new Reconciler();
+  const kernel = Reconciler.real();
   await removeFloodFilter(kernel);
   if (resolvedInstance() !== undefined)
     await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));

@@ -19,7 +19,7 @@ const filterProgram = `
   for (const budget of Object.values(budgets)) Object.assign(budget, { packets: 1, burst: 10 });
   const ports = { control: ${control}, vxlan: ${vxlan} }, eth0 = { name: "eth0", index: 77 };
   const knownOf = (sessions, peers) => ({ sessions: new Set(sessions), peers: new Set(peers) });
-  const kernel = new Reconciler();
+  const kernel = Reconciler.real();
   let known = knownOf([], []), xdp;
   const declare = (isDropping) => kernel.set("flood", { tables: [floodRules(ports, known, isDropping)] });
   const filters = {

@@ -75,7 +75,7 @@ export const containerKernel = {
    * to another namespace.
    * @throws as `Kernel.set`
    */
-  writeInside: (netns: string, owner: string, state: KernelState) => new Reconciler(netns).set(owner, state),
+  writeInside: (netns: string, owner: string, state: KernelState) => Reconciler.real(netns).set(owner, state),
 
   /** Discards the packets in the namespace that wait for a neighbour's MAC. */
   dropWaitingPackets: (netns: string) => dropWaitingPackets(() => true, netns),

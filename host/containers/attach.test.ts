@@ -96,7 +96,7 @@ test("a router that comes back finds what is attached, and removes what an inter
   await host.run("nft", "flush", "ruleset");
   const gone = { ...attached, hostInterface: hostInterfaceName("gone", "ethwe") };
   // Another path to the namespace has another reconciler, as a new router would.
-  const ofNewRouter = new AntiSpoofing(new Reconciler(`/.${host.path}`));
+  const ofNewRouter = new AntiSpoofing(Reconciler.real(`/.${host.path}`));
   expect(await reconcileAttachments(ofNewRouter, [attached, gone])).toEqual([gone]);
   expect(await getLink(half, host.path)).toBeUndefined();
   expect((await host.run("nft", "list", "set", "bridge", "weave", "spoofing.macs")).stdout).toContain(attached.mac);

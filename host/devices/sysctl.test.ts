@@ -6,7 +6,7 @@ import { scratchProgram } from "../testing/scratch-program.ts";
 const setUp = `
   import { readSysctl } from "${new URL("./sysctl.ts", import.meta.url).pathname}";
   import { Reconciler } from "${new URL("../kernel/reconciler.ts", import.meta.url).pathname}";
-  const kernel = new Reconciler(), { sysctls } = kernel;
+  const kernel = Reconciler.real(), { sysctls } = kernel;
   const forwarding = "net/ipv4/ip_forward";
   const restore = async () => [...(await sysctls.restore((_, error) => { throw error; }))];
 `;

@@ -33,7 +33,7 @@ async function listing(host: ScratchNamespace): Promise<string> {
 
 const started = `
   import { Reconciler } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
-  const kernel = new Reconciler(), events = [];
+  const kernel = Reconciler.real(), events = [];
   kernel.start(({ name, facts }) => events.push(name + " " + facts.owner));
   const declare = () => kernel.set("test", { protection: "the test's rules", tables: [${JSON.stringify(table)}] });
 `;
@@ -151,7 +151,7 @@ test("closing finishes the write in progress, and refuses later ones", async () 
 
 test("a route is written only after the table that guards it, and removed before it", async () => {
   await using host = await scratchNamespace("h");
-  const kernel = new Reconciler(host.path);
+  const kernel = Reconciler.real(host.path);
   const claims = { routingNumbers: [7] };
   const routes = [{ table: 7, destination: "192.0.2.0/24", type: "unreachable" } as const];
   const hasRoute = async () => (await host.run("ip", "route", "show", "table", "7")).stdout.includes("192.0.2.0/24");
@@ -172,10 +172,10 @@ test("a route is written only after the table that guards it, and removed before
 
 test("a new process keeps what it has not named, and the sets that it does not fill", async () => {
   await using host = await scratchNamespace("h");
-  await new Reconciler(host.path).set("test", { tables: [table, { ...table, name: "weave_later" }] });
+  await Reconciler.real(host.path).set("test", { tables: [table, { ...table, name: "weave_later" }] });
   await host.run("nft", "add element inet weave_test kept { 192.0.2.1 }; add table ip weaver");
   const before = await listing(host);
-  const next = new Reconciler(host.path);
+  const next = Reconciler.real(host.path);
   await next.set("test", { tables: [table] });
   expect(await listing(host)).toBe(before);
   await next.set("test", {});
@@ -210,7 +210,7 @@ test("any sequence of declarations leaves what the last one alone would leave", 
     fc.asyncProperty(states, async (state) => {
       await walked.kernel.set("test", { tables: [state] });
       await removeAllTables(direct.path);
-      await new Reconciler(direct.path).set("test", { tables: [state] });
+      await Reconciler.real(direct.path).set("test", { tables: [state] });
       expect(await listing(walked)).toBe(await listing(direct));
     }),
     { numRuns: 40 },

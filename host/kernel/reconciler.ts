@@ -63,7 +63,12 @@ export class Reconciler implements Kernel, Activity {
   readonly #controllers: Controllers;
   #isClosed = false;
 
-  constructor(netns?: string, platform = realKernelPlatform) {
+  /** Creates a reconciler for the real kernel. `netns` is the path of a namespace other than the process's own. */
+  static real(netns?: string): Reconciler {
+    return new Reconciler(netns, realKernelPlatform);
+  }
+
+  constructor(netns: string | undefined, platform: KernelPlatform) {
     this.netns = netns;
     this.sysctls = new KeptSysctls(netns);
     this.tables = platform.tablesOf(netns);

@@ -49,7 +49,7 @@ test("each kind of foreign change is undone; an intact state is not reported as 
   using router = scratchProgram(
     host,
     `import { Reconciler } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
-    const kernel = new Reconciler(), events = [];
+    const kernel = Reconciler.real(), events = [];
     kernel.start(({ name }) => events.push(name));`,
   );
   await router.ask(`kernel.set("test", ${JSON.stringify(state)})`);
@@ -81,8 +81,8 @@ test("a new router keeps what it declares again, removes the rest of its claims,
     "ip address add 192.0.2.1/24 dev br0; ip rule add pref 6790 lookup 7; sysctl -w net.ipv4.conf.br0.forwarding=1",
   );
   const foreign = await listing(host);
-  await new Reconciler(host.path).set("test", { ...state, macEntries: [] });
-  const next = new Reconciler(host.path);
+  await Reconciler.real(host.path).set("test", { ...state, macEntries: [] });
+  const next = Reconciler.real(host.path);
   await next.set("other", { claims: { routingNumbers: [6791] } });
   expect(await listing(host)).toContain("unreachable 10.2.0.0/16");
   await next.set("test", { claims, routes: [route] });
@@ -94,7 +94,7 @@ test("a new router keeps what it declares again, removes the rest of its claims,
 
 test("routes that the kernel removes with an owner's address are back when that owner's call returns", async () => {
   await using host = await hostWithBridge();
-  const kernel = new Reconciler(host.path);
+  const kernel = Reconciler.real(host.path);
   await kernel.set("routes", {
     claims: { routingNumbers: [6790] },
     routes: [route, { ...route, metric: 1, device: "gone" }],
@@ -116,7 +116,7 @@ test.each([
     ip route add 0.0.0.0/1 dev br0; ip route add default dev vpn0 table 52; ip -6 route add default dev vpn0 table 52`,
   );
   const rules = () => shell(host, "ip rule; ip -6 rule");
-  const kernel = new Reconciler(host.path);
+  const kernel = Reconciler.real(host.path);
   const toMain = ["10.32.0.0/11", "fd32::/64"].map((to) => ({
     ...mainTableRule(6792, to),
     isOnlyBeforeCatchAll: true,

@@ -46,7 +46,7 @@ async function listing(host: ScratchNamespace): Promise<string> {
 
 const routerWith = (sections: readonly TableSpec[]) => `
   import { Reconciler } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
-  const kernel = new Reconciler();
+  const kernel = Reconciler.real();
   kernel.start(() => {});
   const declare = () => Promise.all(${JSON.stringify(sections)}.map((own) => kernel.set(own.section, { tables: [own] })));
 `;

@@ -26,7 +26,7 @@ export async function scratchNamespace(label: string): Promise<ScratchNamespace>
   const path = netnsOfName(name);
   await run("ip", ["netns", "add", name]);
   await run("ip", ["link", "set", "dev", "lo", "up"], { netns: path });
-  const kernel = new Reconciler(path);
+  const kernel = Reconciler.real(path);
   return {
     name,
     path,

@@ -259,7 +259,7 @@ export class HostNetwork {
 
 /** Removes containers' interfaces, the bridges, TAP devices and all rules. Stop the datapath process first. */
 export async function takeDownNetwork({ endpoints, values, role, forwarding }: RunPaths): Promise<void> {
-  const kernel = new Reconciler();
+  const kernel = Reconciler.real();
   await releaseLanPorts(kernel);
   await removeAttachments();
   for (const { name, master } of await listLinks())

@@ -145,7 +145,7 @@ function setUpOf(protocol: Ports["protocol"], failed?: string): SetUp {
     async open() {
       await using cleanUp = new AsyncDisposableStack();
       const bench = cleanUp.use(await packetBench(layout));
-      await new Reconciler(bench.host.path).set("return routes", state);
+      await Reconciler.real(bench.host.path).set("return routes", state);
       cleanUp.move();
       return bench;
     },

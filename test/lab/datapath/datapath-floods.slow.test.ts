@@ -67,7 +67,7 @@ describe("containers that disturb others", () => {
 
   test("a flood is held to its share, while others resolve addresses and talk", async () => {
     // As the router does, since whatever is flooded is work for every host.
-    const kernel = new Reconciler(`/run/netns/${h1.namespace}`);
+    const kernel = Reconciler.real(`/run/netns/${h1.namespace}`);
     const spoofing = new AntiSpoofing(kernel);
     await spoofing.restorePorts(new Map());
     const identity = {
