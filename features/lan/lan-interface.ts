@@ -70,7 +70,8 @@ async function routeThrough({ name, index }: Link): Promise<string | undefined> 
   for (const family of ipFamilies) {
     const routes = await listRoutes({ family, deviceIndex: index });
     const found = routes.find(
-      ({ destination, devices }) => devices.includes(name) && !/^(fe80|ff00):/.test(destination),
+      ({ destination, nextHops }) =>
+        nextHops.some(({ device }) => device === name) && !/^(fe80|ff00):/.test(destination),
     );
     if (found !== undefined) return found.destination.endsWith("/0") ? "default" : found.destination;
   }

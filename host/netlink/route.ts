@@ -71,10 +71,15 @@ export interface Route {
   readonly lockedMtu?: number | undefined;
 }
 
+export interface NextHop {
+  readonly device: string;
+  readonly gateway?: string | undefined;
+}
+
 export interface ListedRoute extends Route, Listed {
   readonly protocol: number;
-  /** The route's device, or the devices of all next hops of a multipath route. */
-  readonly devices: readonly string[];
+  /** The route's next hop, or all next hops of a multipath route. Empty if the route has no device. */
+  readonly nextHops: readonly NextHop[];
 }
 
 export interface RouteSelection {
@@ -193,7 +198,10 @@ function replacement(route: Route, deviceIndex: number | undefined): Request {
 }
 
 async function routesIn(messages: readonly Message[], netns: string | undefined): Promise<readonly ListedRoute[]> {
-  const names = await namesOf(messages.flatMap(deviceIndexesIn), netns);
+  const names = await namesOf(
+    messages.flatMap(nextHopsIn).map(({ index }) => index),
+    netns,
+  );
   return messages.map((message) => {
     const [family, length, , , shortTable = 0, protocol = 0, , type] = message.body;
     const attributes = attributesOf(message, rtmsgBytes);
@@ -203,9 +211,11 @@ async function routesIn(messages: readonly Message[], netns: string | undefined)
       destination,
       type: (Object.keys(RTN) as (keyof typeof RTN)[]).find((name) => RTN[name] === type) ?? "other",
       device: names.get(attributes.hostU32(RTA.OIF) ?? 0),
-      devices: deviceIndexesIn(message).flatMap((index) => names.get(index) ?? []),
-      // RTA_VIA holds a gateway of the other address family. Its first two bytes are the family's number.
-      gateway: decodeIp(attributes.bytes(RTA.GATEWAY) ?? attributes.bytes(RTA.VIA)?.subarray(2)),
+      nextHops: nextHopsIn(message).flatMap(({ index, gateway }) => {
+        const device = names.get(index);
+        return device === undefined ? [] : { device, gateway };
+      }),
+      gateway: gatewayIn(attributes),
       isOnLink: (message.body.readUInt32LE(8) & RTNH_F_ONLINK) !== 0,
       source: decodeIp(attributes.bytes(RTA.PREFSRC)),
       metric: attributes.hostU32(RTA.PRIORITY),
@@ -216,12 +226,20 @@ async function routesIn(messages: readonly Message[], netns: string | undefined)
   });
 }
 
-function deviceIndexesIn(message: Message): readonly number[] {
+function gatewayIn(attributes: ReturnType<typeof attributesOf>): string | undefined {
+  // RTA_VIA holds a gateway of the other address family. Its first two bytes are the family's number.
+  return decodeIp(attributes.bytes(RTA.GATEWAY) ?? attributes.bytes(RTA.VIA)?.subarray(2));
+}
+
+function nextHopsIn(message: Message): readonly { readonly index: number; readonly gateway: string | undefined }[] {
   const attributes = attributesOf(message, rtmsgBytes);
   const hops = attributes.bytes(RTA.MULTIPATH);
-  if (hops === undefined) return [attributes.hostU32(RTA.OIF) ?? 0];
-  const indexes: number[] = [];
-  for (let at = 0; at + rtnexthopBytes <= hops.length; at += Math.max(rtnexthopBytes, hops.readUInt16LE(at)))
-    indexes.push(hops.readUInt32LE(at + 4));
-  return indexes;
+  if (hops === undefined) return [{ index: attributes.hostU32(RTA.OIF) ?? 0, gateway: gatewayIn(attributes) }];
+  const found = [];
+  for (let at = 0; at + rtnexthopBytes <= hops.length; ) {
+    const body = hops.subarray(at, at + Math.max(rtnexthopBytes, hops.readUInt16LE(at)));
+    found.push({ index: body.readUInt32LE(4), gateway: gatewayIn(attributesOf({ ...message, body }, rtnexthopBytes)) });
+    at += body.length;
+  }
+  return found;
 }

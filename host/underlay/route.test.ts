@@ -33,5 +33,5 @@ test("routes and addresses in and around the range count; neighbours, the defaul
   ]);
   await ip("route", "flush", "root", "10.0.0.0/8", "dev", "d0");
   await ip("address", "add", "10.33.0.1/32", "dev", "lo");
-  expect(await overlapping()).toEqual([{ destination: "10.33.0.1/32", device: "lo" }]);
+  expect(await overlapping()).toEqual([{ destination: "10.33.0.1/32", device: "lo", isOwnAddress: true }]);
 });

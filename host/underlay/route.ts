@@ -18,9 +18,15 @@ export interface OverlappingRoute {
   /** The route's destination, such as `10.0.0.0/8`. */
   readonly destination: string;
   readonly device: string;
+  readonly gateway?: string | undefined;
+  /** Set if `destination` is an address of the host itself. */
+  readonly isOwnAddress?: true;
 }
 
-/** Returns the host's routes that overlap `range`, and its addresses in `range` that none of those routes covers. */
+/** For each IP family, an address that stands for the internet. Both are reserved for documentation (RFC 5737, 3849). */
+export const internetSample = { IPv4: "192.0.2.67", IPv6: "2001:db8:6783::67" } as const;
+
+/** Returns the host's routes that overlap `range`, and its addresses in `range` that no route inside `range` covers. */
 export async function routesOverlapping(range: Cidr, netns?: string): Promise<readonly OverlappingRoute[]> {
   const [routes, addresses] = await Promise.all([outsideRoutes(netns), routesIn(localTable, netns)]);
   const overlapping = (route: Route) => cidrContains(range, route.to.address) || cidrContains(route.to, range.address);
@@ -34,9 +40,12 @@ export async function routesOverlapping(range: Cidr, netns?: string): Promise<re
       own.type === "local" &&
       !isOurs(own) &&
       overlapping(own) &&
-      !taken.some(({ to }) => cidrContains(to, own.to.address)),
+      !taken.some(({ to }) => to.prefixLength >= range.prefixLength && cidrContains(to, own.to.address)),
   );
-  return [...taken, ...alone].map(({ to, device }) => ({ destination: formatCidr(to), device }));
+  return [
+    ...taken.map(({ to, device, gateway }) => ({ destination: formatCidr(to), device, gateway })),
+    ...alone.map(({ to, device }) => ({ destination: formatCidr(to), device, isOwnAddress: true }) as const),
+  ];
 }
 
 /** The networks to which the host has routes outside the mesh. */
@@ -71,7 +80,7 @@ export interface OutsideAddresses {
  * The protocols of the routes to read: RTPROT_KERNEL, _BOOT, _STATIC, _RA and _DHCP. The routes of routing daemons are
  * left out, because they may cover the whole internet.
  */
-const configuredProtocols = [2, 3, 4, 9, 16];
+export const configuredProtocols = [2, 3, 4, 9, 16];
 
 /** Reads the host's addresses and networks outside the mesh from all routing tables. @throws HOST_NETLINK_REFUSED */
 export async function outsideAddresses(netns?: string): Promise<OutsideAddresses> {
@@ -80,7 +89,7 @@ export async function outsideAddresses(netns?: string): Promise<OutsideAddresses
     .flat()
     .filter(({ destination }) => Number(destination.split("/")[1]) > defaultPieceLength)
     .filter(({ destination }) => !prefixContains(linkLocalIpv6, ipOf(destination)))
-    .filter(({ devices }) => !devices.some(isOverlayDevice));
+    .filter(({ nextHops }) => !nextHops.some(({ device }) => isOverlayDevice(device)));
   const ofType = (wanted: string) =>
     [...new Set(routes.flatMap(({ type, destination }) => (type === wanted ? destination : [])))].toSorted();
   return { addresses: ofType("local"), networks: ofType("unicast") };
@@ -97,6 +106,7 @@ interface Route {
   readonly to: Cidr;
   readonly type: string | undefined;
   readonly device: string;
+  readonly gateway?: string | undefined;
 }
 
 async function outsideRoutes(netns: string | undefined): Promise<readonly Route[]> {
@@ -111,8 +121,9 @@ async function outsideRoutes(netns: string | undefined): Promise<readonly Route[
 }
 
 async function routesIn(table: number, netns: string | undefined): Promise<readonly Route[]> {
-  return (await listRoutes({ family: "IPv4", table }, netns)).flatMap(({ destination, type, device = "none" }) => {
+  return (await listRoutes({ family: "IPv4", table }, netns)).flatMap(({ destination, type, nextHops }) => {
     const to = parseAddressWithPrefix(destination);
-    return to === undefined || to.prefixLength <= defaultPieceLength ? [] : [{ to, type, device }];
+    const { device = "none", gateway } = nextHops[0] ?? {};
+    return to === undefined || to.prefixLength <= defaultPieceLength ? [] : [{ to, type, device, gateway }];
   });
 }

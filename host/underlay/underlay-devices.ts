@@ -77,7 +77,7 @@ const isLinkLocal = (address: string) =>
 export async function usableAddresses(netns?: string): Promise<readonly UsableAddress[]> {
   const [listed, defaults] = await Promise.all([listAddresses(undefined, netns), defaultRoutes(netns)]);
   const links = new Map(Array.from((await linkSummaries(netns)).values(), (link) => [link.name, link]));
-  const uplinks = defaults.flatMap(({ devices }) => devices);
+  const uplinks = defaults.flatMap(({ nextHops }) => nextHops.map(({ device }) => device));
   const ranked = listed.flatMap(({ device, address: text, isLocal, isPreferred, isTemporary }) => {
     const link = links.get(device);
     const prefix = parsePrefix(text);

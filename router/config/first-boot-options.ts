@@ -10,7 +10,8 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
 import { derived } from "../../base/input.ts";
 import type { Feature, FeatureContext } from "../../features/feature.ts";
-import { routesOverlapping } from "../../host/underlay/route.ts";
+import { ipv4NameServers } from "../../host/system/resolved.ts";
+import { readRangeUse } from "../../host/underlay/range-use.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { storeIn } from "../state/state-dir.ts";
 import type { RouterConfig } from "./config.ts";
@@ -56,13 +57,15 @@ export function assertRoutingChosen(
   );
 }
 
-/** The routes of this host that overlap the range, as text; empty if there are none. */
-async function overlapWith(range: Cidr): Promise<string> {
-  return (await routesOverlapping(range)).map(({ destination, device }) => `${destination} on ${device}`).join(", ");
+/** Returns this host's uses of the range outside the mesh, as text. It is empty if there are none. */
+async function conflictsWith(range: Cidr, config: RouterConfig, peers: readonly string[]): Promise<string> {
+  const isChosen = config.rangeExplicit && isDeepStrictEqual(range, config.range);
+  const check = { range, isChosen, isRouted: config.mode === "routed", peers, nameServers: ipv4NameServers() };
+  return (await readRangeUse(check)).conflicts.join(", ");
 }
 
 /**
- * Refuses a range that overlaps a route of this host, but only if this launch decides the range. A host that joins a
+ * Refuses a range that this host uses outside the mesh, but only if this launch decides the range. A host that joins a
  * bridged mesh learns the range later.
  * @throws ROUTE_OVERLAP
  */
@@ -71,22 +74,22 @@ export async function assertRangeFree(config: RouterConfig): Promise<void> {
   const foundsWithDefault = !config.rangeExplicit && config.join === undefined && config.targets.length === 0;
   if (!(isRouted || foundsWithDefault) || existsSync(storeIn(config.stateDirectory))) return;
   const range = formatCidr(config.range);
-  const routes = await overlapWith(config.range);
+  const routes = await conflictsWith(config.range, config, []);
   if (routes === "") return;
   const text = isRouted
-    ? `the range ${range} overlaps this host's route ${routes}, which a routed mesh does not allow. Choose another range with --ipalloc-range, the same on all hosts`
-    : `the default range ${range} overlaps this host's route ${routes}. Choose another range with --ipalloc-range, or confirm this one with --ipalloc-range=${range}`;
+    ? `the range ${range} overlaps ${routes}, which a routed mesh does not allow. Choose another range with --ipalloc-range, the same on all hosts`
+    : `the default range ${range} overlaps ${routes}. Choose another range with --ipalloc-range, or confirm this one with --ipalloc-range=${range}`;
   throw apiError("ROUTE_OVERLAP", text, { range, routes });
 }
 
 /**
- * Warns while the mesh's range overlaps routes that this host had when it learned the range. `weave doctor` finds
- * overlaps with routes that were added later.
+ * Warns while the mesh's range overlaps networks or machines that this host used when it learned the range.
+ * `weave doctor` also finds those that were added later.
  */
 export function rangeOverlapFeature(context: FeatureContext, config: RouterConfig): Feature {
   const { kernel, controllers, revisions, ipam } = context;
   const proposed = config.join === undefined || config.rangeExplicit ? config.range : undefined;
-  let found = { range: "", routes: "" };
+  let found = { range: "", conflicts: "" };
   const controller = controllers.add({
     name: "the check of the mesh's range against this host's routes",
     warningKind: "addresses",
@@ -96,8 +99,8 @@ export function rangeOverlapFeature(context: FeatureContext, config: RouterConfi
     },
     pauseMs: 5_000,
     async apply({ range }) {
-      if (range === undefined || (formatCidr(range) === found.range && found.routes === "")) return;
-      found = { range: formatCidr(range), routes: await overlapWith(range) };
+      if (range === undefined || (formatCidr(range) === found.range && found.conflicts === "")) return;
+      found = { range: formatCidr(range), conflicts: await conflictsWith(range, config, context.underlayPeers()) };
     },
   });
   return {
@@ -105,10 +108,10 @@ export function rangeOverlapFeature(context: FeatureContext, config: RouterConfi
     begin: () => controller.start(),
     warningKind: "addresses",
     warnings: () =>
-      found.routes === ""
+      found.conflicts === ""
         ? []
         : [
-            `the range ${found.range} overlaps this host's route ${found.routes}: containers and the machines behind that route may not reach each other`,
+            `the range ${found.range} overlaps ${found.conflicts}: containers and those machines may not reach each other`,
           ],
   };
 }

@@ -17,7 +17,7 @@ export const diagnoses = {
   identity: "two hosts have the same identity, or the state directory was copied",
   "state-files": "the identity or the store is damaged",
   "control-port": "another program uses weave's port",
-  range: "a route or an address of this host overlaps the containers' range",
+  range: "a network or a machine that this host uses lies in the containers' range",
   memory: "memory runs out",
   // The router.
   neighbour: "a network manager takes weave's interfaces, or nftables.service deletes its rules",

@@ -27,7 +27,7 @@ const underlay: UnderlayFacts = {
   overlayMtu: 1_376,
   tunnelBytes: 124,
   range: "10.32.0.0/12",
-  overlapping: [],
+  rangeUse: { conflicts: [], widerRoutes: [] },
 };
 const tailscale = { name: "tailscale0", mtu: 1_280, isTunnel: true };
 const resources: ResourceFacts = {
@@ -83,7 +83,7 @@ test.each<[string, readonly Finding[]]>([
   ["disk", stateFindings({ ...directory, freeBytes: undefined })],
   ["memory", resourceFindings({ ...resources, memoryAvailableBytes: undefined })],
   ["control-port", underlayFindings({ ...underlay, listeners: undefined })],
-  ["range", underlayFindings({ ...underlay, overlapping: undefined })],
+  ["range", underlayFindings({ ...underlay, rangeUse: undefined })],
   ["underlay-mtu", underlayFindings({ ...underlay, devices: [] })],
   ["loss", ways({ lost: undefined })],
 ])("the check %s does not pass without its fact", (code, findings) => {

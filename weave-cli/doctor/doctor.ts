@@ -195,10 +195,15 @@ function optionsOf(
   const given = (name: string) => settings.get(name)?.value || undefined;
   const status = mesh?.status;
   const port = status?.router.port ?? numberOf(given("port")) ?? defaultPort;
+  const range = status?.ipam.range ?? given("ipalloc-range") ?? defaultRange;
+  // The router reports the default range as its configured range unless an option names another.
+  const configured = status?.router.configuredRange;
   return {
     port,
     overlayMtu: status?.router.mtu ?? numberOf(given("mtu")) ?? defaultMtu,
-    range: parseCidr(status?.ipam.range ?? given("ipalloc-range") ?? defaultRange) ?? (parseCidr(defaultRange) as Cidr),
+    range: parseCidr(range) ?? (parseCidr(defaultRange) as Cidr),
+    isRangeChosen: range === given("ipalloc-range") || (range === configured && range !== defaultRange),
+    isRouted: (status?.ipam.mode ?? given("mode")) === "routed",
     ours: status === undefined ? [] : [status.router.pid, status.datapath.pid].filter((pid) => pid !== null),
     ways: mesh === undefined ? waysToTargets(targets, port) : waysOf(mesh.status, mesh.probes),
     seenAt: status === undefined ? [] : seenAt(status),

@@ -5,13 +5,14 @@ import { isIp, isPrivate } from "../../base/ip.ts";
 import { isDatagramLink } from "../../base/link-address.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 import { type Probe, type ProbeResult, sendProbes } from "../../host/probe/probe.ts";
+import { internetSample } from "../../host/underlay/route.ts";
 import { possibleUnderlayAddresses } from "../../host/underlay/underlay-devices.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 import { isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 import type { Way } from "./probe-ways.ts";
 
-/** An address that stands for the internet. It is reserved for documentation (RFC 5737), so no site uses it. */
-export const outsideAddress = "192.0.2.67";
+/** An IPv4 address that stands for the internet. */
+export const outsideAddress = internetSample.IPv4;
 
 interface HostProbe extends Probe {
   readonly hook: "input" | "output";

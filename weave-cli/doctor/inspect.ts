@@ -20,8 +20,9 @@ import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { isProgram } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
 import { checkRequirements } from "../../host/system/preflight.ts";
+import { ipv4NameServers } from "../../host/system/resolved.ts";
 import { isInUserNamespace } from "../../host/system/user-namespace.ts";
-import { routesOverlapping } from "../../host/underlay/route.ts";
+import { readRangeUse } from "../../host/underlay/range-use.ts";
 import { underlayDevices } from "../../host/underlay/underlay-devices.ts";
 import { attachedHere } from "./attached.ts";
 import { ownClockFinding } from "./clock.ts";
@@ -39,6 +40,9 @@ export interface InspectOptions {
   readonly port: number;
   readonly overlayMtu: number;
   readonly range: Cidr;
+  /** Whether this host's options name the range. */
+  readonly isRangeChosen: boolean;
+  readonly isRouted: boolean;
   readonly stateDirectory: string;
   /** Why a launch would refuse the state directory, according to the router's own check. */
   readonly stateRefusals: readonly StateRefusal[];
@@ -52,16 +56,20 @@ export interface InspectOptions {
 
 export async function inspectHost(options: InspectOptions): Promise<readonly Finding[]> {
   const { port, overlayMtu, range, ours, ways, seenAt } = options;
-  const devices = await underlayDevices(ways.map(({ address }) => address));
+  const peers = ways.map(({ address }) => address);
+  const devices = await underlayDevices(peers);
+  const rangeCheck = { range, isChosen: options.isRangeChosen, isRouted: options.isRouted, peers };
   const tunnelBytes = directTunnelBytes[ways.some(({ address }) => isIPv6(address)) ? "ipv6" : "ipv4"];
   const packetBytes = minOf(
     devices.map(({ mtu }) => mtu),
     overlayMtu + tunnelBytes,
   );
-  const [kernel, listeners, overlapping, resources, state, waysFound] = await Promise.all([
+  const [kernel, listeners, rangeUse, resources, state, waysFound] = await Promise.all([
     kernelFacts(),
     readListeners(),
-    routesOverlapping(range).catch(fallBackTo(undefined, "doctor-cannot-read-the-routes")),
+    readRangeUse({ ...rangeCheck, nameServers: ipv4NameServers() }).catch(
+      fallBackTo(undefined, "doctor-cannot-read-the-routes"),
+    ),
     resourceFacts(ours.length > 0),
     stateFacts(options),
     probeWays(ways, { packetBytes, seenAt }),
@@ -78,7 +86,7 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
       overlayMtu,
       tunnelBytes,
       range: formatCidr(range),
-      overlapping,
+      rangeUse,
     }),
     ...waysFindings({ ways: waysFound, packetBytes, tunnelBytes, port }),
     ...cniFindings(defaultCniFolders.confDir),

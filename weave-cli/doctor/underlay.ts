@@ -1,6 +1,7 @@
 /** Checks the underlay's ports, MTU and routes, and conflicts with other programs. Pure. */
 
 import { minOf } from "../../base/lists.ts";
+import { type RangeUse, widerRoutesText } from "../../host/underlay/range-use.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface UnderlayFacts {
@@ -18,8 +19,8 @@ export interface UnderlayFacts {
   /** The bytes that encapsulation and encryption add to a container's packet. */
   readonly tunnelBytes: number;
   readonly range: string;
-  /** The host's routes and addresses that overlap the range. Undefined if the kernel did not list its routes. */
-  readonly overlapping: readonly { readonly destination: string; readonly device: string }[] | undefined;
+  /** How the host uses the range outside the mesh. Undefined if the kernel did not list its routes. */
+  readonly rangeUse: RangeUse | undefined;
 }
 
 /** A listening TCP or UDP socket, as `ss -ltunp` shows it. */
@@ -120,18 +121,24 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
   return ok(code, `containers' MTU ${overlayMtu} fits the underlay (${shown(devices)})${more}`);
 }
 
-function rangeFinding({ range, overlapping }: UnderlayFacts): Finding {
-  if (overlapping === undefined)
+function rangeFinding({ range, rangeUse }: UnderlayFacts): Finding {
+  if (rangeUse === undefined)
     return unchecked(
       "range",
       `the range ${range} was not checked, because the kernel did not list its routes`,
       "compare it with ip route",
     );
-  if (overlapping.length === 0) return ok("range", `no route and no address of this host lies in the range ${range}`);
-  const shown = overlapping.map(({ destination, device }) => `${destination} on ${device}`).join(", ");
+  const { conflicts, widerRoutes } = rangeUse;
+  if (conflicts.length + widerRoutes.length === 0)
+    return ok("range", `this host uses no address of the range ${range} outside the mesh`);
+  if (conflicts.length === 0)
+    return {
+      ...ok("range", widerRoutesText(range, widerRoutes)),
+      next: `if none has, confirm the range with weave set ipalloc-range=${range}`,
+    };
   return fail(
     "range",
-    `the containers' range ${range} overlaps other routes or addresses of this host: ${shown}`,
+    `the containers' range ${range} overlaps ${conflicts.join(", ")}`,
     "containers with these addresses cannot reach the machines in that network, or replies take the wrong route",
     "move that network or address away; or create the mesh again with a free range, weave launch --ipalloc-range on all hosts",
   );

@@ -22,6 +22,7 @@ import { recoveryPhraseFile, runPaths } from "../../api/paths.ts";
 import { portMappingTexts } from "../../api/port-mapping.ts";
 import { preparedAdminPrefix } from "../../api/prepare-request.ts";
 import type { StatusView } from "../../api/status.ts";
+import { parseCidr } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { newIdentityRemedy } from "../../base/remedies.ts";
 import { placeFile } from "../../host/files/place-file.ts";
@@ -30,6 +31,7 @@ import { lackText } from "../../host/kernel/options.ts";
 import { routerProgram } from "../../host/program.ts";
 import { linkPodmanPlugin } from "../../host/runtimes/cni-files.ts";
 import { isDockerStopped } from "../../host/runtimes/docker-daemon.ts";
+import { readRangeUse, widerRoutesText } from "../../host/underlay/range-use.ts";
 import { assertRoot } from "../error.ts";
 import { showRecoveryPhrase } from "../membership/members.ts";
 import { note, print } from "../output.ts";
@@ -320,6 +322,15 @@ async function awaitPortMapping(first: StatusView): Promise<StatusView> {
   return status;
 }
 
+/** Mentions a route around the mesh's range now, because a mesh is easiest to replace while it is new. */
+async function noteWiderRoutes({ ipam }: StatusView): Promise<void> {
+  const range = parseCidr(ipam.range ?? "");
+  if (ipam.range === null || range === undefined) return;
+  const isChosen = storedValue("ipalloc-range") === ipam.range;
+  const { widerRoutes } = await readRangeUse({ range, isChosen, isRouted: false, peers: [], nameServers: [] });
+  if (widerRoutes.length > 0) note(`weave: ${widerRoutesText(ipam.range, widerRoutes)}`);
+}
+
 async function report(admitted: StatusView, flags: Flags, json: boolean, changed: boolean): Promise<void> {
   await assertNotShutOut();
   const isRouted = admitted.ipam.mode === "routed" || storedValue("mode") === "routed";
@@ -337,6 +348,7 @@ async function report(admitted: StatusView, flags: Flags, json: boolean, changed
     if (refused.state === "failed" && refused.outbound) note(`weave: warning: ${failureText(refused)}`);
   for (const option of await missingOptions()) note(`weave: ${lackText(option)}`);
   if (isRouted) note(`weave: this mesh is routed: ${routedLimits}`);
+  else if (changed) await noteWiderRoutes(status);
   showRecoveryPhrase(status);
   const { admission, admin, members } = await new WeaveClient().call("GET /v1/members");
   noteTakenName(storedValue("name") ?? hostname(), status.router.name, members);

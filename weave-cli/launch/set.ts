@@ -49,8 +49,12 @@ export async function set(words: readonly string[], options: SetOptions): Promis
   const running = await runningRouter();
   const isStored = orders.configuration === readSettings();
   if (running !== undefined || hasIdentity())
-    for (const [name, remedy] of fixedInMesh)
-      if (changes.has(name) && changes.get(name) !== storedValue(name)) throw invalidSetting(name, remedy);
+    for (const [name, remedy] of fixedInMesh) {
+      // Naming the mesh's own range changes nothing. It confirms the range in spite of a wider route of this host.
+      const isConfirmation = name === "ipalloc-range" && changes.get(name) === (running?.ipam.range ?? null);
+      if (changes.has(name) && changes.get(name) !== storedValue(name) && !isConfirmation)
+        throw invalidSetting(name, remedy);
+    }
   const wish = changes.get("name");
   if (running !== undefined && wish !== undefined && wish !== running.router.name)
     throw invalidSetting(

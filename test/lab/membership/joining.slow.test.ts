@@ -83,6 +83,24 @@ describe("with invitations", () => {
     expect(await status()).not.toContain("10.36.0.0");
     await sh("h2", "ip route del 10.36.0.0/16; ip route del 172.30.9.0/24");
   });
+
+  test("a provider's route around the range is a hint, until the user confirms the range", async () => {
+    await resetAll();
+    const addRoute = "ip route add 10.0.0.0/8 via 10.99.0.3";
+    const notice = /10.32.0.0.13 lies inside the route to 10.0.0.0.8 on eth0/;
+    const findings = () => sh("h1", "weave doctor || true");
+    await Promise.all(["h1", "h2"].map((host) => sh(host, addRoute)));
+    expect(await sh("h1", "weave launch 2>&1")).toMatch(notice);
+    expect(await sh("h2", `${/weave join \S+/.exec(await sh("h1", "weave invite"))?.[0]} 2>&1`)).toMatch(notice);
+    for (const host of ["h1", "h2"]) expect(await sh(host, "weave status")).not.toContain("10.0.0.0/8");
+    const confirmation = /^hint +range .*\n.*(weave set \S+)$/m.exec(await findings())?.[1];
+    await sh("h1", confirmation ?? "false");
+    expect(await findings()).not.toContain("10.0.0.0/8");
+    await sh("h1", "ip address add 10.33.0.1/32 dev eth0");
+    expect(await findings()).toMatch(/^FAIL +range .* the address 10.33.0.1.32 on eth0$/m);
+    await sh("h1", "ip address del 10.33.0.1/32 dev eth0");
+    await Promise.all(["h1", "h2"].map((host) => sh(host, "ip route del 10.0.0.0/8")));
+  });
 });
 
 describe("after a mistake", () => {
