@@ -1678,7 +1678,7 @@ paths:
                           description: "Why the port refuses IPv6 clients. Absent: it serves them, or has no container."
                         warning:
                           type: string
-                          description: Completes the sentence "the port ...", if another host claims the name.
+                          description: Completes the sentence "the port ...", if another host claims the name, or an interface has no gateway.
                       required: [name, network, ports, hostPorts, masquerade, mayMove]
                   approvals:
                     type: array
@@ -1753,7 +1753,7 @@ paths:
                     description: "Why the port refuses IPv6 clients. Absent: it serves them, or has no container."
                   warning:
                     type: string
-                    description: Completes the sentence "the port ...", if another host claims the name.
+                    description: Completes the sentence "the port ...", if another host claims the name, or an interface has no gateway.
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [name, network, ports, hostPorts, masquerade, mayMove, changed]
         default:

@@ -25,7 +25,10 @@ export const PublicationView = v.object({
     v.optional(v.string()),
     "Why the port refuses IPv6 clients. Absent: it serves them, or has no container.",
   ),
-  warning: about(v.optional(v.string()), 'Completes the sentence "the port ...", if another host claims the name.'),
+  warning: about(
+    v.optional(v.string()),
+    'Completes the sentence "the port ...", if another host claims the name, or an interface has no gateway.',
+  ),
 });
 
 const refusals = ["PUBLISH_INVALID", "NAME_INVALID", "NETWORK_UNKNOWN", "PUBLISH_UNKNOWN", "PUBLISH_REFUSED"] as const;

@@ -19,6 +19,7 @@ import {
   set,
   translateTo,
 } from "../../host/nftables/rules.ts";
+import type { SecondaryUplink } from "../../host/underlay/secondary-uplinks.ts";
 import type { Ports, Publication } from "./ports.ts";
 
 export interface Clients {
@@ -29,6 +30,8 @@ export interface Clients {
    * network. The entries do not overlap.
    */
   readonly ofGateway: readonly (readonly [bridge: string, source: string])[];
+  /** The secondary uplinks through which reply-routing.ts sends replies. */
+  readonly uplinks?: readonly Pick<SecondaryUplink, "family" | "device" | "addresses" | "allDevices">[];
 }
 
 export const publishTable = sectionOf("inet", "publish");
@@ -62,7 +65,7 @@ function publicMatches(family: IpFamily, excluded: readonly string[]) {
   };
 }
 
-function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGateway }: Clients) {
+function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGateway, uplinks = [] }: Clients) {
   const { hostPorts, ports } = publication;
   const header = headerOf[family];
   const target = family === "IPv4" ? publication.target : publication.targetIpv6;
@@ -77,7 +80,16 @@ function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGatew
   // Reverse-path check. The container may be on another host. Without the check, one packet with the forged source of a
   // machine in this host's LAN would let the container send "replies" to that machine.
   const hasReturnRoute = match("fib saddr . iif oif", "!=", 0);
-  const fromOutside = [...ofClient, match("iifname", "!=", anyBridge), hasReturnRoute];
+  // On a secondary uplink the route to the client may lead through any uplink, because the replies do not follow it.
+  const onSecondary = uplinks
+    .filter((uplink) => uplink.family === family)
+    .map(({ device, addresses, allDevices }) => [
+      ...ofClient,
+      match("iifname", "==", device),
+      match(`${header} daddr`, "==", addresses),
+      match("fib saddr oifname", "==", allDevices),
+    ]);
+  const fromOutside = [[...ofClient, match("iifname", "!=", anyBridge), hasReturnRoute], ...onSecondary];
   // New connections that were not translated are refused, except on `lo`: the kernel answers the host's own programs
   // itself, and a local server may listen at a loopback address.
   const isLeftOver = [...toPorts, match("ct state", "==", "new"), match("iifname", "!=", "lo")];
@@ -88,7 +100,8 @@ function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGatew
   const untranslated = { arriving: [], sent: [], leaving: [], refused };
   // While the port has no container, packets are dropped. Otherwise conntrack would record a flow to the host itself,
   // and that flow would never be translated to a container that starts later.
-  if (publication.target === undefined) return { ...untranslated, arriving: [[...fromOutside, drop("no_gateway")]] };
+  if (publication.target === undefined)
+    return { ...untranslated, arriving: fromOutside.map((client) => [...client, drop("no_gateway")]) };
   if (target === undefined) return untranslated;
 
   const translate = translateTo(target, ports.last > ports.first ? undefined : ports.first);
@@ -114,7 +127,7 @@ function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGatew
         [...wasToPublic, hairpin(family)],
       ];
   return {
-    arriving: [fromOutside, ...ofContainers, ...fromMesh].map((client) => [...client, translate]),
+    arriving: [...fromOutside, ...ofContainers, ...fromMesh].map((client) => [...client, translate]),
     sent: [[...ofClient, translate]],
     leaving: sources.map((source) => [...isTranslated, ...source]),
     refused,

@@ -65,7 +65,7 @@ function viewOf(
     // with its own kernel, such as gVisor, hides its sockets.
     problem: problem ?? publisher.whyClosed(publication),
     whyIpv4Only: publisher.whyIpv4Only(publication),
-    warning: rivalsWarning(deps, publication),
+    warning: rivalsWarning(deps, publication) ?? publisher.uplinkWarning,
   };
 }
 

@@ -1,12 +1,13 @@
 /** What published ports need from the machine, in addition to `FeatureContext.kernel`. */
 import { formatCidr } from "../../base/address.ts";
-import { familyOf, ipOf } from "../../base/ip.ts";
+import { familyOf, type IpFamily, ipOf } from "../../base/ip.ts";
 import { sandboxOf } from "../../host/containers/attachment.ts";
 import { type Destination, forgetByDestination } from "../../host/filter/tracked-connections.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import { type ListeningPorts, listeningPorts, listeningPortsIn } from "../../host/underlay/port-holder.ts";
 import { outsideAddresses, ownNetworks } from "../../host/underlay/route.ts";
+import { readSecondaryUplinks, type SecondaryUplinks } from "../../host/underlay/secondary-uplinks.ts";
 import { containerKernel } from "../containers/container-kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { ipv6ObstacleOfHost } from "./ipv6.ts";
@@ -19,6 +20,8 @@ export interface PublishPlatform {
   localNetworks(): Promise<readonly string[]>;
   /** Returns why this host cannot forward IPv6 clients, or undefined if it can. `mtu` is the mesh's MTU in bytes. */
   ipv6Obstacle(mtu: number): Promise<string | undefined>;
+  /** Returns the uplinks by which replies from some of this host's addresses must leave. */
+  secondaryUplinks(family: IpFamily): Promise<SecondaryUplinks>;
   /** Returns the ports on which this host's programs listen. */
   listeningPorts(): ListeningPorts;
   /** Returns the ports on which the container listens, or undefined if its network namespace is gone. */
@@ -40,6 +43,7 @@ export const realPublishPlatform: PublishPlatform = {
     return [...ipv4, ...[...addresses, ...networks].filter((network) => familyOf(network) === "IPv6")];
   },
   ipv6Obstacle: ipv6ObstacleOfHost,
+  secondaryUplinks: readSecondaryUplinks,
   listeningPorts,
   async listeningPortsOf(row) {
     const key = sandboxOf(row);

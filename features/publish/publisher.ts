@@ -45,6 +45,8 @@ import {
   returnRouteId,
   type Service,
 } from "./ports.ts";
+import type { Target } from "./reply-routing.ts";
+import { PublishedUplinks } from "./uplinks.ts";
 
 export interface PublishDeps extends FeatureContext {
   readonly table: Rows;
@@ -64,6 +66,16 @@ const bridgesOf = (all: readonly Publication[]) => ({
   IPv4: all.map(bridgeFor),
   IPv6: all.filter(({ targetIpv6 }) => targetIpv6 !== undefined).map(bridgeFor),
 });
+/** Lists the addresses to which the publications lead, each once and in a stable order. */
+function targetsOf(all: readonly Publication[]): readonly Target[] {
+  const bridges = new Map<string, string>();
+  for (const publication of all)
+    for (const address of [publication.target, publication.targetIpv6])
+      if (address !== undefined) bridges.set(address, bridgeFor(publication));
+  return Array.from(bridges, ([address, bridge]) => ({ address, bridge })).toSorted((a, b) =>
+    a.address < b.address ? -1 : 1,
+  );
+}
 const forwardingOf = ({ network, name, hostPorts, ports, masquerade }: Publication) => [
   network,
   name,
@@ -108,6 +120,7 @@ export class Publisher {
   readonly #deps: PublishDeps;
   readonly #stored: Variable<readonly Publication[]>;
   readonly #controller: Controller;
+  readonly #uplinks: PublishedUplinks;
   /** The publications for which all steps of `#apply` have succeeded. Undefined until this router has done them. */
   #applied: readonly Publication[] | undefined;
   /**
@@ -126,6 +139,7 @@ export class Publisher {
     this.approved = publishApprovals.on(deps);
     this.#stored = new Variable(v.parse(StoredSchema, jsonIn(deps.store.get(storeKey))));
     this.#served = this.all;
+    this.#uplinks = new PublishedUplinks(deps.kernel, deps.platform);
     this.revision = derived({ stored: this.#stored, approvals: this.approved.entries }, (values) => values);
     this.#controller = deps.controllers.add({
       name: "the ports of weave publish",
@@ -139,9 +153,9 @@ export class Publisher {
         ...notClientsInputs(deps),
         rows: rowsOf(deps.table),
         gatewayFor: deps.ingress.gatewayFor,
-        ipv6: deps.kernel.changes(({ host, settings }) => host || settings),
+        network: deps.kernel.changes(({ host, settings }) => host || settings),
       },
-      apply: () => this.#apply(),
+      apply: ({ network }) => this.#apply(network),
     });
     // Register the bridges before the host's ingress firewall starts. Otherwise a restart of the router would turn
     // forwarding off for a moment.
@@ -150,6 +164,11 @@ export class Publisher {
 
   get all(): readonly Publication[] {
     return this.#stored.get();
+  }
+
+  /** Names an interface on which the ports refuse clients, if any. The text completes the sentence "the port ...". */
+  get uplinkWarning(): string | undefined {
+    return this.#uplinks.warning;
   }
 
   begin(): Promise<void> {
@@ -187,8 +206,8 @@ export class Publisher {
     return true;
   }
 
-  /** Chooses the containers again, and updates the kernel. */
-  async #apply(): Promise<void> {
+  /** Chooses the containers again, and updates the kernel. `networkRevision` changes with the host's network. */
+  async #apply(networkRevision: number): Promise<void> {
     const { ingress, kernel, networks, platform, mtu } = this.#deps;
     // Most hosts publish nothing, and every change of a container causes a run.
     if (this.#applied === this.all && this.all.length === 0) return;
@@ -197,6 +216,9 @@ export class Publisher {
     const all = this.all;
     const served = [...all, ...this.#served.filter((old) => !all.some((now) => isSameJson(old, now)))];
     this.#served = served;
+    // A failure on a secondary uplink is thrown last, so that the ports still work on the first uplink.
+    const routed = targetsOf(all.length > 0 ? served : []);
+    const uplinkFailure = await this.#uplinks.update(routed, networkRevision).catch((error: Error) => error);
     const clients = all.length > 0 ? this.#clients() : { excluded: [], ofGateway: [] };
     await kernel.set("published ports", { tables: [forwardingTable(all, clients)] });
     await networks.allowBetween(publishedConnections(all, clients));
@@ -209,6 +231,7 @@ export class Publisher {
       await this.#forgetFlows(ended);
     }
     this.#served = served.filter((publication) => !ended.includes(publication));
+    if (uplinkFailure instanceof Error) throw uplinkFailure;
     this.#applied = all;
   }
 
@@ -336,7 +359,7 @@ export class Publisher {
     const isRouted = table.all().some((row) => row.routes && addressesOn(row).includes(target));
     if (isRouted && !this.#hostsOfDefault(routeApprovals).includes(self))
       return "leads to a container of this host whose label weave.route sends its replies to a gateway. Remove that label";
-    return undefined;
+    return this.#uplinks.problemOf("IPv4") ?? (publication.targetIpv6 && this.#uplinks.problemOf("IPv6"));
   }
 
   /**
@@ -422,7 +445,7 @@ export class Publisher {
       return isServed ? addresses.map(({ address }) => [bridgeOf(network), formatIpv4(address)] as const) : [];
     });
     const all = isExit ? [[bridgeOf(defaultNetwork), formatCidr(settings().range)] as const] : [];
-    return { excluded: notClients(this.#deps), ofGateway: [...all, ...own] };
+    return { excluded: notClients(this.#deps), ofGateway: [...all, ...own], uplinks: this.#uplinks.inForce };
   }
 
   /**

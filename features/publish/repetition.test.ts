@@ -36,6 +36,7 @@ class Machine {
     ownAddresses: async () => [publicAddress],
     localNetworks: async () => this.localNetworks,
     ipv6Obstacle: async () => "this host has no IPv6 address",
+    secondaryUplinks: async () => ({ uplinks: [], captured: [], withoutGateway: [] }),
     listeningPorts: () => ({ tcp: [], udp: [] }),
     listeningPortsOf: async () => ({ tcp: [80], udp: [80] }),
     forgetFlows: async (isMeant) => {

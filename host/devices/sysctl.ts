@@ -43,6 +43,14 @@ export async function readSysctl(name: string): Promise<string | undefined> {
 }
 
 /**
+ * Whether the interface's reverse-path filter is strict. The kernel uses the larger of its setting and that of `all`.
+ */
+export async function hasStrictFilter(device: string): Promise<boolean> {
+  const setting = async (name: string) => Number((await readSysctl(`net/ipv4/conf/${name}/rp_filter`)) ?? 0);
+  return Math.max(await setting("all"), await setting(device)) === 1;
+}
+
+/**
  * Disables IPv6 on bridge ports and on interfaces to other hosts, which also removes the addresses and routes that a
  * router advertisement gave them. It skips interfaces that are gone or whose MTU is too small for IPv6.
  * These settings are not kept, because there may be thousands. If another program resets one of

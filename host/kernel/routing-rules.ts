@@ -58,8 +58,9 @@ function placed(wanted: readonly DeclaredRule[], present: readonly RoutingRule[]
 }
 
 function textOf(rule: RoutingRule): string {
-  const { family = "IPv4", priority, table, from, to, inputDevice, markBits, isOther = false } = rule;
-  const others = [rule.withoutMarkBits, rule.sourcePorts, rule.suppressPrefixLength, isOther];
+  const { family = "IPv4", priority, table, from, to, inputDevice, markBits, maskedMark } = rule;
+  const isOther = rule.isOther === true || maskedMark !== undefined;
+  const others = [maskedMark, rule.withoutMarkBits, rule.sourcePorts, rule.suppressPrefixLength, isOther];
   return [family, priority, table, from, to, inputDevice, markBits, ...others].join();
 }
 

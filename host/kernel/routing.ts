@@ -189,6 +189,6 @@ export class Routing {
  */
 export async function removeAllRouting(netns?: string): Promise<void> {
   const routing = new Routing(netns, new KeptSysctls(netns));
-  routing.want({ claims: { routingNumbers, ruleTables: [mainTable, ...routingNumbers] } });
+  routing.want({ claims: { routingNumbers, includesIpv6: true, ruleTables: [mainTable, ...routingNumbers] } });
   await routing.write();
 }

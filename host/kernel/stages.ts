@@ -92,6 +92,13 @@ const chains = [
     stages: ["output_tunnels", "output_access", "output_zone"],
   },
   { family: "inet", name: "output_nat", hook: nat("output", -101), stages: ["output_dnat_ports", "output_dnat_dns"] },
+  // Runs after connection tracking. In a chain of this type, a new mark makes the kernel route the packet again.
+  {
+    family: "inet",
+    name: "output_marks",
+    hook: { type: "route", hook: "output", priority: -90 },
+    stages: ["output_route_marks"],
+  },
   // Runs before the source NAT of Docker and kube-proxy (100).
   {
     family: "inet",

@@ -51,6 +51,8 @@ export interface RoutingRule {
   readonly inputDevice?: string | undefined;
   /** Bits that the packet's mark must have. */
   readonly markBits?: number | undefined;
+  /** The packet's mark must equal the first number in the bits of the second. A listing sets `isOther` too. */
+  readonly maskedMark?: readonly [value: number, mask: number] | undefined;
   /** Bits that the packet's mark must not have. A listing reports this field and `sourcePorts` only as `isOther`. */
   readonly withoutMarkBits?: number | undefined;
   /** Selects packets by protocol and source port: the IP protocol's number, the first port, and the last port. */
@@ -59,8 +61,6 @@ export interface RoutingRule {
   readonly suppressPrefixLength?: number | undefined;
   /** Set only by `listRoutingRules`: the rule has a selector or an action that the other fields cannot express. */
   readonly isOther?: boolean;
-  /** Set only by `listRoutingRules`: the rule matches only marked packets, in a way that `markBits` cannot express. */
-  readonly needsMark?: true;
   /** Set only by `listRoutingRules`: the rule applies to the packets that its selectors do not match (`not`). */
   readonly isInverted?: true;
   /** Set only by `listRoutingRules`: the rule's action is blackhole, unreachable or prohibit. */
@@ -98,7 +98,7 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
           action !== FR_ACT_TO_TBL ||
           (flags & FIB_RULE_INVERT) !== 0 ||
           Object.values(OTHER).some((type) => attributes.bytes(type) !== undefined),
-        ...((mark ?? 0) !== 0 && mark !== mask && { needsMark: true }),
+        ...(mark !== undefined && mark !== 0 && mark !== mask && { maskedMark: [mark, mask ?? 0] as const }),
         ...((flags & FIB_RULE_INVERT) !== 0 && { isInverted: true }),
         ...(action >= FR_ACT_BLACKHOLE && { discards: true }),
         deletion: deletionOf(message, `the routing rule ${priority}`),
@@ -122,8 +122,8 @@ export function addRoutingRules(rules: readonly RoutingRule[], netns?: string): 
         to.hostU32(FRA.TABLE, rule.table);
         to.u8(FRA.PROTOCOL, RTPROT_KERNEL);
         to.hostU32(FRA.SUPPRESS_PREFIXLEN, rule.suppressPrefixLength);
-        to.hostU32(FRA.FWMARK, rule.markBits);
-        to.hostU32(FRA.FWMASK, rule.markBits ?? rule.withoutMarkBits);
+        to.hostU32(FRA.FWMARK, rule.markBits ?? rule.maskedMark?.[0]);
+        to.hostU32(FRA.FWMASK, rule.markBits ?? rule.maskedMark?.[1] ?? rule.withoutMarkBits);
         if (rule.sourcePorts !== undefined) {
           const [protocol, ...ports] = rule.sourcePorts;
           to.u8(OTHER.IP_PROTO, protocol);

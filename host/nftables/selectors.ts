@@ -166,6 +166,8 @@ const table = {
   "fib daddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 2 } },
   /** The destination address's type. It is `local` only if the address belongs to the packet's input interface. */
   "fib daddr . iif type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 2 | 8 } },
+  /** The interface of the route to the source address (NFT_FIB_RESULT_OIFNAME). */
+  "fib saddr oifname": { type: "ifname", load: { name: "fib", result: 2, flags: 1 } },
   /**
    * The reverse path check: 0 (`missing`) unless a route to the source address leads through the packet's input
    * interface (NFT_FIB_RESULT_OIF, with NFTA_FIB_F_IIF and NFTA_FIB_F_PRESENT).

@@ -131,7 +131,7 @@ function takerOfDefaultRoute(
   const isUplink = (device: string | undefined) => uplinks.some((uplink) => uplink.device === device);
   const own = uplinks.flatMap(({ addresses }) => addresses);
   const takes = (rule: RoutingRule) => {
-    const { from, to, inputDevice = "lo", markBits, needsMark, isInverted, isOther, discards, table } = rule;
+    const { from, to, inputDevice = "lo", markBits, maskedMark, isInverted, isOther, discards, table } = rule;
     const route = table === mainTable ? undefined : wide.find((candidate) => candidate.table === table);
     if (isInverted) return route !== undefined || discards === true;
     if (to !== undefined || inputDevice !== "lo") return false;
@@ -141,7 +141,7 @@ function takerOfDefaultRoute(
         route !== undefined && !isUplink(route.device) && own.some((address) => prefixContains(from as Prefix, address))
       );
     // Assume that the rule matches weave's packets, for example by their port or by a mark that a firewall sets.
-    if (markBits !== undefined || needsMark || (isOther && !discards))
+    if (markBits !== undefined || maskedMark !== undefined || (isOther && !discards))
       return route?.type === "unicast" && !isUplink(route.device);
     return route !== undefined || discards === true;
   };

@@ -11,6 +11,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "features/policy/mesh-objects.ts refusalsLoggedMax",
     "features/policy/metrics.ts rulesMax",
     "features/publish/binding.ts namedHostsMax",
+    "features/publish/uplinks.ts secondaryUplinksMax",
     "features/shared-value.ts lengthMax",
     "features/subnet-routes/election.ts networksMax",
     "gossip/survey/applied-messages.ts reasonsMax",

@@ -10,7 +10,7 @@ import { parseIpv4 } from "../../base/address.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { familyOf } from "../../base/ip.ts";
 import { maxOf } from "../../base/lists.ts";
-import { readSysctl } from "../../host/devices/sysctl.ts";
+import { hasStrictFilter } from "../../host/devices/sysctl.ts";
 import { run } from "../../host/run.ts";
 import { atMost } from "../../host/serialize.ts";
 import { lossMax, type WayFacts } from "./ways.ts";
@@ -113,19 +113,11 @@ async function dropsFrom(address: string, seenAt: readonly string[]): Promise<st
   if (parseIpv4(address) === undefined) return undefined;
   for (const [device, rows = []] of Object.entries(networkInterfaces()))
     for (const { address: own } of rows) {
-      if (parseIpv4(own) === undefined || !seenAt.includes(own) || !(await isStrict(device))) continue;
+      if (parseIpv4(own) === undefined || !seenAt.includes(own) || !(await hasStrictFilter(device))) continue;
       const { status } = await run("ip", ["route", "get", own, "from", address, "iif", device], {
         acceptStatus: [0, 2],
       });
       if (status !== 0) return device;
     }
   return undefined;
-}
-
-/**
- * Whether the interface's reverse-path filter is strict. The kernel uses the larger of its setting and that of `all`.
- */
-export async function isStrict(device: string): Promise<boolean> {
-  const setting = async (name: string) => Number((await readSysctl(`net/ipv4/conf/${name}/rp_filter`)) ?? 0);
-  return Math.max(await setting("all"), await setting(device)) === 1;
 }

@@ -6,6 +6,7 @@ import { isOwnRule, mainPriority } from "../../host/kernel/routing-rules.ts";
 import { routingNumbers } from "../../host/kernel/state.ts";
 import { listRoutes, localTable, mainTable, type Route, routeOf } from "../../host/netlink/route.ts";
 import { listRoutingRules, type RoutingRule } from "../../host/netlink/routing-rule.ts";
+import { secondaryUplinkTables } from "../../host/underlay/secondary-uplinks.ts";
 import { attachedHere } from "./attached.ts";
 import { type Finding, fail, ok, unchecked } from "./finding.ts";
 import { outsideAddress } from "./host-probes.ts";
@@ -68,7 +69,9 @@ async function rangeSamples(range: Cidr, foreign: readonly RoutingRule[]): Promi
  */
 async function ownSamples(own: readonly RoutingRule[]): Promise<readonly Sample[]> {
   const samples: Sample[] = [];
-  for (const rule of own.filter(({ table }) => table !== mainTable)) {
+  // The administrator's rule for a second uplink may precede weave's rules for that uplink, and takes no packet of the mesh.
+  const skipped: readonly number[] = [mainTable, ...secondaryUplinkTables];
+  for (const rule of own.filter(({ table }) => !skipped.includes(table))) {
     const from = rule.from && ipOf(rule.from);
     const inputDevice = rule.inputDevice === overlayBridge ? overlayBridge : undefined;
     // Skip a rule for forwarded packets that names no source address. Its sample would have no source either, and the

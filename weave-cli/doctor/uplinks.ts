@@ -6,16 +6,14 @@ import type { UplinkView } from "../../api/status.ts";
 import { deadUplinkTexts } from "../../api/uplink-texts.ts";
 import { type IpFamily, ipFamilies, isIp } from "../../base/ip.ts";
 import { pushAll } from "../../base/lists.ts";
+import { hasStrictFilter } from "../../host/devices/sysctl.ts";
 import { routeOf, routeTo } from "../../host/netlink/route.ts";
 import { sendProbes } from "../../host/probe/probe.ts";
+import { internetSample } from "../../host/underlay/route.ts";
 import { readUplinks, type Uplink } from "../../host/underlay/uplinks.ts";
 import { type Finding, ok, warn } from "./finding.ts";
 import { isObstacle, obstacleText, remedyFor } from "./firewall.ts";
-import { outsideAddress } from "./host-probes.ts";
-import { isStrict, type Way } from "./probe-ways.ts";
-
-/** An IPv6 address that stands for the internet. It is reserved for documentation (RFC 3849), so no site uses it. */
-const outsideIpv6 = "2001:db8:6783::67";
+import type { Way } from "./probe-ways.ts";
 
 /** Turns the state of the uplinks, as the router reports it, into findings. */
 export function uplinkFindings(uplinks: readonly UplinkView[]): readonly Finding[] {
@@ -75,11 +73,11 @@ async function filterFindings(
   if (to === undefined) return [];
   const what = `the backup uplink ${device} cannot take over`;
   const why = "when the first uplink loses the internet but keeps its link, this host is cut off from the mesh";
-  const from = family === "IPv4" ? outsideAddress : outsideIpv6;
+  const from = internetSample[family];
   // Look up the route too, because a routing rule for the backup's address can satisfy even a strict filter.
   if (
     family === "IPv4" &&
-    (await isStrict(device)) &&
+    (await hasStrictFilter(device)) &&
     (await routeOf({ to, from, inputDevice: device })) === undefined
   ) {
     const next = `sysctl -w net/ipv4/conf/${device}/rp_filter=2, and the same in /etc/sysctl.d to keep it`;

@@ -89,6 +89,7 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
       ownAddresses: async () => ownAddresses(),
       localNetworks: none,
       ipv6Obstacle: async () => "the model has no IPv6",
+      secondaryUplinks: async () => ({ uplinks: [], captured: [], withoutGateway: [] }),
       listeningPorts: () => ({ tcp: [], udp: [] }),
       listeningPortsOf: async () => undefined,
       forgetFlows: () => inKernel(() => {}),
