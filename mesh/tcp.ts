@@ -252,7 +252,7 @@ export class TcpTransport {
   }
 
   #accepted(socket: Socket): void {
-    const remote = endpointOf(socket.remoteAddress, socket.remotePort);
+    const remote = this.#remoteOf(socket);
     const local = endpointOf(socket.localAddress, socket.localPort);
     if (!remote || !local) {
       socket.destroy();
@@ -282,9 +282,11 @@ export class TcpTransport {
   }
 
   #dial(connection: ConnectionId, endpoint: Endpoint): void {
+    const { egress } = this.#options;
+    const host = egress?.translation?.outgoing(endpoint.host) ?? endpoint.host;
     let socket: Socket;
     try {
-      socket = this.#options.egress?.socketFor(endpoint.host) ?? new Socket();
+      socket = egress?.socketFor(host) ?? new Socket();
     } catch (error) {
       this.#onInput({ kind: "dial-failed", connection, reason: (error as Error).message });
       return;
@@ -294,13 +296,13 @@ export class TcpTransport {
       if (this.#held.delete(connection))
         this.#onInput({ kind: "dial-failed", connection, reason: error.code ?? error.message });
     };
-    const held = this.#hold(connection, socket, endpoint.host, this.#memberQueue);
+    const held = this.#hold(connection, socket, host, this.#memberQueue);
     socket.once("error", failed);
     socket.once("connect", () => {
       socket.off("error", failed);
       if (this.#held.has(connection)) this.#dialed(connection, held, endpoint);
     });
-    socket.connect({ host: endpoint.host, port: endpoint.port });
+    socket.connect({ host, port: endpoint.port });
   }
 
   async #dialTunnel(connection: ConnectionId, target: DialTarget): Promise<void> {
@@ -327,10 +329,17 @@ export class TcpTransport {
   #dialed(connection: ConnectionId, held: Held, endpoint: Endpoint): void {
     const { socket } = held;
     const local = endpointOf(socket.localAddress, socket.localPort) ?? endpoint;
-    const remote = endpointOf(socket.remoteAddress, socket.remotePort) ?? endpoint;
+    const remote = this.#remoteOf(socket) ?? endpoint;
     this.#onInput({ kind: "dialed", connection, remote, local });
     if (!this.#held.has(connection)) return;
     held.stream = this.#tls.connect(socket, endpoint.host, held.queue, this.#tlsEventsOf(connection, held));
+  }
+
+  /** Returns the real address of the socket's other end, which other hosts can use too. */
+  #remoteOf(socket: Socket): Endpoint | undefined {
+    const remote = endpointOf(socket.remoteAddress, socket.remotePort);
+    const translation = this.#options.egress?.translation;
+    return remote && translation ? { ...remote, host: translation.incoming(remote.host) } : remote;
   }
 
   #hold(connection: ConnectionId, socket: Socket, remote: string, queue: HandshakeQueue): Held {

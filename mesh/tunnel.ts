@@ -69,7 +69,8 @@ async function open(
   try {
     const addresses = egress?.lookup(server.host);
     if (egress && addresses) return await connectToAny(await addresses, server.port, signal, egress);
-    const { host, port } = server;
+    const { port } = server;
+    const host = egress?.translation?.outgoing(server.host) ?? server.host;
     // Node abandons one address of a name when it tries the next. Its default timeout is too short for a slow link.
     return await connected(
       connect({ host, port, signal, noDelay: true, autoSelectFamilyAttemptTimeout: attemptMs }),
@@ -87,9 +88,10 @@ async function connectToAny(
   signal: AbortSignal,
   egress: Egress,
 ): Promise<Socket> {
-  const [host, ...others] = addresses;
-  if (host === undefined) throw Object.assign(new Error("the name has no address"), { code: "ENOTFOUND" });
+  const [address, ...others] = addresses;
+  if (address === undefined) throw Object.assign(new Error("the name has no address"), { code: "ENOTFOUND" });
   signal.throwIfAborted();
+  const host = egress.translation?.outgoing(address) ?? address;
   const socket = addAbortSignal(signal, egress.socketFor(host).setNoDelay(true).connect({ host, port }));
   if (others.length === 0) return connected(socket, stepMs);
   return connected(socket, attemptMs).catch(() => {

@@ -55,6 +55,7 @@ import { bridgePresenceFeature } from "./network/bridge-presence.ts";
 import { containerPortsFeature } from "./network/container-ports.ts";
 import type { Surroundings } from "./network/datapath-process.ts";
 import { gateFeature } from "./network/gate.ts";
+import { Nat64 } from "./network/nat64.ts";
 import { bringUpNetwork } from "./network/network.ts";
 import { dialRefusal, proxyAddressesFeature } from "./network/own-traffic.ts";
 import { packetPathOf } from "./network/packet-path.ts";
@@ -172,7 +173,13 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
 
   const addressesKnown = Promise.withResolvers<void>();
   const tls = { crypto: realCrypto, identitySeed: state.identitySeed, secrets: () => members.secrets() };
-  const egress: Egress = { socketFor: (address) => uplinks.socketFor(address), lookup: (host) => uplinks.lookup(host) };
+  const nat64 = new Nat64({ kernel, controllers }, report);
+  nat64.watch(() => driver.feed({ kind: "redial" }));
+  const egress: Egress = {
+    socketFor: (address) => uplinks.socketFor(address),
+    lookup: (host) => uplinks.lookup(host),
+    translation: nat64,
+  };
   const privateAddresses = new PrivateAddresses();
   const transport = transportOf(driver, config, { ...tls, egress }, addressesKnown.promise, privateAddresses, report);
   const path = packetPathOf({
@@ -191,6 +198,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     devices,
     addresses: ownAddresses,
     privateAddresses,
+    nat64,
   });
   const proxy = config.proxy && proxyAddressesFeature(config.proxy.server.host);
   const context = composition.contextOf({
@@ -263,6 +271,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     { name: "kernel path's devices", begin: () => path.kernelPath.start(network) },
     path.ports,
     path.floodFilter,
+    nat64,
     {
       name: "control port",
       begin() {

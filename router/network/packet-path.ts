@@ -13,6 +13,7 @@ import { FloodFilter } from "../../datapath/flood-filter/flood-filter.ts";
 import { KernelPath } from "../../datapath/kernel/kernel-path.ts";
 import { allowsKernelPath, type KernelSettings } from "../../datapath/kernel/settings.ts";
 import { handOverTap } from "../../datapath/process-client.ts";
+import type { ToProcess } from "../../datapath/process-messages.ts";
 import { addressOwner } from "../../features/containers/owners.ts";
 import type { DatapathContext, EndpointsView, RequestIpam } from "../../features/feature.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
@@ -22,6 +23,7 @@ import type { RouterCore } from "../core.ts";
 import type { Drive } from "../drive.ts";
 import type { FeatureList } from "../feature-list.ts";
 import { type Surroundings, superviseProcess } from "./datapath-process.ts";
+import type { Nat64 } from "./nat64.ts";
 import { type HostDevices, HostNetwork } from "./network.ts";
 import { NetworkPorts } from "./network-ports.ts";
 import type { PrivateAddresses } from "./private-addresses.ts";
@@ -40,6 +42,7 @@ interface PacketPathParts extends Surroundings {
   readonly network: HostDevices;
   readonly endpoints: EndpointsView;
   readonly privateAddresses: PrivateAddresses;
+  readonly nat64: Nat64;
   /** The underlay's interfaces, and this host's addresses, at launch. */
   readonly devices: readonly UnderlayDevice[];
   readonly addresses: readonly UsableAddress[];
@@ -48,12 +51,15 @@ interface PacketPathParts extends Surroundings {
 /** Creates and connects the parts that move packets. It starts none of them: `launch.ts` does, in the right order. */
 export function packetPathOf(parts: PacketPathParts) {
   const { config, paths, log, kernel, controllers, barrier, core, driver, list, report, settings, network } = parts;
+  const { nat64 } = parts;
   const floodFilter = new FloodFilter({ kernel, controllers, event: report }, config.floodFilter, settings);
   const process = superviseProcess(
     parts,
     probeCeilingFor(parts.devices, settings.mtu),
     allowsKernelPath(settings),
-    (input) => {
+    (raw) => {
+      const input = raw.kind === "process" ? { ...raw, message: nat64.fromProcess(raw.message) } : raw;
+      if (input.kind === "process" && input.message.kind === "state") updateTranslatedPeers();
       // Tell the flood filter before the core. The core may react by removing a session that this message still lists,
       // and the filter must see that removal last.
       if (input.kind === "process") floodFilter.message(input.message);
@@ -62,6 +68,12 @@ export function packetPathOf(parts: PacketPathParts) {
       if (input.kind === "process-down") list.notify((feature) => feature.processDown?.());
     },
   );
+  const send = (message: ToProcess) => process.send(nat64.toProcess(message));
+  function updateTranslatedPeers(): void {
+    const set = nat64.outdatedPeers();
+    if (set.length > 0) send({ kind: "peers", set, remove: [] });
+  }
+  nat64.watch(updateTranslatedPeers);
   const kernelPath = new KernelPath({
     kernel,
     controllers,
@@ -106,15 +118,15 @@ export function packetPathOf(parts: PacketPathParts) {
     // Keep only unsolicited probes from going to a private address through the internet. A probe that has a local
     // address is the reply to a probe that has arrived.
     if (message.kind === "probe" && message.local === undefined)
-      parts.privateAddresses.guard(message.endpoint.host, () => process.send(message));
-    else process.send(message);
+      parts.privateAddresses.guard(message.endpoint.host, () => send(message));
+    else send(message);
     floodFilter.message(message);
   });
   driver.on("fast-path", ({ kernel: wanted }) => {
     kernelPath.want(wanted);
     floodFilter.fastPath(wanted);
   });
-  driver.on("neighbour-up", ({ peer, endpoint }) => floodFilter.neighbourUp(peer, endpoint.host));
+  driver.on("neighbour-up", ({ peer, endpoint }) => floodFilter.neighbourUp(peer, nat64.outgoing(endpoint.host)));
   driver.on("neighbour-down", ({ peer }) => floodFilter.neighbourDown(peer));
   driver.on("ring-known", () => kernelPath.ringKnown());
   driver.on("overlay-changed", () => overlay.advance());

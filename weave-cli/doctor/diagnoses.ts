@@ -43,6 +43,7 @@ export const diagnoses = {
   "docker-starts": "containers wait for weave to start them after Docker's own start",
   // The paths to other hosts.
   uplink: "an uplink has lost the internet, or no member answers through any",
+  nat64: "this host has only IPv6, and no NAT64 leads to the other hosts' IPv4 addresses",
   udp: "UDP does not pass between this host and another, in one direction or both",
   tcp: "TCP passes in one direction only, or not at all",
   connection: "a control connection fails",

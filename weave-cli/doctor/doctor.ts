@@ -35,6 +35,7 @@ import { ingressFindings } from "./ingress-probes.ts";
 import { type InspectOptions, inspectHost } from "./inspect.ts";
 import { seenAt, waysOf, waysToTargets } from "./known-ways.ts";
 import { type MeshFacts, meshFindings } from "./mesh.ts";
+import { nat64Findings, reachedAt, readIpv6Only, unansweredAddresses } from "./nat64.ts";
 import { neighbourFindings } from "./neighbours.ts";
 import { routingFindings } from "./routing.ts";
 import { secondAddressFindings } from "./second-addresses.ts";
@@ -68,7 +69,15 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
     report === undefined ? undefined : meshFacts(client, report.status),
     stateRefusals(directory),
   ]);
-  const settings = { ...optionsOf(mesh, configuration), stateDirectory: directory, stateRefusals: refusals };
+  const given = optionsOf(mesh, configuration);
+  const ipv6Only = await readIpv6Only().catch(fallBackTo(undefined, "doctor-cannot-read-the-routes"));
+  const translated = given.ways.map(async (way) => ({ ...way, address: await reachedAt(way.address, ipv6Only) }));
+  const settings = {
+    ...given,
+    ways: await Promise.all(translated),
+    stateDirectory: directory,
+    stateRefusals: refusals,
+  };
   const ways = await waysBesideDeadUplinks(settings.ways, mesh?.status.uplinks ?? []);
   const host = (
     await Promise.all([
@@ -77,6 +86,7 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
       report === undefined ? [] : serviceFindings(),
       neighbourFindings(),
       secondAddressFindings(),
+      nat64Findings(ipv6Only, mesh === undefined ? configuration.targets : unansweredAddresses(mesh.status)),
     ])
   ).flat();
   // If a finding about the host already says why no router answers, do not add a more general finding.

@@ -5,6 +5,7 @@ import { isIp, isPrivate } from "../../base/ip.ts";
 import { isDatagramLink } from "../../base/link-address.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 import { type Probe, type ProbeResult, sendProbes } from "../../host/probe/probe.ts";
+import { isIpv6Only } from "../../host/underlay/nat64.ts";
 import { internetSample } from "../../host/underlay/route.ts";
 import { possibleUnderlayAddresses } from "../../host/underlay/underlay-devices.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
@@ -35,9 +36,8 @@ export async function hostProbeFindings(
 ): Promise<readonly Finding[]> {
   const needed = ways.filter((way) => isIp(way.address) && (status === undefined || isNeeded(way, status)));
   const onlyDials = await isBehindNat(status);
-  const others = needed.length > 0 ? needed : [undefined];
-  const probes = await Promise.all(others.map((way) => probesOf(way, port, onlyDials)));
-  const results = await sendProbes(probes.flat());
+  const probes = (await Promise.all(needed.map((way) => probesOf(way, port, onlyDials)))).flat();
+  const results = await sendProbes(probes.length > 0 ? probes : await probesOf(undefined, port, onlyDials));
   const groups = Map.groupBy(results, ({ protocol, hook }) => `${protocol} ${hook}`);
   const findings = [...groups.values()].flatMap((group) => findingOf(group));
   if (findings.length > 0) return findings;
@@ -80,6 +80,7 @@ export async function isBehindNat(status: StatusView | undefined): Promise<boole
 /** Makes up the address of a host that may join: on the internet or, without a default route, in this host's subnet. */
 async function newHostsAddress(): Promise<string> {
   const [own] = possibleUnderlayAddresses().flatMap((address) => parseIpv4(address) ?? []);
+  if (await isIpv6Only()) return internetSample.IPv6;
   if (own === undefined || (await routeTo(outsideAddress)) !== undefined) return outsideAddress;
   // Choose a neighbouring address that is neither the first nor the last address of a subnet.
   return formatIpv4(own % 4 < 2 ? own + 1 : own - 1);

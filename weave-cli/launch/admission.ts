@@ -6,6 +6,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import type { ConnectionView, StatusView } from "../../api/status.ts";
 import { WeaveError } from "../../base/error.ts";
+import { isProblem } from "../doctor/finding.ts";
+import { nat64Findings, readIpv6Only, unansweredAddresses } from "../doctor/nat64.ts";
 import { cliError } from "../error.ts";
 import { note } from "../output.ts";
 import { failedAtTlsAddress, failingConnections, failureText } from "../status/connection-problems.ts";
@@ -54,12 +56,14 @@ export async function awaitAdmission(): Promise<StatusView> {
       connections.length > 0 &&
       connections.every((connection) => failedAtTlsAddress(connection) && connection.reasonCode === "tunnel-refused");
     if (performance.now() < deadline + admissionRoundTrips * status.router.roundTripMs && !isRefused) continue;
+    const [noIpv4] = (await nat64Findings(await readIpv6Only(), unansweredAddresses(status))).filter(isProblem);
+    const advice = noIpv4 ? [`${noIpv4.what}.`, `To reach the mesh: ${noIpv4.next}.`] : firewallAdvice;
     const lines = [
       "this host has not joined yet; the router keeps trying.",
       ...failingConnections(status).map(failureText),
       ...(refusing.length > 0 ? [wrongTokenText(refusing)] : []),
       ...(refusing.length > 0 ? [`If the token is right, a member must answer at ${others.join(" or ")}.`] : []),
-      ...(refusing.length > 0 || connections.some(failedAtTlsAddress) ? [] : firewallAdvice),
+      ...(refusing.length > 0 || connections.some(failedAtTlsAddress) ? [] : advice),
       "Then check here with weave status --wait 60",
     ];
     throw cliError("LAUNCH_TIMEOUT", lines.join("\n"), { seconds: admissionSeconds });
