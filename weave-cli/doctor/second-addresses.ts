@@ -46,7 +46,7 @@ const findings = {
   "not hidden": (names: string) =>
     hint(
       `the router has not hidden the second address of these containers: ${names}`,
-      `see weave status for the reason; meanwhile ${configure}`,
+      `weave status shows the reason; meanwhile ${configure}`,
     ),
   "hidden late": (names: string) =>
     hint(
