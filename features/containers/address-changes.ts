@@ -63,7 +63,7 @@ function explain(cause: ChangeCause, { runtime }: EndpointRow): readonly [reason
       if (runtime?.kind === "docker")
         return [
           "Docker did not say which container it was starting",
-          `start containers one at a time, use Docker 29 or later, or ${fix}`,
+          `start containers one at a time and leave --deferred-starts on, use Docker 29 or later, or ${fix}`,
         ];
       if (runtime?.kind === "podman")
         return ["podman's event log did not have its labels", `check events_logger in containers.conf, or ${fix}`];

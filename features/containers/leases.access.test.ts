@@ -119,12 +119,14 @@ testVariants(
   ],
 );
 
-test("of several earlier containers with one name, the last one passes its address on", async () => {
-  const { stored, allocate } = await afterWeb();
+test("of several earlier containers with one name, the last one passes its address on, and the others keep theirs", async () => {
+  const { stored, address, allocate } = await afterWeb();
   const second = allocate("second");
   await stored.keep(rowOf("second", second, factsOf({ ...web, labels: { ...labels, version: "2" } })));
   const reported = { id: "third", name: "web", labels: { ...labels, "weave.namespace": "shop" } };
   expect(stored.leasedTo(await stored.leaseKeyFor(reported as never, 0)).map(formatIpv4)).toEqual([second]);
+  const own = await stored.leaseKeyFor({ id: "old", name: "web" } as never, 0);
+  expect(stored.leasedTo(own).map(formatIpv4)).toEqual([address]);
 });
 
 testVariants("a container of another namespace may not", mayOpenPort, { ...starting, namespace: "bank" }, false, [

@@ -24,8 +24,8 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "permits: row === undefined -> false": "Only tells the type checker: a missing row has no allowlist.",
   },
   "features/containers/stored-containers.ts": {
-    "leaseKeyFor: leaseKeyOf({ ...facts, ...withLabels(facts, labelledIn(description)) }… -> true": result,
-    "keep: addresses.some((address) => leases.get(address) !== leaseKey) -> true": shortcut,
+    "leaseKeyFor: this.#keyToAskWith(container.id, facts, leaseKeyOf(facts), network) -> true": result,
+    "keep: held.some((address) => leases.get(address) !== leaseKey) -> true": shortcut,
     "keep: leases.get(address) !== leaseKey -> true": shortcut,
   },
   "ipam-crdt/assigned-addresses.ts": {

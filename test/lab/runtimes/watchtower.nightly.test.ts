@@ -1,6 +1,6 @@
 /**
  * Real Watchtower updates the services of a Compose project. It creates each container again from `inspect`, and connects its
- * networks with the old endpoints' settings. Those must not keep the container down when it gets another address.
+ * networks with the old endpoints' settings. Those must not keep the container down, and it keeps its addresses.
  */
 import { rm } from "node:fs/promises";
 import { beforeAll, expect, test } from "vitest";
@@ -11,7 +11,7 @@ import { endContainers } from "../support/runtimes/docker-host.ts";
 
 const lab = containerLab({ hosts: 2, containers: 0 });
 const { sh, folder } = lab;
-/** With this release, containers get other addresses after a reboot. */
+/** This release does not tell weave which container is starting. */
 const docker = { release: 28 } as const;
 const project = `
 x-service: &service
@@ -36,7 +36,7 @@ async function release(version: string): Promise<void> {
     "h1",
     `docker create --name draft nginx
     docker cp ${await lab.file("index.html", `${version}\n`)} draft:/www/
-    docker commit draft app
+    docker commit --change "LABEL org.opencontainers.image.version=${version}" draft app
     docker rm draft`,
   );
 }
@@ -51,9 +51,13 @@ async function expectServed(version: string): Promise<void> {
 }
 
 async function update(version: string): Promise<void> {
+  const format = "{{.Name}}{{range .NetworkSettings.Networks}} {{.IPAddress}}{{end}}";
+  const addresses = () => sh("h1", `docker inspect -f '${format}' shop-web-1 shop-api-1 shop-db-1`);
+  const before = await addresses();
   await release(version);
   const log = await sh("h1", `${await goProgram("watchtower")} --no-pull --run-once --no-color 2>&1`);
   expect(log).toContain("Failed=0 Scanned=3 Updated=3");
+  expect(await addresses()).toBe(before);
   await expectServed(version);
 }
 
