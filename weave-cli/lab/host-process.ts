@@ -4,7 +4,7 @@
  * test starts it.
  */
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { WeaveClient } from "../../api/client.ts";
@@ -115,7 +115,7 @@ export async function startRouter(lab: Lab, host: LabHost): Promise<void> {
  */
 export async function awaitRouter(lab: Lab, host: LabHost, idleMsMax = 60_000, signal?: AbortSignal): Promise<void> {
   const client = clientOf(host);
-  const { startStep } = runPaths({ WEAVE_RUN_DIR: join(host.folder, "run") });
+  const { socket, startStep } = runPaths({ WEAVE_RUN_DIR: join(host.folder, "run") });
   const progress = {
     async pids() {
       // Prefer the launched process: it is not recognizable as a router until `nsenter` and the launcher have run.
@@ -126,13 +126,16 @@ export async function awaitRouter(lab: Lab, host: LabHost, idleMsMax = 60_000, s
     step: () => readText(startStep) || "loading its program",
     idleMsMax,
   };
-  let answer = "";
-  let ended = false;
-  const outcome = await whileProgressing(progress, async () => {
-    answer = await client.call("GET /v1/version").then(
+  const askVersion = () =>
+    client.call("GET /v1/version").then(
       () => "ready",
       (error: Error) => error.message,
     );
+  let answer = "";
+  let ended = false;
+  const outcome = await whileProgressing(progress, async () => {
+    // A request that fails costs much more CPU time than this check, and a start takes many rounds.
+    answer = existsSync(socket) ? await askVersion() : `${socket} does not exist`;
     if (answer === "ready") return "ready";
     // `ended` was set in the previous round, so the API is tried once more after the launched process has ended. That
     // process may have left another one running as the router.

@@ -1,9 +1,12 @@
 /**
  * Finds and kills the processes of a lab. A process is identified by its id and start time, because ids are reused.
  * Processes are never found or killed by name, but by the namespaces in which they run and by their parents.
+ *
+ * The searches read /proc synchronously, because the thread pool would take several times the CPU time.
  */
 
-import { readdir, readFile, readlink } from "node:fs/promises";
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { signalProcess } from "../../host/run.ts";
@@ -16,13 +19,13 @@ export interface ProcessRecord {
 
 /** Identifies a running process. Returns undefined if the process does not exist or is a zombie. */
 export async function recordOf(pid: number): Promise<ProcessRecord | undefined> {
-  return (await statOf(pid))?.record;
+  return statOf(pid)?.record;
 }
 
 /** Reads a process's identity and its parent's id at once, so that both are of the same process. */
-async function statOf(pid: number): Promise<{ record: ProcessRecord; parent: number } | undefined> {
+function statOf(pid: number): { record: ProcessRecord; parent: number } | undefined {
   try {
-    const stat = await readFile(`/proc/${pid}/stat`, "utf8");
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
     // Skip the program's name, which stands in parentheses and may itself contain spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     if (fields[0] === "Z" || fields[0] === "X") return undefined;
@@ -55,16 +58,15 @@ export async function processesIn(
 ): Promise<readonly ProcessRecord[]> {
   const mounts = new Set<string>();
   for (const owner of mountsOf) {
-    const inode = (await isAlive(owner)) ? await namespaceOf(owner.pid, "mnt") : undefined;
+    const inode = (await isAlive(owner)) ? namespaceOf(owner.pid, "mnt") : undefined;
     if (inode !== undefined) mounts.add(inode);
   }
   const nets = new Set([...netnsInodes].map((inode) => `net:[${inode}]`));
   const found: ProcessRecord[] = [];
-  for (const entry of await readdir("/proc")) {
-    const pid = Number(entry);
-    if (!/^\d+$/.test(entry) || pid === process.pid) continue;
-    const inside = nets.has((await namespaceOf(pid, "net")) ?? "") || mounts.has((await namespaceOf(pid, "mnt")) ?? "");
-    const record = inside ? await recordOf(pid) : undefined;
+  for (const pid of otherProcesses()) {
+    const isIn = (kind: "net" | "mnt", wanted: ReadonlySet<string>) =>
+      wanted.size > 0 && wanted.has(namespaceOf(pid, kind) ?? "");
+    const record = isIn("net", nets) || isIn("mnt", mounts) ? statOf(pid)?.record : undefined;
     if (record !== undefined) found.push(record);
   }
   return found;
@@ -76,8 +78,8 @@ export async function processesIn(
  */
 export async function withDescendants(ancestors: readonly ProcessRecord[]): Promise<readonly ProcessRecord[]> {
   const children = new Map<number, ProcessRecord[]>();
-  for (const pid of (await readdir("/proc")).map(Number).filter(Number.isInteger)) {
-    const stat = pid === process.pid ? undefined : await statOf(pid);
+  for (const pid of otherProcesses()) {
+    const stat = statOf(pid);
     if (stat) children.set(stat.parent, [...(children.get(stat.parent) ?? []), stat.record]);
   }
   const found = new Map(ancestors.map((ancestor) => [ancestor.pid, ancestor]));
@@ -97,6 +99,17 @@ export async function commandLineOf(pid: number): Promise<readonly string[]> {
 }
 
 /** Returns the id of a process's namespace, such as `net:[4026531840]`, or undefined if it cannot be read. */
-async function namespaceOf(pid: number, kind: "net" | "mnt"): Promise<string | undefined> {
-  return readlink(`/proc/${pid}/ns/${kind}`).catch(fallBackTo(undefined, "process-is-unreadable"));
+function namespaceOf(pid: number, kind: "net" | "mnt"): string | undefined {
+  try {
+    return readlinkSync(`/proc/${pid}/ns/${kind}`);
+  } catch (error) {
+    return fallBackTo(undefined, "process-is-unreadable")(error);
+  }
+}
+
+/** Lists the ids of all processes except this one. */
+function otherProcesses(): readonly number[] {
+  return readdirSync("/proc")
+    .map(Number)
+    .filter((pid) => Number.isInteger(pid) && pid !== process.pid);
 }

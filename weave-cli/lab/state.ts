@@ -16,11 +16,12 @@
  * Cuts are stored only in the switch's rules (`link.ts`).
  */
 
-import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { WeaveError } from "../../base/error.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { parseJson } from "../../base/json/values.ts";
+import { readText } from "../../host/files/text-file.ts";
 import { invalidArgument, labError } from "./error.ts";
 import { type HostNat, type Layout, wiringOf } from "./layout.ts";
 import type { NatKind } from "./nat.ts";
@@ -217,7 +218,7 @@ export async function writeHolder(host: LabHost, holder: ProcessRecord | undefin
 
 /** Undefined when there is no such file, or it is not JSON, or only `null`. */
 export async function readJson<T>(file: string): Promise<T | undefined> {
-  const value = parseJson(await readFile(file, "utf8").catch(fallBackTo("", "lab-state-is-unreadable")));
+  const value = parseJson(readText(file) ?? "");
   return (value ?? undefined) as T | undefined;
 }
 
