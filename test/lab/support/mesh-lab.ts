@@ -246,7 +246,7 @@ export function programOf(starting: ChildProcess | Promise<ChildProcess>, what: 
           if (!found() && hasEnded) throw new Error(`${what} ended: ${printed.stdout}${printed.stderr}`);
           return found();
         },
-        { what: `${what} to print ${text}`, timeoutMs },
+        { what: `${what} to print ${text}`, timeoutMs, everyMs: 50 },
       );
     },
   };
@@ -254,19 +254,21 @@ export function programOf(starting: ChildProcess | Promise<ChildProcess>, what: 
 
 /**
  * Polls until the answer is neither false nor undefined, and returns it. At the deadline it throws an error that names
- * `what`. An exception of `probe` ends the waiting.
+ * `what`. An exception of `probe` ends the waiting. Without `everyMs`, the pauses grow from 50 to 250 ms, because the
+ * probes of a long wait would take CPU time from the programs that they wait for.
  */
 export async function until<Answer>(
   probe: () => Promise<Answer | false | undefined>,
   options: { readonly what: string; readonly timeoutMs?: number; readonly everyMs?: number },
 ): Promise<Answer> {
-  const { what, timeoutMs = 60_000, everyMs = 50 } = options;
-  const deadline = performance.now() + timeoutMs;
+  const { what, timeoutMs = 60_000, everyMs } = options;
+  const began = performance.now();
   for (;;) {
     const answer = await probe();
     if (answer !== false && answer !== undefined) return answer;
-    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms in vain for ${what}`);
-    await sleep(everyMs);
+    const waitedMs = performance.now() - began;
+    if (waitedMs > timeoutMs) throw new Error(`waited ${timeoutMs} ms in vain for ${what}`);
+    await sleep(everyMs ?? Math.min(250, Math.max(50, waitedMs / 10)));
   }
 }
 
