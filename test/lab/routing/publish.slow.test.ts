@@ -282,6 +282,7 @@ describe("with the other features", () => {
 
   test("a separate network needs the confinement's grant and an address of the host", async () => {
     await sh(home, "weave network create back");
+    await lab.settled();
     await attach(office, "--name=db --network=back");
     const [approving, adding] = [
       `weave publish approve --network back ${vps} db 80`,

@@ -43,6 +43,21 @@ export function clusterPolicy(name: string, spec: object) {
 
 export const selecting = (value: string, key = "app") => ({ podSelector: { matchLabels: { [key]: value } } });
 
+/** Translates `--name`, `--network`, `--namespace` and `--label` of `weave attach`. Undefined if `flags` has more. */
+function attachRequestOf(flags: string) {
+  const usualFlag = /--(name|network|namespace|label)[ =]([\w./=-]+)/g;
+  if (flags.replace(usualFlag, "").trim() !== "") return undefined;
+  const valuesOf = (flag: string) =>
+    [...flags.matchAll(usualFlag)].flatMap(([, name, value = ""]) => (name === flag ? value : []));
+  const [names, labels] = [valuesOf("name").slice(-1), valuesOf("label")];
+  return {
+    network: valuesOf("network").at(-1),
+    namespace: valuesOf("namespace").at(-1),
+    names: names.length > 0 ? names : undefined,
+    labels: labels.length > 0 ? Object.fromEntries(labels.map((label) => label.split("="))) : undefined,
+  };
+}
+
 /** A namespace on the mesh. */
 export interface Box extends ScratchNamespace {
   readonly host: string;
@@ -150,10 +165,13 @@ export function containerLab(options: MeshLabOptions) {
       for (const pid of await pidsOf(host, role)) process.kill(pid, signal);
     },
 
-    /** `weave attach FLAGS` for a new namespace, or for `existing`. */
+    /** Does what `weave attach FLAGS` does, for a new namespace or for `existing`. The usual flags go through the API. */
     attach: async (host: string, flags = "", existing?: ScratchNamespace): Promise<Box> => {
       const namespace = existing ?? (await newPod());
-      const view: AttachedView = JSON.parse(await sh(host, `weave attach --json ${flags} ${namespace.path}`));
+      const request = attachRequestOf(flags);
+      const view: AttachedView = request
+        ? await lab.client(host).call("POST /v1/containers", { container: namespace.path, ...request })
+        : JSON.parse(await sh(host, `weave attach --json ${flags} ${namespace.path}`));
       const [address, ipv6] = [ipOf(view.addresses[0] ?? ""), ipOf(view.ipv6[0] ?? "")];
       return { ...namespace, host, address, ipv6, mac: view.mac ?? "", device: view.interface };
     },
