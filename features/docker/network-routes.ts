@@ -13,7 +13,7 @@ import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { alignedBlocks } from "../../ipam-crdt/range.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import type { Entered, NamespaceOwner } from "../containers/namespaces.ts";
+import { type Entered, interfaceOf, type NamespaceOwner } from "../containers/namespaces.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { KnownNetworks } from "./known-networks.ts";
 
@@ -79,9 +79,11 @@ export class NetworkRoutes implements NamespaceOwner<Plan> {
     };
   }
 
-  states(plan: Plan | undefined, { interfaces }: Entered): readonly KernelState[] {
-    const device = plan && interfaces.get(plan.port)?.name;
-    if (plan === undefined || device === undefined) return [];
+  /** @throws if the interface is in the container but down. The write is then retried. */
+  states(plan: Plan | undefined, entered: Entered): readonly KernelState[] {
+    // The plan changes when the interface arrives, so nothing is lost by skipping one that has not.
+    if (plan === undefined || !(plan.isInside || entered.interfaces.has(plan.port))) return [];
+    const device = interfaceOf(entered, plan.port).name;
     const routes = plan.parts.map((destination) => ({ table: mainTable, destination, device }));
     return [{ sharedRoutes: { routes, claims: [{ device, within: plan.whole }], yields: true } }];
   }
