@@ -43,6 +43,8 @@ export interface NamespaceOwner<Plan = unknown> {
    * a state that has only `claims`, which say which kernel objects the feature manages. Those objects are then removed.
    */
   states(plan: Plan | undefined, entered: Entered): readonly KernelState[] | Promise<readonly KernelState[]>;
+  /** Called when the kernel has accepted a state. If it throws, the write counts as failed. */
+  finish?(plan: Plan | undefined, entered: Entered): Promise<void>;
   /** Called after each attempt to write the state. A feature that defines it must report failures itself. */
   written?(plan: Plan | undefined, rows: readonly EndpointRow[], result: WriteResult): void | Promise<void>;
 }
@@ -189,7 +191,10 @@ export class Namespaces implements Feature {
     }
     let refusal: string | undefined;
     for (const state of states) {
-      const failure = await this.#kernel.writeInside(entered.netns, owner.name, state).catch((error: Error) => error);
+      const failure = await this.#kernel
+        .writeInside(entered.netns, owner.name, state)
+        .then(() => owner.finish?.(plan, entered))
+        .catch((error: Error) => error);
       if (!failure) return { isWritten: true, refusal };
       refusal ??= failure.message;
     }

@@ -97,8 +97,13 @@ export function dockersAddresses({ device, own, copies }: EgressLink): KernelSta
  * Returns the state that hides the interface's own addresses behind `mesh`, and a fallback for kernels without
  * CONFIG_NFT_SOCKET. The reconciler writes the rules first, and removes Docker's IPv4 address last.
  * @param mesh the addresses of the container's interface on the mesh
+ * @param options.renewsOriginal keeps multicast on that interface; see `Address.original`
  */
-export function hiddenBehind(link: EgressLink, mesh: readonly Address[]): readonly KernelState[] {
+export function hiddenBehind(
+  link: EgressLink,
+  mesh: readonly Address[],
+  { renewsOriginal }: { readonly renewsOriginal: boolean },
+): readonly KernelState[] {
   const { device, own, copies } = link;
   const pairs = own.flatMap((address) => {
     const partner = mesh.find((candidate) => familyOf(candidate.address) === familyOf(address));
@@ -109,7 +114,11 @@ export function hiddenBehind(link: EgressLink, mesh: readonly Address[]): readon
     claims: { addresses: [...copies, { device, address: ipv4 }] },
     sysctls: sysctlsOf(device),
     addresses: [
-      ...pairs.map(({ mesh: original }) => ({ device, address: prefixOf(ipOf(original.address) as Ip), original })),
+      ...pairs.map(({ mesh: original }) => ({
+        device,
+        address: prefixOf(ipOf(original.address) as Ip),
+        ...(renewsOriginal && { original }),
+      })),
       // The kernel answers neighbour solicitations only for an interface's addresses, so the IPv6 address must stay.
       // It is never chosen as a source while it is deprecated (RFC 6724, 5, rule 3).
       ...own.slice(1).map((address) => ({ device, address, isDeprecated: pairs.length > 1 })),

@@ -4,7 +4,9 @@
  */
 import { ipOf } from "../../base/ip.ts";
 import { dockerPartOf, sandboxOf } from "../../host/containers/attachment.ts";
+import { ipProtocols } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
+import { allowlistOf } from "../containers/allowlist.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { type Entered, interfaceOf, type NamespaceOwner } from "../containers/namespaces.ts";
 import type { Overlay } from "../containers/overlay.ts";
@@ -20,12 +22,15 @@ interface Plan {
   readonly shown: { readonly port: string; readonly addresses: readonly string[] } | undefined;
   /** Whether a new dockerd is looking for the container's interfaces. */
   readonly isRestoring: boolean;
+  readonly hasAllowlist: boolean;
+  /** The egress addresses if the container publishes a UDP port, and otherwise empty. */
+  readonly udpAddresses: readonly string[];
 }
 
 interface Deps extends Pick<Overlay, "containers" | "endpoints"> {
   readonly adapter: Pick<DockerAdapter, "isUp" | "starts">;
   readonly egressPorts: Pick<EgressPorts, "update">;
-  readonly kernel: Pick<EgressKernel, "addressingIn">;
+  readonly kernel: Pick<EgressKernel, "addressingIn" | "forgetByDestination">;
 }
 
 export class OneAddress implements NamespaceOwner<Plan> {
@@ -87,13 +92,16 @@ export class OneAddress implements NamespaceOwner<Plan> {
   }
 
   plan(rows: readonly EndpointRow[]): Plan | undefined {
-    const egressPort = rows.find(({ egressInterface }) => egressInterface)?.egressInterface?.port;
-    if (egressPort === undefined || !rows.some(({ networkStack }) => networkStack === "plain")) return undefined;
+    const egress = rows.find(({ egressInterface }) => egressInterface)?.egressInterface;
+    if (egress === undefined || !rows.some(({ networkStack }) => networkStack === "plain")) return undefined;
     const arrived = rows.filter((row) => sandboxOf(row) && (row.inside || this.#isInside.has(row.hostInterface)));
     if (arrived.length === 0) return undefined;
     const [first] = arrived.filter(({ hostInterface }) => this.#isInside.get(hostInterface) !== false).sort(shownFirst);
+    const publishesUdp = rows.some(({ published }) => published?.some(({ protocol }) => protocol === "UDP"));
     return {
-      egressPort,
+      egressPort: egress.port,
+      hasAllowlist: rows.some(allowlistOf),
+      udpAddresses: publishesUdp ? egress.addresses : [],
       shown: first && { port: first.hostInterface, addresses: addressesOn(first) },
       isRestoring: this.#restoring.has(sandboxOf(arrived[0] as EndpointRow)),
     };
@@ -123,7 +131,21 @@ export class OneAddress implements NamespaceOwner<Plan> {
     );
     if (!mesh.some(({ address }) => ipOf(address) === shown.addresses[0]))
       throw new Error(`its interface ${name} lacks the address ${shown.addresses[0]}. Restart the container`);
-    return hiddenBehind(link, mesh);
+    // An allowlist masquerades DNS queries. When an address is renewed, the kernel forgets the connections that are
+    // masqueraded to it, so a query that is under way would lose its response.
+    return hiddenBehind(link, mesh, { renewsOriginal: !plan.hasAllowlist });
+  }
+
+  /**
+   * Deletes the UDP flows that arrived before the NAT. They would stay untranslated for as long as their client keeps
+   * sending, which a VPN's peer does during the container's whole start.
+   */
+  async finish(plan: Plan | undefined, { netns }: Entered): Promise<void> {
+    if (plan?.shown === undefined || plan.udpAddresses.length === 0) return;
+    await this.#deps.kernel.forgetByDestination(
+      ({ protocol, server = "" }) => protocol === ipProtocols.UDP && plan.udpAddresses.includes(server),
+      netns,
+    );
   }
 
   #configure({ hostInterface: port }: EndpointRow): Promise<void> {

@@ -4,7 +4,7 @@ import { pinForwardingEntries } from "../../host/devices/bridge.ts";
 import { filterForeignBridge } from "../../host/devices/bridged-frames.ts";
 import { readText } from "../../host/files/text-file.ts";
 import { gateDevice } from "../../host/filter/gate.ts";
-import { forgetConnections } from "../../host/filter/tracked-connections.ts";
+import { forgetByDestination, forgetConnections } from "../../host/filter/tracked-connections.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { getLink, type Link } from "../../host/netlink/link.ts";
@@ -40,6 +40,7 @@ export interface EgressKernel extends SwarmKernel {
   readonly pinForwardingEntries: typeof pinForwardingEntries;
   readonly resolveNeighbours: typeof resolveNeighbours;
   readonly forgetConnections: typeof forgetConnections;
+  readonly forgetByDestination: typeof forgetByDestination;
   addressingIn(netns: string): Promise<Addressing>;
 }
 
@@ -79,6 +80,7 @@ export const realDockerPlatform: DockerPlatform = {
     pinForwardingEntries,
     resolveNeighbours,
     forgetConnections,
+    forgetByDestination,
     async addressingIn(netns) {
       const [addresses, main, local] = await Promise.all([
         listAddresses(undefined, netns),

@@ -107,8 +107,8 @@ export type Destination = Readonly<
 >;
 
 /** Deletes the conntrack entries whose destination satisfies `isMeant`. @throws HOST_NETLINK_REFUSED */
-export function forgetByDestination(isMeant: (destination: Destination) => boolean): Promise<void> {
-  return forget((connection) => {
+export function forgetByDestination(isMeant: (destination: Destination) => boolean, netns?: string): Promise<void> {
+  const hasDestination = (connection: Message) => {
     const original = connection.attributes.nested(CTA.TUPLE_ORIG);
     const ports = original?.nested(CTA_PROTO.TUPLE);
     const protocol = ports?.number(CTA_PROTO.NUM);
@@ -120,7 +120,8 @@ export function forgetByDestination(isMeant: (destination: Destination) => boole
       ?.nested(CTA_PROTO.TUPLE)
       ?.number(CTA_PROTO.SRC_PORT);
     return isMeant({ protocol, port, address, server: sendersOf(connection)[1], serverPort });
-  });
+  };
+  return forget(hasDestination, undefined, netns);
 }
 
 /** Lists the conntrack entries whose client or server has one of these addresses. @throws HOST_NETLINK_REFUSED */
@@ -202,27 +203,32 @@ function writeCreation(to: MessageWriter, { protocol, client, server }: Connecti
 }
 
 /** Deletes the conntrack entries that satisfy `isMeant`. `wanted` narrows the dump first, as in `list`. */
-async function forget(isMeant: (connection: Message) => boolean, wanted?: readonly Buffer[]): Promise<void> {
-  const found = (await list(wanted)).filter(isMeant);
-  await send("delete", found, (to, { body }) => to.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body));
+async function forget(
+  isMeant: (connection: Message) => boolean,
+  wanted?: readonly Buffer[],
+  netns?: string,
+): Promise<void> {
+  const found = (await list(wanted, netns)).filter(isMeant);
+  await send("delete", found, (to, { body }) => to.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body), netns);
 }
 
 /** Dumps the conntrack table. With `wanted`, the addon returns only entries that contain one of these byte strings. */
-async function list(wanted?: readonly Buffer[]): Promise<readonly Message[]> {
+async function list(wanted?: readonly Buffer[], netns?: string): Promise<readonly Message[]> {
   const question = new MessageWriter();
   question.begin(CT_GET, NLM_F_REQUEST | NLM_F_DUMP, 0);
-  return accepted("list", await socket.exchange(question.end(), undefined, wanted));
+  return accepted("list", await socket.exchange(question.end(), netns, wanted));
 }
 
 async function send<Item>(
   verb: string,
   items: readonly Item[],
   write: (to: MessageWriter, item: Item) => void,
+  netns?: string,
 ): Promise<void> {
   for (let at = 0; at < items.length; at += requestsPerWrite) {
     const requests = new MessageWriter();
     for (const item of items.slice(at, at + requestsPerWrite)) write(requests, item);
-    accepted(verb, await socket.exchange(requests.end()));
+    accepted(verb, await socket.exchange(requests.end(), netns));
   }
 }
 

@@ -227,6 +227,8 @@ test("no connection of a stranger passes while a container and its Docker restar
   for (let left = isFull ? 20 : 2; left > 0; left--) await sh("h1", "docker restart db");
   const leak = "rm -f /tried; ping -c1 -W1 10.99.0.2 && touch /leaked; touch /tried; sleep 1000";
   await run("h1", "crawler", `-l weave.route=default --restart always busybox sh -c '${leak}'`);
+  await run("h1", "early", "--restart always busybox sh -c 'ip route get 192.0.2.1 >/route; sleep 1000'");
+  await sh("h1", "docker exec early sh -c 'until rm /route; do sleep 0.1; done'");
   // Docker now starts containers before its API answers, so their labels and networks are unknown at first.
   await lab.restartDocker("h1", "SIGKILL");
   await soon(() => gets("web", "db")).toBe(true);
@@ -239,6 +241,9 @@ test("containers are back with their names and networks, and nothing is left whe
   const address = await addressOf("h1", "crawler");
   expect((await sh("h1", "docker exec crawler cat /etc/hosts")).split(/\s+/)).toContain(address);
   await soon(() => known("h2", "crawler")).toBe(address);
+  // The route that its first instruction saw when Docker started. With an older Docker, that may come too early.
+  if (dockerRelease >= 28)
+    await soon(() => sh("h1", "docker exec early cat /route")).toContain(`src ${await addressOf("h1", "early")}`);
   const networks = async () => (await attached()).flatMap(({ name, network }) => (name === "both" ? network : []));
   await soon(networks).toEqual(expect.arrayContaining(["a", "b"]));
   await sh("h1", "docker rm -f $(docker ps -aq)");

@@ -3,6 +3,7 @@
  * cases with Docker's bridge. This lab has IPv6, the kernel's traps, a stopped router, and the containers that keep a second address.
  */
 import { beforeAll, describe, expect, test } from "vitest";
+import type { ScratchNamespace } from "../../../host/testing/scratch-namespace.ts";
 import { labStart } from "../../../weave-cli/lab/power.ts";
 import { containerLab, isFull, soon } from "../support/container-lab.ts";
 import { dockerRelease, egressAddressOf } from "../support/runtimes/docker-host.ts";
@@ -11,6 +12,7 @@ import { machine, siteAddressOf, siteOf } from "../support/topologies/site.ts";
 /**
  * `serve PORT ADDRESS...` answers TCP and UDP with the client's address, and pads the answer to the size of the request.
  * `ask tcp|udp ADDRESS PORT [BYTES]` prints the answer and its size, or the error.
+ * `insist ADDRESS PORT` sends datagrams from one port until it gets an answer.
  */
 const program = `
 import socket, sys, threading
@@ -32,6 +34,12 @@ if sys.argv[1] == "serve":
             server.bind((address, int(sys.argv[2])))
             threading.Thread(target=serve, args=[server]).start()
     print("listening", flush=True)
+elif sys.argv[1] == "insist":
+    client = opened(sys.argv[2], socket.SOCK_DGRAM)
+    client.settimeout(0.2)
+    while client.sendto(b"?", (sys.argv[2], int(sys.argv[3]))):
+        try: print(client.recv(99).decode(), flush=True); break
+        except TimeoutError: print("unanswered", flush=True)
 else:
     kind, address, port, size = [*sys.argv[2:], 1][:4]
     client = opened(address, socket.SOCK_STREAM if kind == "tcp" else socket.SOCK_DGRAM)
@@ -55,7 +63,9 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
   const sh = (script: string) => lab.sh("h1", script);
   /** Older releases do not translate IPv6 by default. */
   const hasIpv6 = release >= 28;
+  const deleteRules = `nft delete table ${hasIpv6 ? "inet" : "ip"} weave_egress_nat`;
   let python: string;
+  let far: ScratchNamespace;
 
   const netnsOf = async (name: string) => `/proc/${await sh(`docker inspect -f {{.State.Pid}} ${name}`)}/ns/net`;
   const at = (netns: string, script: string) => lab.ok("h1", "nsenter", `--net=${netns}`, "sh", "-ec", script);
@@ -87,7 +97,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
   beforeAll(async () => {
     python = `python3 ${await lab.file("program.py", program)}`;
     await site.connect("h1");
-    const far = await lab.newPod();
+    far = await lab.newPod();
     await outside(`ip address add ${machine6}/64 dev switch nodad
       sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.accept_dad=0
       ip link add far up mtu 1300 type veth peer eth0 netns ${far.name}
@@ -139,10 +149,10 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
 
   test("ICMP errors and path MTU discovery pass the NAT", async () => {
     const refused = twice("ConnectionRefusedError");
-    for (const [own, far] of [[host, distant] as const, ...(hasIpv6 ? [[host6, distant6] as const] : [])]) {
-      expect([await outside(ask(own, 8083)), await inside("web", ask(far, 9))]).toEqual([refused, refused]);
-      expect(await inside("web", `${python} ask tcp ${far} 7 100000`)).toBe(`${own} 100000`);
-      expect(await inside("web", `ip route get ${far}`)).toContain("mtu 1300");
+    for (const [own, other] of [[host, distant] as const, ...(hasIpv6 ? [[host6, distant6] as const] : [])]) {
+      expect([await outside(ask(own, 8083)), await inside("web", ask(other, 9))]).toEqual([refused, refused]);
+      expect(await inside("web", `${python} ask tcp ${other} 7 100000`)).toBe(`${own} 100000`);
+      expect(await inside("web", `ip route get ${other}`)).toContain("mtu 1300");
     }
   });
 
@@ -169,20 +179,38 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
     expect(await outside(ask(host, 8083))).toBe(twice(machine));
   });
 
+  test("Docker and weave publish can both publish one port of a container", async () => {
+    await sh("weave publish add web 9081:81; weave publish add web 9082:81/udp");
+    await soon(() => lab.sh(far, `${python} ask tcp ${host} 9081; ${python} ask udp ${host} 9082`)).toBe(
+      `${distant}\n${distant}`,
+    );
+    expect(await lab.sh(far, ask(host, 8081))).toBe(twice(distant));
+  });
+
   test("ports work without the router, and its next launch finishes an interrupted change", async () => {
-    await sh("docker run -d --stop-signal KILL --network weave --name half busybox");
-    const [own, mesh] = [await sh(egressAddressOf("half")), await addressOf("half")];
-    await expectShown("half", mesh);
+    const flags = { half: "", missed: "-p 8090:90/udp" };
+    for (const [name, flag] of Object.entries(flags)) {
+      await sh(`docker run -d --stop-signal KILL --network weave --name ${name} ${flag} busybox`);
+      await expectShown(name, await addressOf(name));
+    }
     await lab.lab("kill", "h1");
     await expectPortsAndInternet();
-    // This is the state after the first step, which writes the rules.
-    await inside("half", `ip address add ${own}/16 dev eth1; ip address del ${mesh}/32 dev eth1`);
-    expect(await inside("half", `${shown}; ${ask(distant, 7)}`)).toBe(`${twice(own)}\n${twice(host)}`);
+    // `half` gets the state after the first step, which writes the rules. `missed` gets the state before it.
+    for (const name of Object.keys(flags)) {
+      const [own, mesh] = [await sh(egressAddressOf(name)), await addressOf(name)];
+      await inside(name, `ip address add ${own}/16 dev eth1; ip address del ${mesh}/32 dev eth1`);
+      expect(await inside(name, `${shown}; ${ask(distant, 7)}`)).toBe(`${twice(own)}\n${twice(host)}`);
+    }
+    await inside("missed", deleteRules);
+    await serve(await netnsOf("missed"), 90, await addressOf("missed"));
+    const client = lab.start("h1", "nsenter", `--net=${site.netns()}`, ...python.split(" "), "insist", host, "8090");
+    await client.printed("unanswered");
     await labStart(lab.name, "h1");
-    await soon(() => inside("half", shown)).toBe(twice(mesh));
+    await client.printed(machine);
+    await soon(() => inside("half", shown)).toBe(twice(await addressOf("half")));
     expect(await inside("half", ask(distant, 7))).toBe(twice(host));
     await expectPortsAndInternet();
-    await sh("docker rm -f half");
+    await sh("docker rm -f half missed");
   });
 
   test("a dockerd with live-restore finds the egress interface again", async () => {
@@ -229,7 +257,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
       ]),
     );
     expect((await hints()).some((what) => /older than 28\.1.*: web$/.test(what))).toBe(release < 28);
-    await inside("web", `nft delete table ${hasIpv6 ? "inet" : "ip"} weave_egress_nat`);
+    await inside("web", deleteRules);
     expect(await hints()).toContainEqual(expect.stringMatching(/has deleted the table.*: web$/));
   });
 

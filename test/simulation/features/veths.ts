@@ -203,6 +203,7 @@ export class Veths {
       pinForwardingEntries: nothing,
       resolveNeighbours: nothing,
       forgetConnections: nothing,
+      forgetByDestination: nothing,
       addressingIn: (path) =>
         inKernel(() => {
           const netns = this.namespaceAt(path);
