@@ -19,7 +19,7 @@ import type { DockerAdapter } from "./adapter.ts";
 import { refusal } from "./error.ts";
 
 interface Deps extends Pick<FeatureContext, "store" | "clock" | "controllers" | "event"> {
-  readonly overlay: Pick<Overlay, "endpoints" | "containers">;
+  readonly overlay: Pick<Overlay, "endpoints" | "containers" | "held">;
   readonly adapter: DockerAdapter;
   readonly api: DockerApi;
   /** The option `deferred-starts`. If it is off, the router still makes the starts that it has already deferred. */
@@ -133,8 +133,10 @@ export class DeferredStarts {
    * @throws DOCKER_REFUSED
    */
   async deferIfDockerStarts(): Promise<void> {
-    const { api, adapter, clock, isEnabled } = this.#deps;
+    const { api, adapter, clock, overlay, isEnabled } = this.#deps;
     if (!isEnabled || !this.#state?.mayStart || adapter.isUp || !this.#isNewDaemon()) return;
+    // The previous dockerd may have been killed during a start, and then no one releases that start's address.
+    for (const { owner } of this.#ping === undefined ? overlay.held() : []) overlay.containers.markAbandoned(owner);
     // Share one ping. Docker makes a network's requests one at a time, so separate timeouts would add up.
     this.#ping ??= {
       sentAt: clock.now(),
@@ -172,13 +174,14 @@ export class DeferredStarts {
     if (others.length > 0 && this.#deps.overlay.containers.stored.hasRefused) return undefined;
     const suspects = [...own, ...others];
     if (suspects.length <= 1) return suspects[0];
-    // An application that exits until its database runs is restarted by Docker, which no user waits for. Never refuse
-    // any other start, because it may come from a command.
-    const restarting = await this.#deps.adapter.listContainers({ status: ["restarting"] }, lockedMs);
-    const isRepeatable = others.every((other) => restarting?.some(({ id }) => id === other.id));
+    // No user waits for a container with the status `restarting`, such as an application that exits until its
+    // database runs. Never refuse any other start, because it may come from a command.
+    const commanded = await this.#deps.adapter.listContainers({ status: ["created", "exited"] }, 5 * lockedMs);
+    const isRepeatable = commanded?.every(({ id }) => !others.some((other) => other.id === id));
     const mayCollide = suspects.every(({ id }) => (round.collisions.get(id) ?? 0) < collisionsMax);
     if (!isRepeatable || !mayCollide || this.#round !== round) return undefined;
     for (const { id } of suspects) round.collisions.set(id, (round.collisions.get(id) ?? 0) + 1);
+    round.hasCollided = true;
     const kept = this.#due.filter((entry) => !others.some(({ id }) => id === entry.id));
     this.#update({ due: [...kept, ...others.map(({ id }) => ({ id }))] });
     throw refusal(deferral);
@@ -231,6 +234,7 @@ export class DeferredStarts {
       for (let pass = 0; this.#due.length > 0 && mayGoOn(); pass++) {
         const containers = await this.#inspectDue(round);
         if (pass > 0 && containers.length > 0) await clock.sleep(retryMs);
+        round.hasCollided = false;
         for (const container of inStartOrder(containers)) if (mayGoOn()) await this.#takeTurn(container, round);
         await this.#awaitRequests(round);
         if (round.problem !== undefined && mayGoOn()) throw new Error(round.problem);
@@ -307,8 +311,7 @@ export class DeferredStarts {
     if (answer.status === 204) return this.#deps.event(event("info", "docker-container-started", { container: name }));
     const reason = messageIn(answer.text) ?? `status ${answer.status}`;
     const after = await this.#inspect(id);
-    if (answer.status === 304 || after === undefined || !isWaiting(after, startedAt) || reason.includes(deferral))
-      return;
+    if (answer.status === 304 || after === undefined || !isWaiting(after, startedAt)) return;
     // Docker stores the error of each start that it attempts. Any other error means that it rejected the request.
     if (!reason.includes(after.error)) {
       this.#update({ mayStart: false });
@@ -316,11 +319,8 @@ export class DeferredStarts {
         `Docker does not let weave start ${name}: ${reason}. Run docker start ${name}, or restart Docker`,
       );
     }
-    // A container cannot start before those that it needs, so do not count the attempt while one of them is still due.
-    for (const key of after.needs) {
-      const needed = await this.#inspect(key);
-      if (needed && round.collisions.has(needed.id) && needed.error.includes(deferral)) return;
-    }
+    // Do not count a failure that the router may have caused, by refusing this container or one that it needs.
+    if (round.hasCollided) return;
     round.failures.set(id, (round.failures.get(id) ?? 0) + 1);
     if ((round.failures.get(id) ?? 0) < failuresMax) return;
     this.#deps.event(event("warn", "docker-container-not-started", { container: name, reason }));
@@ -380,6 +380,8 @@ class Round {
   current: string | undefined;
   readonly failures = new Map<string, number>();
   readonly collisions = new Map<string, number>();
+  /** Whether the router has refused a start in the current pass over the containers. */
+  hasCollided = false;
   /** The first error that kept the router from starting a container. The other containers still get their turn. */
   problem: string | undefined;
 
