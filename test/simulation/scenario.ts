@@ -157,7 +157,10 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
 }
 
 function enactWithRuntimes(world: World, { steps, healAt }: Scenario): void {
-  const host = new RuntimeHost(world);
+  const host = new RuntimeHost(
+    world,
+    steps.some((step) => "runtime" in step && step.runtime.kind === "reboot"),
+  );
   for (const { index } of world.hosts) world.time.schedule(100 * index, () => world.launch(world.host(index)));
   for (const step of steps) if ("runtime" in step) world.time.schedule(step.at, () => host.take(step.runtime));
   world.time.runUntil(healAt);

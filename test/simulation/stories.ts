@@ -6,6 +6,7 @@ import { attacks } from "./faults.ts";
 import { portNames } from "./features/machine.ts";
 import type { NatKind } from "./nat.ts";
 import { runtimeScenario } from "./runtimes/draw.ts";
+import { rebootStories } from "./runtimes/reboot-stories.ts";
 import { networkNames, runtimeNames } from "./runtimes/work.ts";
 import type { Scenario, Step } from "./scenario.ts";
 
@@ -41,6 +42,7 @@ export const stories = {
       (_, round) => [1_000 * (round + 2), { kind: "restart", runtime: "podman", container: "podman0" }] as const,
     ),
   ]),
+  ...rebootStories(2),
   "the lives of containers": runtimeScenario(2, [
     ...ofEach.map(
       (subject) => [0, { kind: "run", ...subject, ...database, hasRoute: subject.runtime !== "cni" }] as const,

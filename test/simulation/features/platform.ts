@@ -116,7 +116,7 @@ function dockerPlatform({ machine, runtimes }: SiteView, router: RouterView): Pl
     egress: machine.veths.egressKernel(router.inKernel),
     hostNameServers: () => [],
     readDockerDns: async (domain) => ({ domain, bridges: [], servers: [], routedClients: [], cgroup: undefined }),
-    files: { readText: () => undefined, exists: () => false, openFilesOf: () => [] },
+    files: runtimes?.dockerFiles ?? { readText: () => undefined, exists: () => false, openFilesOf: () => [] },
     changeHostsFile: nothing,
     // The router cannot see dockerd's process, so it refuses to start what needs `raiseBarrier`.
     pathInDocker: () => undefined,

@@ -2,6 +2,7 @@
 import type { Handlers } from "../../../api/routes.ts";
 import type { Clock, Millis } from "../../../base/time.ts";
 import type { EndpointRow } from "../../../features/containers/endpoint-row.ts";
+import type { FileReader } from "../../../features/docker/daemon-files.ts";
 import type { FeatureContext } from "../../../features/feature.ts";
 import type { DockerApi } from "../../../host/runtimes/docker.ts";
 import type { PodmanProgram } from "../../../host/runtimes/podman.ts";
@@ -39,6 +40,8 @@ export type RunningView = SiteView & { readonly router: RouterView };
 /** The parts that a host with models of runtimes adds to its routers (`runtimes/`). */
 export interface Runtimes {
   dockerFor(router: RouterView): DockerApi;
+  /** Undefined if the router cannot see dockerd's process. */
+  readonly dockerFiles: FileReader | undefined;
   podmanFor(router: RouterView): PodmanProgram;
   /** Called for each row that enters the table, before the endpoint machine's next step. */
   changed(before: EndpointRow | undefined, after: EndpointRow): void;

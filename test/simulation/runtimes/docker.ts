@@ -37,35 +37,35 @@ const JoinResponse = fieldsOf({
 
 export class DockerModel extends Runtime {
   /** Before release 28 Docker creates a namespace, and moves the interfaces, only after the plugin's last call. */
-  readonly #isOld = this.site.world.seed % 2 === 1;
+  protected readonly isOld = this.site.world.seed % 2 === 1;
   readonly #endpoints = new Set<Endpoint>();
   readonly #sandboxes = new Map<ModelContainer, { readonly key: string; egress?: Veth }>();
   /** Resolves when the daemon has restarted its containers, and its API answers. */
-  #started: Promise<unknown> = Promise.resolve();
+  protected started: Promise<unknown> = Promise.resolve();
 
   /** It releases the endpoints of its dead containers, and starts these again. */
   restart(): void {
     this.endEvents();
     const running = [...this.containers.values()].filter(({ pid }) => pid !== undefined);
     const restarts = running.map(({ name }) => this.command({ kind: "restart", runtime: "docker", container: name }));
-    this.#started = Promise.all([this.#started, ...restarts]);
+    this.started = Promise.all([this.started, ...restarts]);
   }
 
   protected async connect(container: ModelContainer, network: string): Promise<void> {
     const endpoint: Endpoint = { id: this.newId(), container, network };
     const sandbox = this.#sandboxes.get(container) ?? { key: `/run/docker/netns/${this.newId().slice(0, 12)}` };
     this.#sandboxes.set(container, sandbox);
-    const movesNow = !this.#isOld || container.pid !== undefined;
+    const movesNow = !this.isOld || container.pid !== undefined;
     if (movesNow) container.netns?.paths.push(sandbox.key);
     const ids = { NetworkID: idOfNetwork(network), EndpointID: endpoint.id };
     try {
       const wanted = { PoolID: this.#poolOf(network), Address: network === "weave" ? container.address : undefined };
-      const given = await this.#plugin("IpamDriver.RequestAddress", wanted);
+      const given = await this.callPlugin("IpamDriver.RequestAddress", wanted);
       endpoint.address = String(given["Address"]);
       const Interface = { Address: endpoint.address, MacAddress: container.hasMac ? chosenMac : undefined };
-      await this.#plugin("NetworkDriver.CreateEndpoint", { ...ids, Interface });
+      await this.callPlugin("NetworkDriver.CreateEndpoint", { ...ids, Interface });
       this.#endpoints.add(endpoint);
-      endpoint.joined = await this.#plugin("NetworkDriver.Join", { ...ids, SandboxKey: sandbox.key });
+      endpoint.joined = await this.callPlugin("NetworkDriver.Join", { ...ids, SandboxKey: sandbox.key });
       if (movesNow) await this.#moveIn(endpoint);
     } catch (error) {
       await this.#delete(endpoint);
@@ -82,7 +82,7 @@ export class DockerModel extends Runtime {
   protected override async finishStart(container: ModelContainer): Promise<void> {
     await super.finishStart(container);
     const sandbox = this.#sandboxes.get(container);
-    if (!this.#isOld || sandbox?.egress === undefined) return;
+    if (!this.isOld || sandbox?.egress === undefined) return;
     container.netns?.paths.push(sandbox.key);
     for (const endpoint of this.#endpointsOf(container)) await this.#moveIn(endpoint);
     this.veths.move(sandbox.egress, container.netns, "gw0");
@@ -96,9 +96,9 @@ export class DockerModel extends Runtime {
 
   /** Newer releases ask the driver of each endpoint for its published ports, and ignore a failure. */
   async #askForPorts(container: ModelContainer): Promise<void> {
-    for (const { id, network } of this.#isOld ? [] : this.#endpointsOf(container)) {
+    for (const { id, network } of this.isOld ? [] : this.#endpointsOf(container)) {
       const ids = { NetworkID: idOfNetwork(network), EndpointID: id };
-      await this.#plugin("NetworkDriver.EndpointOperInfo", ids).catch(ignoreFailure);
+      await this.callPlugin("NetworkDriver.EndpointOperInfo", ids).catch(ignoreFailure);
     }
   }
 
@@ -107,6 +107,20 @@ export class DockerModel extends Runtime {
     this.#sandboxes.delete(container);
     for (const endpoint of this.#endpointsOf(container)) this.#endpoints.delete(endpoint);
     super.end(container);
+  }
+
+  /** Ends all containers without a call to the plugin. Returns the calls that would release their endpoints. */
+  protected abandonEndpoints(): readonly (readonly [call: string, request: Fields])[] {
+    const calls = [...this.#endpoints].flatMap(({ id, network, address = "" }) => [
+      ["NetworkDriver.DeleteEndpoint", { NetworkID: idOfNetwork(network), EndpointID: id }] as const,
+      ["IpamDriver.ReleaseAddress", { PoolID: this.#poolOf(network), Address: ipOf(address) }] as const,
+    ]);
+    for (const container of this.containers.values()) this.end(container);
+    return calls;
+  }
+
+  protected statusOf({ pid }: ModelContainer): string {
+    return pid === undefined ? "exited" : "running";
   }
 
   protected announce({ id }: ModelContainer, Action: string): void {
@@ -149,15 +163,16 @@ export class DockerModel extends Runtime {
   async #delete(endpoint: Endpoint): Promise<void> {
     const { network, address, veth } = endpoint;
     const ids = { NetworkID: idOfNetwork(network), EndpointID: endpoint.id };
-    if (endpoint.joined) await this.#plugin("NetworkDriver.Leave", ids).catch(ignoreFailure);
+    if (endpoint.joined) await this.callPlugin("NetworkDriver.Leave", ids).catch(ignoreFailure);
     if (veth) this.veths.move(veth, undefined, `left${veth.index}`);
-    if (this.#endpoints.delete(endpoint)) await this.#plugin("NetworkDriver.DeleteEndpoint", ids).catch(ignoreFailure);
+    if (this.#endpoints.delete(endpoint))
+      await this.callPlugin("NetworkDriver.DeleteEndpoint", ids).catch(ignoreFailure);
     if (address === undefined) return;
     const request = { PoolID: this.#poolOf(network), Address: ipOf(address) };
-    await this.#plugin("IpamDriver.ReleaseAddress", request).catch(ignoreFailure);
+    await this.callPlugin("IpamDriver.ReleaseAddress", request).catch(ignoreFailure);
   }
 
-  async #plugin(call: string, request: Fields): Promise<Fields> {
+  protected async callPlugin(call: string, request: Fields): Promise<Fields> {
     const answer = (await this.call(call, (api, signal) => api["POST /{call}"]({ call, ...request }, signal), {
       mayOvertake: true,
     })) as Fields;
@@ -183,14 +198,14 @@ export class DockerModel extends Runtime {
         // The router asks this only if the real machine has a name server, which must not change the run.
         if (path === "/version") return { status: 200, text: '{"Version":"28"}' };
         const read = async () => {
-          await this.#started;
+          await this.started;
           const body = await this.#get(new URL(path, "http://docker"));
           return { status: body === undefined ? 404 : 200, text: JSON.stringify(body ?? {}) };
         };
         return Promise.race([this.answer(router, read), router.context.clock.sleep(timeoutMs).then(() => undefined)]);
       },
       watch: async (_filters, take) => {
-        await this.answer(router, () => this.#started);
+        await this.answer(router, () => this.started);
         return this.subscribe(router, take);
       },
     };
@@ -212,13 +227,15 @@ export class DockerModel extends Runtime {
       string[] | undefined
     >;
     return [...this.containers.values()]
-      .filter((container) => (name?.includes(container.name) ?? true) && (!status || container.pid === undefined))
+      .filter(
+        (container) => (name?.includes(container.name) ?? true) && (status?.includes(this.statusOf(container)) ?? true),
+      )
       .filter(({ networks }) => network?.some((wanted) => networks.includes(wanted)) ?? true)
       .map((container) => ({
         Id: container.id,
         Names: [`/${container.name}`],
         ImageID: "image",
-        State: container.pid === undefined ? "exited" : "running",
+        State: this.statusOf(container),
         Labels: labelsOf(container),
         NetworkSettings: {
           Networks: Object.fromEntries(container.networks.map((on) => [on, membershipOf(container, on)])),

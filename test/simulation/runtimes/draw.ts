@@ -5,7 +5,7 @@ import { phases } from "../../../host/containers/attachment.ts";
 import { alike, scenarioOf } from "../by-hand.ts";
 import { pick } from "../draw.ts";
 import type { Scenario, Step } from "../scenario.ts";
-import { apps, type Command, networkNames, type RuntimeFault, type RuntimeWork } from "./work.ts";
+import { apps, type Command, networkNames, type RuntimeFault, type RuntimeWork, restartPolicies } from "./work.ts";
 
 /** The mesh has its policy and its networks by then. */
 export const workFromMs: Millis = 4_000;
@@ -23,8 +23,10 @@ export function runtimeScenario(seed: number, work: readonly (readonly [afterMs:
   return { ...scenarioOf({ hosts: alike(2), features: true, healAt }, []), steps, seed, runtimes: true };
 }
 
+/** Every third seed has reboots. */
 export function drawRuntimeScenario(seed: number): Scenario {
   const random = seededRandom(Math.imul(seed, 0x85ebca6b));
+  if (seed % 3 === 2) return drawReboots(seed, random);
   // In bursts, so that the commands overlap.
   const at = () => 1_000 * randomBelow(random, workForMs / 1_000) + randomBelow(random, 300);
   const commands = Array.from({ length: 50 }, () => [at(), drawCommand(random)] as const);
@@ -37,6 +39,40 @@ export function drawRuntimeScenario(seed: number): Scenario {
     return [afterMs, { ...command, ...more }] as const;
   });
   return runtimeScenario(seed, [...labelled, ...faults]);
+}
+
+/** Docker's containers and sidecars, and five reboots. Commands, faults or a further reboot disturb most of them. */
+function drawReboots(seed: number, random: Random): Scenario {
+  const servers = ["docker0", "docker1", "docker2", "docker3", "docker4"];
+  const names = [...servers, "side0", "side1"];
+  const run = (container: string): Command => {
+    const sidecarOf = { side0: "docker0", side1: "side0" }[container];
+    const networks = sidecarOf ? [] : pick(random, [["weave"], ["weave"], ["back"], networkNames]);
+    const settings = { app: pick(random, apps), hasRoute: false, hasHealthCheck: false, networks, sidecarOf };
+    return { kind: "run", runtime: "docker", container, ...settings, restart: pick(random, restartPolicies) };
+  };
+  const command = (): Command => {
+    const container = pick(random, names);
+    const kind = pick(random, ["start", "start", "stop", "stop", "restart", "exit", "exit", "remove", "run"] as const);
+    return kind === "run" ? run(container) : { kind, runtime: "docker", container };
+  };
+  const reboot = (): RuntimeFault => ({
+    kind: "reboot",
+    dockerAfterMs: pick(random, [100, 1_000]),
+    routerAfterMs: pick(random, [undefined, 100, 100, 100, 5_000]),
+  });
+  const disturbance = (): RuntimeWork => {
+    const fault = drawFault(random);
+    return pick(random, [command(), command(), command(), fault.kind === "docker-restart" ? reboot() : fault]);
+  };
+  const work = names.map((name, at): [Millis, RuntimeWork] => [500 * at, run(name)]);
+  for (let at = 6_000; at < 70_000; at += 14_000) {
+    work.push([at - 2_000, command()], [at, reboot()]);
+    for (let left = pick(random, [0, 0, 1, 4, 12]); left > 0; left--)
+      work.push([at + randomBelow(random, 5_000), disturbance()]);
+    if (randomBelow(random, 4) === 0) work.push([at + 1_000 + randomBelow(random, 3_000), reboot()]);
+  }
+  return runtimeScenario(seed, work);
 }
 
 function drawCommand(random: Random): Command {

@@ -1,31 +1,31 @@
 /** The rules for an address that passes from one container to the next. They compare the ports that have been open. */
 import type { Millis } from "../../../base/time.ts";
 import { quarantineMs } from "../../../ipam-crdt/assigned-addresses.ts";
-import type { Machine } from "../features/machine.ts";
 import type { FeatureRouter } from "../features/router.ts";
+import type { Site } from "../features/site.ts";
 import type { World } from "../world.ts";
 import { isOpen, vethsOf } from "./rules.ts";
 import type { ModelContainer } from "./runtime.ts";
 
 export class LeaseRules {
   readonly #world: World;
-  readonly #machine: Machine;
+  readonly #site: Site;
   /** The container whose port was last open with each address, and when. */
   readonly #holders = new Map<string, { readonly container: ModelContainer; readonly openAt: Millis }>();
   /** The last address of each name, keyed by "NAME NETWORK". */
   readonly #last = new Map<string, { readonly id: string; readonly address: string; readonly hasChanged: boolean }>();
 
-  constructor(world: World, machine: Machine) {
+  constructor(world: World, site: Site) {
     this.#world = world;
-    this.#machine = machine;
+    this.#site = site;
   }
 
   /** Call it after every event. The policy selects the label `app`, and not the label `version`. */
   *brokenAlways(containers: readonly ModelContainer[]): Iterable<string> {
     const { now } = this.#world.time;
     for (const container of containers)
-      for (const veth of vethsOf(this.#machine, container)) {
-        if (veth.network === undefined || !isOpen(this.#machine, veth)) continue;
+      for (const veth of vethsOf(this.#site.machine, container)) {
+        if (veth.network === undefined || !isOpen(this.#site.machine, veth)) continue;
         const { container: before = container, openAt = now } = this.#holders.get(veth.address) ?? {};
         const isAlike = before.name === container.name && before.app === container.app;
         if (!isAlike && container.address === undefined && now - openAt < quarantineMs)
@@ -48,7 +48,7 @@ export class LeaseRules {
   *brokenAtRest(containers: readonly ModelContainer[], router: FeatureRouter): Iterable<string> {
     const warnings = router.features.containers.stored.warnings();
     for (const container of containers.filter(({ name }) => !name.startsWith("cni")))
-      for (const { network, address } of vethsOf(this.#machine, container)) {
+      for (const { network, address } of vethsOf(this.#site.machine, container)) {
         const isReported = warnings.some(
           (text) => text.includes(` ${container.name} `) && text.includes(`to ${address},`),
         );

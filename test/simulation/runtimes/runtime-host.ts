@@ -12,10 +12,11 @@ import { runPromises } from "../promises.ts";
 import type { World } from "../world.ts";
 import { CniModel } from "./cni.ts";
 import { DockerModel } from "./docker.ts";
+import { DockerDaemon } from "./docker-daemon.ts";
 import { LeaseRules } from "./lease-rules.ts";
 import { PodmanModel } from "./podman.ts";
 import { brokenAlways, brokenAtRest, factsAbout } from "./rules.ts";
-import { networkNames, type RuntimeFault, type RuntimeWork, runtimeNames } from "./work.ts";
+import { networkNames, type Reboot, type RuntimeFault, type RuntimeWork, runtimeNames } from "./work.ts";
 
 type Crash = Extract<RuntimeFault, { readonly kind: "crash" }>;
 
@@ -31,20 +32,23 @@ export class RuntimeHost {
   /** Those that wait for their phase. */
   readonly #crashes = new Set<Crash>();
 
-  constructor(world: World) {
+  constructor(world: World, hasReboots: boolean) {
     const lan = new Lan(world);
     const site = new Site(world, lan, world.host(0));
     this.#world = world;
     this.#site = site;
     this.#reader = new Site(world, lan, world.host(1));
-    this.#leaseRules = new LeaseRules(world, site.machine);
+    this.#leaseRules = new LeaseRules(world, site);
     this.#models = {
-      docker: new DockerModel(site, "docker"),
+      docker: hasReboots ? new DockerDaemon(site) : new DockerModel(site, "docker"),
       podman: new PodmanModel(site, "podman"),
       cni: new CniModel(site, "cni"),
     };
+    this.#daemon?.boot();
+    const daemon = () => this.#daemon as DockerDaemon;
     site.runtimes = {
-      dockerFor: (router) => this.#models.docker.apiFor(router),
+      dockerFor: (router) => (hasReboots ? DockerDaemon.apiOf(daemon, router) : this.#models.docker.apiFor(router)),
+      dockerFiles: hasReboots ? DockerDaemon.filesOf(daemon) : undefined,
       podmanFor: (router) => this.#models.podman.programFor(router),
       isBusy: () => Object.values(this.#models).some(({ commands, calls }) => commands + calls > 0),
       facts: () =>
@@ -64,11 +68,13 @@ export class RuntimeHost {
       if (world.violations.length > 0) return;
       for (const rule of brokenAlways(site.machine, this.#containers())) world.violate(rule);
       for (const rule of this.#leaseRules.brokenAlways(this.#containers())) world.violate(rule);
+      for (const rule of this.#daemon?.brokenAlways() ?? []) world.violate(rule);
     };
   }
 
   take(work: RuntimeWork): void {
     const models = Object.values(this.#models);
+    if (work.kind !== "reboot") this.#daemon?.disturb();
     if ("runtime" in work) return void this.#models[work.runtime].command(work);
     this.#world.log(`FAULT ${JSON.stringify(work)}`);
     if (work.kind === "crash") this.#crashes.add(work);
@@ -77,6 +83,25 @@ export class RuntimeHost {
     if (work.kind === "repeat") for (const model of models) model.repeat = work;
     if (work.kind === "events-end") for (const model of models) model.endEvents();
     if (work.kind === "docker-restart") this.#models.docker.restart();
+    if (work.kind === "reboot") this.#reboot(work);
+  }
+
+  /** Undefined in a scenario without reboots. */
+  get #daemon(): DockerDaemon | undefined {
+    return this.#models.docker instanceof DockerDaemon ? this.#models.docker : undefined;
+  }
+
+  #reboot({ dockerAfterMs, routerAfterMs }: Reboot): void {
+    const { host, machine } = this.#site;
+    const { time } = this.#world;
+    const isCalm = host.running && this.#crashes.size === 0 && machine.refusesAfter === undefined;
+    const daemon = new DockerDaemon(this.#site, this.#daemon);
+    this.#models.docker = daemon;
+    if (!isCalm) daemon.disturb();
+    time.after(dockerAfterMs, () => daemon.boot());
+    if (routerAfterMs === undefined) return;
+    host.powerCut(false);
+    time.after(routerAfterMs, () => host.start());
   }
 
   /** Call it after the last step. */
@@ -106,6 +131,7 @@ export class RuntimeHost {
       return [
         ...brokenAtRest(machine, this.#containers(), router, reader),
         ...this.#leaseRules.brokenAtRest(this.#containers(), router),
+        ...(this.#daemon?.brokenAtRest(router) ?? []),
       ];
     };
     const end = world.time.now + restWithinMs;

@@ -77,7 +77,7 @@ export abstract class Runtime {
     this.commands++;
     this.site.router?.barrierChecker.received();
     try {
-      await this.lock(command.container, () => this.#carryOut(command));
+      await this.lock(command.container, () => this.carryOut(command));
       world.count(`${command.runtime} ${command.kind}`);
     } catch (error) {
       if (error instanceof CallFailed) world.log(`${command.kind} ${command.container} failed: ${error.message}`);
@@ -87,7 +87,7 @@ export abstract class Runtime {
     this.site.router?.barrierChecker.received();
   }
 
-  async #carryOut(command: Command): Promise<void> {
+  protected async carryOut(command: Command): Promise<void> {
     const container = this.containers.get(command.container);
     this.site.world.log(`COMMAND ${JSON.stringify(command)}`);
     if (command.kind === "run") {

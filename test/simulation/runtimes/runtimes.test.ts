@@ -17,6 +17,7 @@ test.each(inBatches(jobsOf(isFull ? 1_000 : 6, { runtimes: true })))(
 test.each([
   ["a router launches although the row of an ended container cannot be written", 13],
   ["the rules of an egress port are removed if the port vanished while the router was down", 157],
+  ["a container keeps its address if dockerd is killed in the middle of its start", 17],
 ])("%s", async (_, seed) => {
   expect((await played(drawRuntimeScenario(seed))).violations).toEqual([]);
 });

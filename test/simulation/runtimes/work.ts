@@ -12,6 +12,7 @@ export const apps = ["db", "web"] as const;
 export const routedNetwork = "192.168.5.0/24";
 /** The container to which the label `weave.egress` allows connections, besides `routedNetwork`. */
 export const allowedName = "podman0";
+export const restartPolicies = ["always", "unless-stopped", "on-failure", "no"] as const;
 export const chosenMac = "02:00:00:00:00:42";
 
 export interface Settings {
@@ -25,6 +26,10 @@ export interface Settings {
   readonly hasAllowlist?: boolean | undefined;
   /** Docker's `--privileged`. */
   readonly isPrivileged?: boolean | undefined;
+  /** Docker's `--restart`. This and `sidecarOf` matter only in a scenario with reboots. */
+  readonly restart?: (typeof restartPolicies)[number] | undefined;
+  /** The name in Docker's `--network container:NAME`. `networks` is then empty. */
+  readonly sidecarOf?: string | undefined;
   /** Docker's `--ip` on the network `weave`. */
   readonly address?: string | undefined;
   /** Whether the container has Docker's `--mac-address`, with the value `chosenMac`. */
@@ -52,6 +57,8 @@ export type Command = { readonly runtime: RuntimeName; readonly container: strin
   | { readonly kind: "stop" | "start" | "restart" | "remove" | "toggle-health" }
   /** The container ends, and the runtime does not call its plugin. */
   | { readonly kind: "vanish" }
+  /** The container's program fails, and its restart policy applies. Only in a scenario with reboots. */
+  | { readonly kind: "exit" }
   | { readonly kind: "connect" | "disconnect"; readonly network: string }
 );
 
@@ -71,6 +78,17 @@ export type RuntimeFault =
   | Repeat
   | { readonly kind: "events-end" }
   /** Docker is killed, and restarts its containers before its API answers. */
-  | { readonly kind: "docker-restart" };
+  | { readonly kind: "docker-restart" }
+  | Reboot;
+
+/**
+ * dockerd and its containers are killed, and dockerd starts again after `dockerAfterMs`. With `routerAfterMs`, the whole
+ * host loses power. A scenario with this fault uses the model in docker-daemon.ts, and of the runtimes only Docker.
+ */
+export interface Reboot {
+  readonly kind: "reboot";
+  readonly dockerAfterMs: Millis;
+  readonly routerAfterMs?: Millis | undefined;
+}
 
 export type RuntimeWork = Command | RuntimeFault;

@@ -1,0 +1,85 @@
+/** Short scenarios about deferred starts, for reboots.test.ts and the mutants. */
+import type { Millis } from "../../../base/time.ts";
+import { runtimeScenario } from "./draw.ts";
+import { type Command, networkNames, type RuntimeWork, type Settings } from "./work.ts";
+
+type Work = readonly (readonly [afterMs: Millis, RuntimeWork])[];
+
+const plain: Settings = { app: "web", networks: ["weave"], hasRoute: false, hasHealthCheck: false, restart: "always" };
+const run = (container: string, settings: Partial<Settings> = {}): Command => {
+  return { kind: "run", runtime: "docker", container, ...plain, ...settings };
+};
+const sidecar = (container: string, sidecarOf: string) =>
+  run(container, { sidecarOf, networks: [], restart: "unless-stopped" });
+const command = (kind: "start" | "stop" | "exit" | "remove", container: string): Command => {
+  return { kind, runtime: "docker", container };
+};
+const powerCut = { kind: "reboot", routerAfterMs: 100, dockerAfterMs: 1_000 } as const;
+
+/** Five containers that must come back, and one that must not. They run after 3 s. */
+const containers: Work = [
+  [0, run("docker0", { app: "db" })],
+  [500, run("docker1", { restart: "unless-stopped", networks: networkNames })],
+  [1_000, run("docker2", { restart: "on-failure", networks: ["back"] })],
+  [1_500, run("docker3", { restart: "no" })],
+  [2_000, sidecar("side0", "docker0")],
+  [2_500, sidecar("side1", "side0")],
+];
+
+/** Each number of milliseconds gets a power cut, after which `work` happens at that time. */
+function afterEachCut(times: readonly Millis[], work: (afterMs: Millis) => Work): Work {
+  return times.flatMap((afterMs, round) => {
+    const at = 4_000 + 12_000 * round;
+    return [[at, powerCut], ...work(afterMs).map(([ms, step]) => [at + ms, step] as const)];
+  });
+}
+
+/** Docker's API answers a little more than 2 s after a power cut, and the router's starts take about a second. */
+const duringStarts = [1_500, 2_100, 2_200, 2_300, 2_450, 2_600];
+
+export const rebootStories = (seed: number) => ({
+  "a power cut, and a restart of dockerd": runtimeScenario(seed, [
+    ...containers,
+    [4_000, powerCut],
+    [10_000, { kind: "reboot", dockerAfterMs: 100 }],
+  ]),
+  "power cuts during the deferred starts": runtimeScenario(seed, [
+    ...containers,
+    ...afterEachCut(duringStarts, (afterMs) => [[afterMs, powerCut]]),
+  ]),
+  "a router that launches long after dockerd": runtimeScenario(seed, [
+    ...containers,
+    [4_000, { ...powerCut, routerAfterMs: 20_000 }],
+    [26_000, { kind: "events-end" }],
+  ]),
+  "router crashes during the deferred starts": runtimeScenario(seed, [
+    ...containers,
+    ...afterEachCut([0, 5, 20, 100, 200], (afterMs) => [
+      [10, { kind: "crash", port: "own", phase: "plugged", afterMs, forMs: 2_500 }],
+    ]),
+  ]),
+  "a boot script that starts the same containers": runtimeScenario(seed, [
+    ...containers,
+    ...afterEachCut(duringStarts, (afterMs) => ["docker3", "docker1"].map((name) => [afterMs, command("start", name)])),
+  ]),
+  "a stopped sidecar with a stale error": runtimeScenario(seed, [
+    ...containers,
+    [3_000, command("stop", "side1")],
+    [3_000, command("stop", "side0")],
+    [3_500, command("start", "side1")],
+    [4_000, command("start", "side0")],
+    [5_000, powerCut],
+  ]),
+  "a user starts and stops a container that waits": runtimeScenario(seed, [
+    ...containers,
+    ...Array.from({ length: 8 }, (_, at) => [3_000 + 300 * at, run(`docker${4 + at}`)] as const),
+    [7_000, powerCut],
+    [9_300, command("start", "docker11")],
+    [9_300, command("stop", "docker11")],
+    [9_300, command("remove", "docker10")],
+  ]),
+  "a container that exits while others wait": runtimeScenario(seed, [
+    ...containers,
+    ...afterEachCut([2_350, 2_450, 2_550, 2_650], (afterMs) => [[afterMs, command("exit", "docker0")]]),
+  ]),
+});
