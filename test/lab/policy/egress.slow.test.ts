@@ -261,20 +261,27 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     await sh("h1", "docker rm -f late");
   });
 
-  test("after a reboot the resolver is shut before the first instruction, and only in this container", async () => {
-    await sh("h1", "docker run -d --name plain --restart always --network weave busybox");
-    await sh("h1", "docker run -d --name both --restart always --network weave -l weave.egress= busybox");
-    await sh("h1", "docker network connect bridge both");
-    await lab.reboot();
-    await sh("h1", `rm ${lab.folder}/start-*`);
-    await lab.startDockerWithStub(release);
-    await soon(() => Promise.all(["job", "plain"].map(lab.resolverAtStart))).toEqual(["shut", "open"]);
-    await soon(() => gets("api.example.com", 2)).toBe(true);
-    expect(await says("h1", "docker inspect -f {{.State.Running}} both")).toBe("false\n");
-    await attachOthers("-again");
-    expect(await leaksOf("job")).toEqual([]);
-    expect(await sh("h1", "docker exec plain nslookup -type=a example.net")).toContain(forbidden.ipv4);
-  });
+  // Without deferred starts, which Docker 29 never needs, Docker starts the containers before it reports their labels.
+  test.each(release < 29 ? (["off", "on"] as const) : (["on"] as const))(
+    "after a reboot with deferred-starts=%s, the resolver is shut before the first instruction, and only in this container",
+    async (value) => {
+      await sh("h1", "docker rm -f plain both 2>/dev/null || true");
+      await sh("h1", "docker run -d --name plain --restart always --network weave busybox");
+      await sh("h1", "docker run -d --name both --restart always --network weave -l weave.egress= busybox");
+      await sh("h1", "docker network connect bridge both");
+      await lab.setDeferredStarts(value);
+      await lab.reboot();
+      await sh("h1", `rm ${lab.folder}/start-*`);
+      await lab.startDockerWithStub(release);
+      await sh("h1", "weave status --ready --wait 100");
+      await soon(() => Promise.all(["job", "plain"].map(lab.resolverAtStart))).toEqual(["shut", "open"]);
+      await soon(() => gets("api.example.com", 2)).toBe(true);
+      expect(await says("h1", "docker inspect -f {{.State.Running}} both")).toBe("false\n");
+      await attachOthers(`-${value}`);
+      expect(await leaksOf("job")).toEqual([]);
+      expect(await sh("h1", "docker exec plain nslookup -type=a example.net")).toContain(forbidden.ipv4);
+    },
+  );
 });
 
 describe("podman", () => {

@@ -5,7 +5,7 @@
 import { beforeAll, expect, test } from "vitest";
 import type { ContainerView } from "../../../api/containers.ts";
 import { ipOf } from "../../../base/ip.ts";
-import { labStart } from "../../../weave-cli/lab/power.ts";
+import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { containerLab, isFull, networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import { dockerRelease } from "../support/runtimes/docker-host.ts";
 
@@ -216,6 +216,8 @@ test("a router that is killed and started again leaves running containers as the
   const pings = sh("h1", `docker exec pg ping -c30 -i0.1 ${await addressOf("h2", "other")}`);
   await lab.signal("h1", "SIGKILL");
   await soon(() => lab.pidsOf("h1")).toEqual([]);
+  // The next test needs Docker to start the containers itself.
+  await lab.setDeferredStarts("off");
   await labStart(lab.name, "h1");
   expect(await pings).toContain(" 30 packets received");
   expect(await attached()).toEqual(before);
@@ -235,6 +237,28 @@ test("no connection of a stranger passes while a container and its Docker restar
   await soon(() => sh("h1", "docker exec crawler ls /")).toContain("tried");
   expect(await sh("h1", "docker exec crawler ls /")).not.toContain("leaked");
   expect(await sh("h2", "docker exec other sh -c 'touch /tmp/stop; sort -u /tmp/log'")).toBe("tried");
+});
+
+test("by default, containers and a sidecar are back with their addresses when Docker has restarted", async () => {
+  await lab.setDeferredStarts("on");
+  await labKill(lab.name, "h1", "router");
+  await labStart(lab.name, "h1");
+  await sh("h1", "docker run -d --stop-signal KILL --name side --restart always --network container:both busybox");
+  await lab.settled("h1", "h2");
+  const addresses = async () =>
+    (await attached()).map(({ name, addresses, ipv6 }) => [name, addresses, ipv6].join()).toSorted();
+  const before = await addresses();
+  await sh("h1", "docker exec crawler rm /tried");
+  await lab.restartDocker("h1", "SIGKILL");
+  await sh("h1", "weave status --ready --wait 100");
+  expect(await addresses()).toEqual(before);
+  // Docker 29 needs no deferred starts.
+  expect((await sh("h1", `cat ${lab.folder}/h1/log`)).includes("weave defers")).toBe(dockerRelease < 29);
+  await sh("h1", "docker exec side true");
+  await soon(() => gets("web", "db")).toBe(true);
+  expect(await gets("other", "db")).toBe(false);
+  await soon(() => sh("h1", "docker exec crawler ls /")).toContain("tried");
+  expect(await sh("h1", "docker exec crawler ls /")).not.toContain("leaked");
 });
 
 test("containers are back with their names and networks, and nothing is left when all are gone", async () => {

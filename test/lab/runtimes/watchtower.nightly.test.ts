@@ -11,7 +11,7 @@ import { endContainers } from "../support/runtimes/docker-host.ts";
 
 const lab = containerLab({ hosts: 2, containers: 0 });
 const { sh, folder } = lab;
-/** This release does not tell weave which container is starting. */
+/** With this release and `deferred-starts=off`, containers get other addresses after a reboot. */
 const docker = { release: 28 } as const;
 const project = `
 x-service: &service
@@ -74,13 +74,17 @@ test("another host finds the updated services by name", async () => {
   await update("second");
 });
 
-test("the updated services are back after a reboot", async () => {
-  await labKill(lab.name, "h1", "host");
-  await endContainers(`${folder}/h1`);
-  await rm(`${folder}/h1/run`, { recursive: true });
-  await labStart(lab.name, "h1", { connected: true });
-  await lab.startDocker("h1", docker);
-  await expectServed("second");
-});
+test.each(["on", "off"] as const)(
+  "the updated services are back after a reboot with deferred-starts=%s",
+  async (value) => {
+    await lab.setDeferredStarts(value);
+    await labKill(lab.name, "h1", "host");
+    await endContainers(`${folder}/h1`);
+    await rm(`${folder}/h1/run`, { recursive: true });
+    await labStart(lab.name, "h1", { connected: true });
+    await lab.startDocker("h1", docker);
+    await expectServed("second");
+  },
+);
 
 test("Watchtower updates the containers that it created itself", () => update("third"));

@@ -12,7 +12,7 @@ import { ipOf } from "../../../base/ip.ts";
 import type { ScratchNamespace } from "../../../host/testing/scratch-namespace.ts";
 import { labDown } from "../../../weave-cli/lab/down.ts";
 import { processesOf } from "../../../weave-cli/lab/host-process.ts";
-import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
+import { hostNamed, readLab, writeLab } from "../../../weave-cli/lab/state.ts";
 import { type LabProgram, type MeshLabOptions, meshLab, until } from "./mesh-lab.ts";
 import { type CniRequest, cniCaller } from "./runtimes/cni-calls.ts";
 import { type DockerOptions, dockerClient, endContainers, startDocker } from "./runtimes/docker-host.ts";
@@ -208,6 +208,13 @@ export function containerLab(options: MeshLabOptions) {
       const { program, options } = daemons.get(host) ?? expect.fail(`${host} has no Docker`);
       await program.stop(signal);
       daemons.set(host, { program: await startDocker(lab, host, folder, options), options });
+    },
+
+    /** Sets the option `deferred-starts` for the routers' next launches. `weave set` does not work in a lab. */
+    async setDeferredStarts(value: "on" | "off"): Promise<void> {
+      const state = await readLab(lab.name);
+      const others = state.launchFlags?.filter((flag) => !flag.startsWith("--deferred-starts=")) ?? [];
+      await writeLab({ ...state, launchFlags: [...others, `--deferred-starts=${value}`] });
     },
 
     /** Starts a DNS server that listens at `address`, and has one answer for every name. */
