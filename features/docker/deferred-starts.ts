@@ -62,7 +62,9 @@ const stateKey = "docker/deferred-starts";
 /** Docker logs this error, and stores it in the container's `State.Error`. */
 const deferral = "weave defers this start so that the container keeps its address, and starts the container shortly";
 /** How long a ping must stay unanswered before the router concludes that dockerd is still starting. */
-const silentMs: Millis = 1_000;
+const silentMs: Millis = 900;
+/** How long each request then waits in addition, because a user's start may overtake the response to the ping. */
+const overtakeMs: Millis = 100;
 /** The timeout of the lock test. It can be generous, because the test ends early unless a container is locked. */
 const lockedMs: Millis = 1_000;
 /** How long one container that hangs, for example on a volume, may delay the others. */
@@ -146,7 +148,7 @@ export class DeferredStarts {
     };
     const { sentAt, ended } = this.#ping;
     // Sleep twice, so that a router that was stalled reads a response that has already arrived.
-    const silence = clock.sleep(Math.max(0, sentAt + silentMs - clock.now())).then(() => clock.sleep(10));
+    const silence = clock.sleep(Math.max(0, sentAt + silentMs - clock.now())).then(() => clock.sleep(overtakeMs));
     const isSilent = await Promise.race([ended.then(() => false), silence.then(() => true)]);
     if (!isSilent || adapter.isUp) return;
     this.#hasRefused = true;

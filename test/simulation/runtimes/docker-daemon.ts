@@ -151,7 +151,10 @@ export class DockerDaemon extends DockerModel {
     // Docker 28 resets this flag before it connects the container, and after it has looked for a sidecar's target.
     if (!this.isOld && container.sidecarOf === undefined) life.isManuallyStopped = false;
     if (isDeferral(error)) world.count(`start by ${starter} deferred`);
-    if (starter === "user" && isDeferral(error)) world.violate(`the user's start of ${container.name} is deferred`);
+    // In disorder, a user's start can reach the router long before the response to an earlier ping.
+    const mayOvertake = world.time.now < this.disorderUntil;
+    if (starter === "user" && isDeferral(error) && !mayOvertake)
+      world.violate(`the user's start of ${container.name} is deferred`);
     if (starter === "router") life.failures++;
     if (starter === "boot" || (starter === "policy" && isDeferral(error))) life.isOwed = true;
     // Until the router has examined the containers, a user's failed start looks like one of Docker's own.
@@ -178,6 +181,12 @@ export class DockerDaemon extends DockerModel {
 
   #canRun({ sidecarOf }: ModelContainer): boolean {
     return sidecarOf === undefined || this.containers.get(sidecarOf)?.pid !== undefined;
+  }
+
+  #lacksTarget({ sidecarOf }: ModelContainer): boolean {
+    if (sidecarOf === undefined) return false;
+    const target = this.containers.get(sidecarOf);
+    return target === undefined || this.#lacksTarget(target);
   }
 
   #addressesOf(container: ModelContainer): string {
@@ -209,6 +218,8 @@ export class DockerDaemon extends DockerModel {
     const { router } = this.site;
     if (!router?.isReady || this.#phase !== "running") return;
     for (const container of this.containers.values()) {
+      // Docker would have failed a sidecar whose target is gone, even if the target is created again later.
+      if (this.#lacksTarget(container)) this.#lifeOf(container).isOwed = false;
       const { isOwed, failures } = this.#lifeOf(container);
       if (isOwed && failures < 3 && this.#canRun(container) && router.features.docker.startsProblem() === undefined)
         yield `the host is ready, although Docker would have started ${container.name}`;
