@@ -179,7 +179,10 @@ describe("faults during the deferred starts", () => {
     await lab.startDocker("h1", { release });
     await lab.sh("h1", "docker network create -d weave --ipam-driver null other");
     // It starts first, and fails until the others run.
-    await run("app", `--restart unless-stopped --network weave -v ${lab.folder}:/lab busybox sh -c '${waitsForOthers}'`);
+    await run(
+      "app",
+      `--restart unless-stopped --network weave -v ${lab.folder}:/lab busybox sh -c '${waitsForOthers}'`,
+    );
     for (const [name, network] of Object.entries({ cache: "weave", db: "other", proxy: "weave" }))
       await run(name, `--restart unless-stopped --network ${network} ${server()}`);
     await run("side", `--restart unless-stopped --network container:proxy ${server(81)}`);

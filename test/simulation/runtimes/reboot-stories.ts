@@ -80,6 +80,8 @@ export const rebootStories = (seed: number) => ({
   ]),
   "a container that exits while others wait": runtimeScenario(seed, [
     ...containers,
-    ...afterEachCut([2_350, 2_450, 2_550, 2_650], (afterMs) => [[afterMs, command("exit", "docker0")]]),
+    ...afterEachCut([2_300, 2_370, 2_440, 2_510], (afterMs) =>
+      ["docker0", "docker1", "docker2"].map((name, at) => [afterMs + 100 * at, command("exit", name)]),
+    ),
   ]),
 });
