@@ -40,7 +40,11 @@ async function afterWeb() {
 }
 
 test.each([
-  ["old", {}, /Docker did not say which container.*one at a time and leave --deferred-starts on, use Docker 29 or later, or set it with --ip/],
+  [
+    "old",
+    {},
+    /Docker did not say which container.*one at a time and leave --deferred-starts on, use Docker 29 or later, or set it with --ip/,
+  ],
   ["new", { labelled: { ...labelled, labels: { app: "web", version: "2" } } }, /Docker did not say/],
   ["new", { labelled: { ...labelled, labels: { app: "db", version: "2" } } }, /policies select changed \(app\)/],
   ["new", { labelled: { ...labelled, namespace: "bank" } }, /its namespace changed/],
