@@ -1,13 +1,13 @@
 /** Probes weave's port in this host's firewall: TCP and UDP, from and to each other host. No probe leaves the host. */
 import type { ConnectionView, StatusView } from "../../api/status.ts";
-import { formatIpv4, parseHostPort, parseIpv4 } from "../../base/address.ts";
-import { isIp, isPrivate } from "../../base/ip.ts";
+import { parseHostPort } from "../../base/address.ts";
+import { familyOf, type Ip, ipBytes, ipFromBytes, ipOf, isIp, isPrivate } from "../../base/ip.ts";
 import { isDatagramLink } from "../../base/link-address.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 import { type Probe, type ProbeResult, sendProbes } from "../../host/probe/probe.ts";
 import { isIpv6Only } from "../../host/underlay/nat64.ts";
-import { internetSample } from "../../host/underlay/route.ts";
-import { possibleUnderlayAddresses } from "../../host/underlay/underlay-devices.ts";
+import { internetSample, outsideAddresses } from "../../host/underlay/route.ts";
+import { possibleUnderlayAddresses, usableAddresses } from "../../host/underlay/underlay-devices.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 import { isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 import type { Way } from "./probe-ways.ts";
@@ -36,11 +36,14 @@ export async function hostProbeFindings(
 ): Promise<readonly Finding[]> {
   const needed = ways.filter((way) => isIp(way.address) && (status === undefined || isNeeded(way, status)));
   const onlyDials = await isBehindNat(status);
-  const probes = (await Promise.all(needed.map((way) => probesOf(way, port, onlyDials)))).flat();
-  const results = await sendProbes(probes.length > 0 ? probes : await probesOf(undefined, port, onlyDials));
+  const probes = (await Promise.all(needed.map((way) => probesOf(way, way.address, port, onlyDials)))).flat();
+  const isForNewHost = probes.length === 0;
+  const results = await sendProbes(
+    isForNewHost ? await probesOf(undefined, await newHostsAddress(), port, onlyDials) : probes,
+  );
   const groups = Map.groupBy(results, ({ protocol, hook }) => `${protocol} ${hook}`);
   const findings = [...groups.values()].flatMap((group) => findingOf(group));
-  if (findings.length > 0) return findings;
+  if (findings.length > 0) return isForNewHost ? besideOpenVpn(findings, port) : findings;
   if (results.length === 0) {
     const what = `the firewall was not checked for port ${port}, because this host has no route to another host`;
     return [unchecked("firewall", what, "connect the host to a network, and run weave doctor again")];
@@ -79,15 +82,55 @@ export async function isBehindNat(status: StatusView | undefined): Promise<boole
 
 /** Makes up the address of a host that may join: on the internet or, without a default route, in this host's subnet. */
 async function newHostsAddress(): Promise<string> {
-  const [own] = possibleUnderlayAddresses().flatMap((address) => parseIpv4(address) ?? []);
+  const own = possibleUnderlayAddresses().find((address) => familyOf(address) === "IPv4");
   if (await isIpv6Only()) return internetSample.IPv6;
   if (own === undefined || (await routeTo(outsideAddress)) !== undefined) return outsideAddress;
-  // Choose a neighbouring address that is neither the first nor the last address of a subnet.
-  return formatIpv4(own % 4 < 2 ? own + 1 : own - 1);
+  return neighbourOf(own as Ip);
 }
 
-async function probesOf(way: Way | undefined, port: number, onlyDials: boolean): Promise<readonly HostProbe[]> {
-  const remote = way?.address ?? (await newHostsAddress());
+/** Returns an address next to `own` that is neither the first nor the last address of a subnet. */
+function neighbourOf(own: Ip): Ip {
+  const bytes = ipBytes(own);
+  const last = bytes.at(-1) as number;
+  return ipFromBytes(bytes.with(-1, last % 4 < 2 ? last + 1 : last - 1));
+}
+
+/**
+ * Turns the warnings about hosts that may join from the internet into hints, if hosts can join through a VPN. A port
+ * that is open only on the VPN's interface is then probably the user's choice.
+ */
+async function besideOpenVpn(findings: readonly Finding[], port: number): Promise<readonly Finding[]> {
+  const vpn = await findOpenVpn(port);
+  if (vpn === undefined) return findings;
+  return findings.map((finding) => {
+    if (finding.level !== "warn") return finding;
+    const what = `${finding.what}; hosts can still join through the VPN on ${vpn}`;
+    return { ...finding, level: "ok", what, next: `only for hosts outside the VPN: ${finding.next}` };
+  });
+}
+
+/** Returns the interface of a VPN on which weave's port passes the firewall in both directions, if there is one. */
+async function findOpenVpn(port: number): Promise<string | undefined> {
+  const own = (await usableAddresses()).filter(({ isTunnel }) => isTunnel);
+  if (own.length === 0) return undefined;
+  // wg-quick adds a route to the VPN's subnet, and Tailscale a route to each peer.
+  const peers = (await outsideAddresses()).networks.filter((prefix) => prefix.endsWith("/32"));
+  const untested = new Set(own.map(({ device }) => device));
+  for (const remote of [...own.map(({ address }) => neighbourOf(address)), ...peers.map((peer) => ipOf(peer))]) {
+    const probes = await probesOf(undefined, remote, port, false);
+    const device = probes[0]?.device;
+    if (device === undefined || !untested.delete(device)) continue;
+    if (!(await sendProbes(probes)).some(({ fate }) => isObstacle(fate))) return device;
+  }
+  return undefined;
+}
+
+async function probesOf(
+  way: Way | undefined,
+  remote: string,
+  port: number,
+  onlyDials: boolean,
+): Promise<readonly HostProbe[]> {
   const { device, source, type } = (await routeTo(remote)) ?? {};
   if (device === undefined || source === undefined || type !== "unicast") return [];
   const theirPort = way?.port ?? port;
