@@ -12,7 +12,7 @@ export function lossOf({ requests, lost }: PathCounters): number | undefined {
 /** Explains to users why a path is not the path in use. */
 export function verdictText(path: PathCounters, { paths }: PeerCounters): string {
   const inUse = paths.find(({ verdict }) => verdict === "in-use");
-  const isBehindPrivate = inUse?.kind === "private" && path.kind !== "private";
+  const preference = inUse && preferenceText(inUse, path);
   switch (path.verdict) {
     case "down":
       return "the peer has stopped answering on it";
@@ -27,13 +27,20 @@ export function verdictText(path: PathCounters, { paths }: PeerCounters): string
     case "own-traffic":
       return "it only seems better: this host's own traffic fills the path in use, and a move did not help";
     case "slower":
-      return isBehindPrivate ? "a private network is preferred" : "it is slower than the path in use";
+      return preference ?? "it is slower than the path in use";
     // The packet thread does not measure a path that could not beat the path in use even in the best case.
     case "unmeasured":
     case "similar":
     case "in-use":
-      return isBehindPrivate ? "a private network is preferred" : "it is not clearly better than the path in use";
+      return preference ?? "it is not clearly better than the path in use";
   }
+}
+
+/** Explains why the kind of the path in use beats that of `other`. Undefined if only measurements decide. */
+function preferenceText(inUse: PathCounters, other: PathCounters): string | undefined {
+  if (inUse.kind === "private" && other.kind !== "private") return "a private network is preferred";
+  if (inUse.kind === "direct" && other.kind === "vpn") return "a path outside the VPN is preferred";
+  return undefined;
 }
 
 /** Explains why the direct path in use was preferred. Undefined if the only reason is that the peer answers on it. */

@@ -204,8 +204,11 @@ export type FloodEntry = v.InferOutput<typeof floodEntry>;
 
 /** A path to a peer, as measured from end to end (native/paths/path_choice.h). */
 const pathCounters = v.object({
-  /** The kind of path. `private` is a direct path between two private addresses that does not cross a VPN. */
-  kind: v.picklist(["private", "direct", "relay"]),
+  /**
+   * The kind of path. `private` is a direct path between two private addresses that does not cross a VPN. `vpn` is a
+   * direct path on which a VPN encrypts the encrypted datagrams again.
+   */
+  kind: v.picklist(["private", "direct", "vpn", "relay"]),
   /** The short id of the relay, for a relayed path. */
   relay: v.optional(id),
   /** `endpoint` is the peer's address and `source` is ours. Only a direct path has them. */

@@ -145,11 +145,17 @@ void Endpoints::addCandidate(Peer &peer, const Address &address, bool isUrgent) 
   if (peer.current != nullptr && peer.endpoint.isSet() && peer.path.unansweredSince == 0) paths_.sendRequest(peer);
 }
 
-// Replaces an endpoint that does not answer, or the TCP fallback, by the best candidate that has just answered.
+// Replaces an endpoint that does not answer, the TCP fallback, or an idle path through a VPN, by the best candidate that
+// has just answered. Paths with traffic are compared instead (path_comparison.h).
 void Endpoints::select(Peer &peer) {
-  if (isAnswered(peer.path, now_) && !peer.endpoint.isTcpFallback) return;
+  const bool works = isAnswered(peer.path, now_) && !peer.endpoint.isTcpFallback;
+  if (works && (peer.hasTraffic(now_) || !own_.encryptsTwice(peer, peer.endpoint))) return;
   const Candidate *best = peer.candidates.best(now_ < validatedFor ? 0 : now_ - validatedFor);
   if (best == nullptr) return;
+  if (works) {
+    if (!best->address.isTcpFallback && best->kind < PathKind::vpn) change(peer, *best);
+    return;
+  }
   if (peer.endpoint.isTcpFallback ? !best->address.isTcpFallback : isReplacedBy(peer.path, *best, now_)) change(peer, *best);
 }
 

@@ -58,7 +58,10 @@ void HolePunching::setOwnAddresses(std::vector<OwnAddress> addresses) {
 
 void HolePunching::punchIfDue(Peer &peer) {
   const bool isDirect = peer.isReachedByUdp();
-  const bool isWanted = isDirect ? peer.hasTraffic(now_) : peer.path.isWatched(now_);
+  // Even an idle path tries to leave a VPN, until the back-off reaches its limit. Only a path outside the VPN shows us
+  // our public address, which hole punching to other peers needs.
+  const bool mayLeaveVpn = peer.punchInterval < punchIntervalMax && own_.encryptsTwice(peer, peer.endpoint);
+  const bool isWanted = isDirect ? peer.hasTraffic(now_) || mayLeaveVpn : peer.path.isWatched(now_);
   if (!isWanted || (isDirect && own_.protectsPlaintext(peer)) || now_ < peer.nextPunchAt) return;
   if (std::count(peer.hops.begin(), peer.hops.end(), peer.shortId) > 0) punch(peer, true, isDirect);
 }
@@ -68,7 +71,9 @@ void HolePunching::punch(Peer &peer, bool wantsCandidates, bool isDirect) {
   if (wantsCandidates) peer.punchInterval = std::min(punchIntervalMax, std::max(punchIntervalMin, 2 * peer.punchInterval));
   // An answer to the peer's hole punch also postpones our own next hole punch, which would list the same addresses.
   peer.nextPunchAt = now_ + std::max({punchIntervalMin, peer.punchInterval, hops_.exchangeTime(peer)});
-  const std::vector<Address> candidates = isDirect ? interfaceAddresses() : ownCandidates(peer);
+  // A working path needs no NAT traversal, unless it runs through a VPN.
+  const bool needsTraversal = !isDirect || own_.encryptsTwice(peer, peer.endpoint);
+  const std::vector<Address> candidates = needsTraversal ? ownCandidates(peer) : interfaceAddresses();
   uint8_t heartbeat[heartbeatBytes + 1 + candidatesPerPunchMax * addressBytes] = {};
   writeRequest(heartbeat, 0, now_);
   heartbeat[1] = static_cast<uint8_t>(heartbeatHasCandidates | (wantsCandidates ? heartbeatWantsCandidates : 0) |
@@ -151,7 +156,8 @@ std::vector<Address> HolePunching::observedAddresses(PortPrediction *prediction)
   for (const auto &entry : peers_.all()) {
     const Peer &peer = *entry.second;
     const Address &observed = peer.observedAddress;
-    if (!peer.isReachedByUdp() || !observed.isSet()) continue;
+    // A peer that sees our address in a VPN tells us nothing about our NAT.
+    if (!peer.isReachedByUdp() || !observed.isSet() || own_.isOfTunnel(observed)) continue;
     const bool isNew = std::find(addresses.begin(), addresses.end(), observed) == addresses.end();
     isSameForSome |= !isNew && isMapped(observed);
     if (isNew && addresses.size() < observedMax) addresses.push_back(observed);

@@ -42,6 +42,7 @@ bool OwnAddresses::contains(const Address &address) const {
 }
 
 PathKind OwnAddresses::kindOf(const Peer &peer, const Address &address) const {
+  if (encryptsTwice(peer, address)) return PathKind::vpn;
   const OwnAddress *source = isPrivate(address) ? find(address.local) : nullptr;
   const bool isConfigured = address == peer.configured;
   // A discovered private address counts as a private path only if no NAT or forwarder is in between. Otherwise a
@@ -55,8 +56,20 @@ PathKind OwnAddresses::kindOf(const Peer &peer, const Address &address) const {
 }
 
 bool OwnAddresses::protectsPlaintext(const Peer &peer) const {
-  if (peer.current->suite != Suite::none) return false;
-  const OwnAddress *source = find(peer.endpoint.local);
+  return peer.current->suite == Suite::none && startsInTunnel(peer.endpoint);
+}
+
+bool OwnAddresses::encryptsTwice(const Peer &peer, const Address &address) const {
+  return peer.current != nullptr && peer.current->suite != Suite::none && startsInTunnel(address);
+}
+
+bool OwnAddresses::isOfTunnel(const Address &address) const {
+  const auto isIt = [&](const OwnAddress &own) { return own.isTunnel && own.address == address; };
+  return std::any_of(addresses_.begin(), addresses_.end(), isIt);
+}
+
+bool OwnAddresses::startsInTunnel(const Address &address) const {
+  const OwnAddress *source = find(address.local);
   return source != nullptr && source->isTunnel;
 }
 

@@ -34,12 +34,17 @@ class OwnAddresses {
   // Returns this host's underlay addresses, each with our UDP port.
   const std::vector<OwnAddress> &all() const { return addresses_; }
   bool contains(const Address &address) const;
+  // Whether `address` is our own address on the interface of a VPN or another tunnel.
+  bool isOfTunnel(const Address &address) const;
 
   // Classifies the direct path from our source address `address.local` to the peer's `address`.
   PathKind kindOf(const Peer &peer, const Address &address) const;
   // Whether a VPN protects the peer's unencrypted frames: the session has no cipher, and the endpoint is reached
   // through a tunnel. The thread then looks for no better path. The peer must have a session.
   bool protectsPlaintext(const Peer &peer) const;
+  // Whether the session with the peer is encrypted, and the path to its `address` runs through a VPN as well. The thread
+  // then looks for a path outside the VPN.
+  bool encryptsTwice(const Peer &peer, const Address &address) const;
   // Whether an unsolicited request may go to this address of the peer. Private addresses need care. Hosting providers
   // treat packets to private addresses as a network scan if they leave through a public interface. And if the route
   // leads to a local container bridge, the address belongs to a container and not to the peer.
@@ -47,6 +52,7 @@ class OwnAddresses {
 
  private:
   const OwnAddress *find(const LocalIp &ip) const;
+  bool startsInTunnel(const Address &address) const;
   Address sourceFor(const Address &to) const;
 
   const Micros &now_;

@@ -91,6 +91,50 @@ describe("a private network", () => {
   });
 });
 
+describe("a VPN through which the hosts have connected", () => {
+  const vpn = { hosts: 2, privateHosts: [1, 2], tunnelHosts: [1, 2], isConfiguredPrivate: true };
+  const beside = (changes: readonly LinkChange[], rest: Partial<History> = {}): History => ({
+    ...history(4 * minute, [], { ...vpn, ...rest }),
+    links: [direct, privateLink, ...changes],
+  });
+
+  test.each([
+    { state: "idle", flows: pings.map((flow) => ({ ...flow, atMs: minute })), byMs: minute + 500 },
+    { state: "busy", flows: pings.map((flow) => ({ ...flow, atMs: 0 })), byMs: 10 * second },
+  ])("is left for an equally fast path outside it, while the hosts are $state", async ({ flows, byMs }) => {
+    const histories = await flowsOf(beside([], { flows }), 5);
+    expect(countOf(histories, (flow) => pathAt(flow, byMs) === "public" && isCalm(flow))).toBe(5);
+  });
+
+  test("carries the traffic while the path outside it is down", async () => {
+    const histories = await flowsOf(
+      beside([
+        { ...direct, atMs: minute, loss: 1 },
+        { ...direct, atMs: 2 * minute },
+      ]),
+      5,
+    );
+    const isRight = (flow: FlowResult) =>
+      pathAt(flow, minute + 3 * second) === "private" && pathsOf(flow).at(-1) === "public";
+    expect(countOf(histories, isRight)).toBe(5);
+  });
+
+  test("is not left for a relay that is only a few milliseconds faster", async () => {
+    const links = [
+      { ...direct, loss: 1 },
+      { ...privateLink, delayMs: 6, jitterMs: 0 },
+      ...[toRelay, fromRelay].map((link) => ({ ...link, delayMs: 1, jitterMs: 0 })),
+    ];
+    const histories = await flowsOf({ ...history(2 * minute, [], { ...vpn, hosts: 3 }), links }, 5);
+    expect(countOf(histories, (flow) => pathsOf(flow).at(-1) === "private")).toBe(5);
+  });
+
+  test("gets the traffic if the path outside it is much slower", async () => {
+    const histories = await flowsOf(beside([{ ...direct, delayMs: 50 }]), 5);
+    expect(countOf(histories, (flow) => pathsOf(flow).at(-1) === "private" && flow.moves.length <= 3)).toBe(5);
+  });
+});
+
 test.each([0.1, 1])(
   "plaintext does not leave a VPN that loses %d of its packets for a public address",
   async (loss) => {

@@ -9,14 +9,15 @@ namespace weave {
 
 // The kinds of path, in order of preference. A direct path leads either to the address that the router configured, or
 // to an address that this process discovered. It is private if it runs between two private addresses and not through a
-// VPN; clouds do not bill such traffic. A relay comes last, because it uses another host's bandwidth.
-enum class PathKind : uint8_t { privateConfigured, privateDiscovered, configured, discovered, relay };
+// VPN; clouds do not bill such traffic. A path through a VPN encrypts twice, and has a smaller MTU. A relay comes last,
+// because it uses another host's bandwidth.
+enum class PathKind : uint8_t { privateConfigured, privateDiscovered, configured, discovered, vpn, relay };
 
 constexpr bool isPrivate(PathKind kind) { return kind <= PathKind::privateDiscovered; }
 
 // Returns the time that is added to a path's round trip for its kind, so that preferred kinds win at similar delays.
 constexpr Micros handicapOf(PathKind kind) {
-  constexpr Micros handicaps[] = {0, 2_ms, 10_ms, 12_ms, 20_ms};
+  constexpr Micros handicaps[] = {0, 2_ms, 10_ms, 12_ms, 17_ms, 20_ms};
   return handicaps[static_cast<size_t>(kind)];
 }
 
@@ -37,6 +38,8 @@ struct PathMeasure {
 // Returns the cost of `path` in a comparison with a path of the kind `rival`. The cost grows with a relay's load like
 // the waiting time in a queue, by the factor 1 / (1 - load).
 inline Micros costOf(const PathMeasure &path, PathKind rival) {
+  // A relay has its full handicap against a VPN too, because the path through the relay may cross the same VPN.
+  if (path.kind == PathKind::relay && rival == PathKind::vpn) rival = PathKind::configured;
   const Micros handicap = handicapOf(path.kind) - handicapOf(std::min(path.kind, rival));
   const Micros time = path.roundTrip + roundTripFloor + handicap + static_cast<Micros>(path.excessLoss * fullLossCosts);
   return time * 256 / (256 - std::min(path.load, 243U));

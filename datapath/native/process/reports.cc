@@ -38,7 +38,7 @@ const char *nameOf(MtuState state) {
 int64_t millisSince(Micros at, Micros now) { return at == 0 ? -1 : static_cast<int64_t>((now - at) / 1_ms); }
 
 // The names of the values of `PathKind` and `Verdict` in reports, in the order of these enumerations.
-constexpr const char *kindNames[] = {"private", "private", "direct", "direct", "relay"};
+constexpr const char *kindNames[] = {"private", "private", "direct", "direct", "vpn", "relay"};
 constexpr const char *verdictNames[] = {"in-use", "unmeasured", "down",        "lossy",     "slower",
                                         "loaded", "similar",    "challenging", "held-down", "own-traffic"};
 
