@@ -174,7 +174,11 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const addressesKnown = Promise.withResolvers<void>();
   const tls = { crypto: realCrypto, identitySeed: state.identitySeed, secrets: () => members.secrets() };
   const nat64 = new Nat64({ kernel, controllers }, report);
-  nat64.watch(() => driver.feed({ kind: "redial" }));
+  nat64.watch(() => {
+    // A connection from before the prefix was known has a translated address, which other hosts must not learn.
+    transport.closeWhere((remote) => nat64.incoming(remote) !== remote, false, "this host has a new NAT64 prefix");
+    driver.feed({ kind: "redial" });
+  });
   const egress: Egress = {
     socketFor: (address) => uplinks.socketFor(address),
     lookup: (host) => uplinks.lookup(host),

@@ -143,8 +143,10 @@ test("weave connect takes an IPv4 address", async () => {
 test("a host that starts before its name server finds its peers when the name server answers", async () => {
   await nameServer?.stop();
   await sh(six, "weave stop; weave launch");
-  expect(await connectionOf(six, server)).toBeUndefined();
+  // The host may find a peer even so, at the translated address from which that peer's probes arrive.
+  expect(await weave(six, "status")).not.toContain(prefix);
   await startNameServer("dns64 iterator");
+  await eventually(() => connectionOf(six, server)).toMatchObject({ remote: `${publicOf(server)}:6783` });
   await isReachedDirectly(server);
   await isReachedDirectly(home, publicOf(homeRouter));
 }, 300_000);
