@@ -200,9 +200,20 @@ export class DeferredStarts {
   }
 
   async #apply(): Promise<void> {
-    const { adapter, isEnabled } = this.#deps;
+    const { adapter } = this.#deps;
     const daemon = adapter.files.instance();
     if (!adapter.isUp || daemon === undefined) return;
+    try {
+      await this.#serve(daemon);
+    } catch (error) {
+      // A dockerd that has ended is no problem of the router. The next one tries the same containers again.
+      if (adapter.isUp && adapter.files.instance() === daemon) throw error;
+    }
+  }
+
+  /** Makes the starts that this dockerd has failed, and prepares for the next dockerd. */
+  async #serve(daemon: string): Promise<void> {
+    const { adapter, isEnabled } = this.#deps;
     if (this.#state !== undefined && this.#state.daemon !== daemon) {
       // List the containers once for each dockerd. A start that fails later was requested by a user, who sees the error.
       const stopped = await adapter.listContainers({ status: ["exited", "restarting"] }, turnMs);
