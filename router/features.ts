@@ -327,7 +327,8 @@ export function featuresOf(
     }),
     // Claims the addresses that containers have, before anything allocates one.
     containers,
-    { name: "changed addresses", warningKind: "containers", warnings: () => stored.warnings() },
+    // Not a warning, which would fail `weave doctor` and fire an alert for a day after the clients have been reloaded.
+    { name: "Changed addresses", statusLine: () => stored.changeNotices().join("; ") || undefined },
     dnsAddressFeature(context, config.dns, { networks, hostAddress }, platform.dns),
     ingress,
     hostAddress,

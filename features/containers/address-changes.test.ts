@@ -1,4 +1,4 @@
-/** The warning about a container whose address has changed, with the real allocator. */
+/** The notice about a container whose address has changed, with the real allocator. */
 import { expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
 import type { IpamRequest } from "../../ipam-crdt/ipam-types.ts";
@@ -48,30 +48,42 @@ test.each([
   ["new", { labelled: { ...labelled, labels: { app: "web", version: "2" } } }, /Docker did not say/],
   ["new", { labelled: { ...labelled, labels: { app: "db", version: "2" } } }, /policies select changed \(app\)/],
   ["new", { labelled: { ...labelled, namespace: "bank" } }, /its namespace changed/],
-])("the warning for the container %s with %j names both addresses and the cause", async (id, more, cause) => {
+])("the notice for the container %s with %j names both addresses and the cause", async (id, more, cause) => {
   const { stored, first, second, run } = await afterWeb();
   await run(id, second, more);
-  expect(stored.warnings()).toEqual([expect.stringContaining(`container web changed from ${first} to ${second},`)]);
-  expect(stored.warnings()[0]).toMatch(cause);
+  expect(stored.changeNotices()).toEqual([
+    expect.stringContaining(`container web changed from ${first} to ${second},`),
+  ]);
+  expect(stored.changeNotices()[0]).toMatch(cause);
 });
 
-test("the warning says if another container has taken the address", async () => {
+test("the notice says if another container has taken the address", async () => {
   const { stored, first, second, run } = await afterWeb();
   await run("other", first, { name: "other" });
   await run("old", second);
-  expect(stored.warnings()).toEqual([expect.stringMatching(/container web .* was given away/)]);
+  expect(stored.changeNotices()).toEqual([expect.stringMatching(/container web .* was given away/)]);
 });
 
-test("the warning outlasts a launch and a re-creation, is hidden while the container is stopped, and ends after a day", async () => {
+test("containers whose addresses changed for the same reason share a notice", async () => {
+  const { stored, first, second, run, stop } = await afterWeb();
+  await run("blog", second, { name: "blog" });
+  stop();
+  await run("new", second, { labelled: { ...labelled, namespace: "bank" } });
+  await run("new-blog", first, { name: "blog", labelled: { ...labelled, namespace: "bank" } });
+  const both = `container web changed from ${first} to ${second}, container blog changed from ${second} to ${first}`;
+  expect(stored.changeNotices()).toEqual([expect.stringContaining(`${both}, because its namespace changed`)]);
+});
+
+test("the notice outlasts a launch and a re-creation, is hidden while the container is stopped, and ends after a day", async () => {
   const { time, launch, second, run, stop } = await afterWeb();
   await run("old", second);
   stop();
-  expect(launch().warnings()).toEqual([]);
+  expect(launch().changeNotices()).toEqual([]);
   time.ms += reportedForMs - 1;
   await run("new", second);
-  expect(launch().warnings()).toHaveLength(1);
+  expect(launch().changeNotices()).toHaveLength(1);
   time.ms += 1;
-  expect(launch().warnings()).toEqual([]);
+  expect(launch().changeNotices()).toEqual([]);
 });
 
 test.each([
@@ -79,24 +91,24 @@ test.each([
   ["a throw-away container", { isThrowAway: true }],
   ["another network", { network: 7 }],
   ["another subnet", { addresses: [parseAddressWithPrefix("10.39.7.1/24") as Cidr] }],
-])("there is no warning for %s", async (_, more) => {
+])("there is no notice for %s", async (_, more) => {
   const { stored, second, run } = await afterWeb();
   await run("new", second, more);
-  expect(stored.warnings()).toEqual([]);
+  expect(stored.changeNotices()).toEqual([]);
 });
 
-test("there is no warning for an address that the user has asked for", async () => {
+test("there is no notice for an address that the user has asked for", async () => {
   const { stored, second, run } = await afterWeb();
   stored.noteFixed([{ kind: "exact", address: parseAddressWithPrefix(`${second}/12`) as Cidr }]);
   await run("new", second);
-  expect(stored.warnings()).toEqual([]);
+  expect(stored.changeNotices()).toEqual([]);
 });
 
-test("there is no warning for running containers of two runtimes that have one name", async () => {
+test("there is no notice for running containers of two runtimes that have one name", async () => {
   const { stored, first, second, run } = await afterWeb();
   for (const _round of [1, 2]) {
     await run("old", first);
     await run("pod", second, { runtime: { kind: "podman" } });
   }
-  expect(stored.warnings()).toEqual([]);
+  expect(stored.changeNotices()).toEqual([]);
 });

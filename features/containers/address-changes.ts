@@ -1,5 +1,5 @@
 /**
- * The address that a container last had on each network, and the warning when it gets another one
+ * The address that a container last had on each network, and the notice when it gets another one
  * (ipam-crdt/README.md#leases). Clients that resolved the container's name once keep using the old address. Pure.
  */
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
@@ -34,20 +34,35 @@ export type ChangeCause =
 export const reportedForMs: Millis = 24 * 3_600_000;
 
 /**
- * Returns the warning for an interface whose address has changed, or undefined if there is nothing to report.
+ * Returns the notices about recent changes. Containers with the same cause share one, because a reboot may move them all.
+ * @param lastOf returns the stored address of an interface's container on the interface's network
  * @param unixMs the wall clock, in milliseconds since the Unix epoch
  */
-export function changeWarningOf(row: EndpointRow, last: LastAddress | undefined, unixMs: number): string | undefined {
+export function changeNoticesOf(
+  rows: readonly EndpointRow[],
+  lastOf: (row: EndpointRow) => LastAddress | undefined,
+  unixMs: number,
+): readonly string[] {
+  const changes = rows.flatMap((row) => describeChange(row, lastOf(row), unixMs) ?? []);
+  return Array.from(
+    Map.groupBy(changes, ({ advice }) => advice),
+    ([advice, alike]) => `${alike.map(({ what }) => what).join(", ")}, ${advice}`,
+  );
+}
+
+/** Returns undefined if there is nothing to report about this interface. */
+function describeChange(row: EndpointRow, last: LastAddress | undefined, unixMs: number) {
   if (last?.change === undefined || row.inside === undefined || row.isThrowAway) return undefined;
   const { from, atMs, cause } = last.change;
   if (Math.abs(unixMs - atMs) >= reportedForMs || !row.addresses.some(({ address }) => address === last.address))
     return undefined;
   const [reason, prevention] = explain(cause, row);
-  return (
-    `the address of container ${row.name} changed from ${formatIpv4(from)} to ${formatIpv4(last.address)}, because ${reason}. ` +
-    `Reload or restart clients that cached the old address, such as nginx. To keep the address next time, ${prevention}. ` +
-    "This warning ends 24 hours after the change"
-  );
+  return {
+    what: `container ${row.name} changed from ${formatIpv4(from)} to ${formatIpv4(last.address)}`,
+    advice:
+      `because ${reason}. Reload or restart clients that cached the old address, such as nginx. ` +
+      `To keep the address next time, ${prevention}. This notice ends 24 hours after the change`,
+  };
 }
 
 function explain(cause: ChangeCause, { runtime }: EndpointRow): readonly [reason: string, prevention: string] {

@@ -16,7 +16,7 @@ import { identityOf, isClosed, isRuntimeId, startsClosed } from "../../host/cont
 import type { ImageLabels } from "../../host/runtimes/container-labels.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
-import { type ChangeCause, changeWarningOf, type LastAddress } from "./address-changes.ts";
+import { type ChangeCause, changeNoticesOf, type LastAddress } from "./address-changes.ts";
 import { allowlistOf } from "./allowlist.ts";
 import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
 import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
@@ -228,9 +228,9 @@ export class StoredContainers {
   }
 
   /**
-   * Refuses a container whose address is leased to a container that policies may treat differently. Call it before the labels are
-   * applied. The check is needed because a container whose port is still closed got its address before its labels were
-   * known, and other hosts may still give that address the permissions of the previous container.
+   * Refuses a container whose address is leased to a container that policies may treat differently. Call it before the
+   * labels are applied. The check is needed because a container whose port is still closed got its address before its
+   * labels were known, and other hosts may still give that address the permissions of the previous container.
    * @throws NETWORK_REFUSED until the address's quarantine has ended
    */
   assertMayUseAddresses(described: EndpointRow): void {
@@ -323,17 +323,15 @@ export class StoredContainers {
     );
   }
 
-  /** Records that a user has asked for these addresses, so that a move to one of them causes no warning. */
+  /** Records that a user has asked for these addresses, so that a move to one of them causes no notice. */
   noteFixed(requests: readonly AddressRequest[]): void {
     for (const requested of requests) if (requested.kind === "exact") this.#fixed.add(requested.address.address);
   }
 
-  /** Returns a warning for each running container whose address has recently changed. */
-  warnings(): readonly string[] {
-    return this.#table.all().flatMap((row) => {
-      const last = lastAddressOn(this.#all.get(identityOf(row)), row.network);
-      return changeWarningOf(row, last, this.#deps.unixMs()) ?? [];
-    });
+  /** Returns the notices about running containers whose address has recently changed. */
+  changeNotices(): readonly string[] {
+    const lastOf = (row: EndpointRow) => lastAddressOn(this.#all.get(identityOf(row)), row.network);
+    return changeNoticesOf(this.#table.all(), lastOf, this.#deps.unixMs());
   }
 
   /**

@@ -126,6 +126,7 @@ describe("30 containers", () => {
     expect(await addresses()).toEqual(before);
     expect(await lab.sh("h1", `docker inspect -f {{.RestartCount}} ${all.join(" ")} | sort -u`)).toBe("0");
     expect(await lab.warnings("h1")).not.toContain("container");
+    expect(await lab.addressChanges("h1")).toBe("");
   });
 
   test("with deferred-starts=off, Docker starts the containers itself", { timeout }, async () => {

@@ -83,7 +83,7 @@ describe("the guide", () => {
     await lab.apply(networkPolicy("blog/open", { podSelector: { matchLabels: { tier: "a" } }, ingress: [{}] }));
     await lab.settled();
     expect(await up({ tier: "a", version: "2", "traefik.enable": "true" })).toBe(first);
-    expect(await lab.warnings("h1")).not.toContain("changed from");
+    expect(await lab.addressChanges("h1")).toBe("");
 
     const second = await up({ tier: "b", version: "2" });
     expect(second).not.toBe(first);
@@ -91,11 +91,12 @@ describe("the guide", () => {
       `container blog.site.1 changed from ${first} to ${second}, because .*\\(tier\\)\\. Reload`,
     );
     await soon(() => sh("h1", "weave status --json")).toMatch(notice);
+    expect(await lab.warnings("h1")).not.toContain("changed from");
     await labKill(lab.name, "h1", "router");
     await labStart(lab.name, "h1");
     expect((await sh("h1", "weave status --ready --wait 60; weave status")).replace(/\s+/g, " ")).toMatch(notice);
     await sh("h1", "docker rm -f $(docker ps -q --filter name=blog)");
-    expect(await lab.warnings("h1")).not.toContain("changed from");
+    expect(await lab.addressChanges("h1")).toBe("");
   });
 
   test("two networks across two hosts are isolated as Docker's own", async () => {

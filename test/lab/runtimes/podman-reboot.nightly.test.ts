@@ -78,7 +78,7 @@ describe.for([
     expect(await addresses()).toEqual(first);
     for (const address of first)
       await soon(() => lab.says("h3", `busybox timeout 2 busybox wget -qO- ${address}`)).toBe("hello\n");
-    expect(await lab.warnings(host)).not.toContain("changed from");
+    expect(await lab.addressChanges(host)).toBe("");
   }
 
   beforeAll(async () => {
@@ -126,7 +126,9 @@ describe.for([
       podman run -d --network weave --name one --ip ${two} ${webImage}
       podman run -d --network weave --name two ${webImage}`,
     );
-    await soon(() => lab.warnings(host)).toMatch(new RegExp(`container two changed from ${two} to .* given away`));
-    expect(await lab.warnings(host)).not.toContain(`from ${one} `);
+    await soon(() => lab.addressChanges(host)).toMatch(
+      new RegExp(`container two changed from ${two} to .* given away`),
+    );
+    expect(await lab.addressChanges(host)).not.toContain(`from ${one} `);
   });
 });

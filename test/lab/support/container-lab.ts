@@ -161,6 +161,10 @@ export function containerLab(options: MeshLabOptions) {
     /** The router's warnings, one per line. */
     warnings: async (host: string) => (await lab.client(host).call("GET /v1/status")).router.warnings.join("\n"),
 
+    /** The router's notices about containers whose address has changed. Empty if there are none. */
+    addressChanges: async (host: string) =>
+      (await lab.client(host).call("GET /v1/status")).router.features["Changed addresses"] ?? "",
+
     async signal(host: string, signal: NodeJS.Signals, role: "router" | "datapath" = "router"): Promise<void> {
       for (const pid of await pidsOf(host, role)) process.kill(pid, signal);
     },

@@ -44,16 +44,15 @@ export class LeaseRules {
     this.#last.set(key, { id, address, hasChanged });
   }
 
-  /** The router warns of each changed address. The model of CNI gives its containers no name, and so no lease. */
+  /** The router reports each changed address. The model of CNI gives its containers no name, and so no lease. */
   *brokenAtRest(containers: readonly ModelContainer[], router: FeatureRouter): Iterable<string> {
-    const warnings = router.features.containers.stored.warnings();
+    const notices = router.features.containers.stored.changeNotices();
     for (const container of containers.filter(({ name }) => !name.startsWith("cni")))
       for (const { network, address } of vethsOf(this.#site.machine, container)) {
-        const isReported = warnings.some(
-          (text) => text.includes(` ${container.name} `) && text.includes(`to ${address},`),
-        );
+        const change = new RegExp(`container ${container.name} changed from \\S+ to ${address},`);
+        const isReported = notices.some((text) => change.test(text));
         if (this.#last.get(`${container.name} ${network}`)?.hasChanged && !isReported)
-          yield `no warning says that the address of ${container.name} has changed to ${address}`;
+          yield `no notice says that the address of ${container.name} has changed to ${address}`;
       }
   }
 }
