@@ -325,8 +325,9 @@ export class DeferredStarts {
     const reason = messageIn(answer.text) ?? `status ${answer.status}`;
     const after = await this.#inspect(id);
     if (answer.status === 304 || after === undefined || !isWaiting(after, startedAt)) return;
-    // Docker stores the error of each start that it attempts. Any other error means that it rejected the request.
-    if (!reason.includes(after.error)) {
+    // Docker stores the error of each start that it attempts. Before that it checks the container's settings, and
+    // responds with 400 if, for example, the source of a bind mount is missing. Any other error rejects the request.
+    if (answer.status !== 400 && !reason.includes(after.error)) {
       this.#update({ mayStart: false });
       throw new Error(
         `Docker does not let weave start ${name}: ${reason}. Run docker start ${name}, or restart Docker`,
