@@ -6,3 +6,8 @@ export function whyNotReady({ checks }: ReadyView): string {
   const reasons = checks.filter(({ ok }) => !ok).map(({ detail }) => detail);
   return reasons.join("; ");
 }
+
+/** Like `whyNotReady`, for a Kubernetes node. Its pods do not depend on the starts of Docker's containers. */
+export function whyNotReadyForPods(view: ReadyView): string {
+  return whyNotReady({ ...view, checks: view.checks.filter(({ name }) => name !== "starts") });
+}

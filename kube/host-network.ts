@@ -8,7 +8,7 @@
  */
 
 import { existsSync, mkdirSync, watch } from "node:fs";
-import { whyNotReady } from "../api/readiness.ts";
+import { whyNotReadyForPods } from "../api/readiness.ts";
 import { ipOf } from "../base/ip.ts";
 import { areSameItems } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
@@ -159,7 +159,7 @@ export class HostNetwork {
         this.#refusal = rangeRefusal(this.#parts, this.#services ?? [], status);
         if (this.#refusal !== "") return this.#refusal;
       }
-      const problem = whyNotReady(await router.call("GET /v1/ready"));
+      const problem = whyNotReadyForPods(await router.call("GET /v1/ready"));
       if (problem === "") this.#addresses = (await router.call("POST /v1/gateway")).addresses;
       return problem;
     } catch (error) {

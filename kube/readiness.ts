@@ -1,6 +1,6 @@
 /** The check behind kubelet's readiness probe. */
 import type { WeaveClient } from "../api/client.ts";
-import { whyNotReady } from "../api/readiness.ts";
+import { whyNotReadyForPods } from "../api/readiness.ts";
 import type { Agent } from "./agent.ts";
 
 /**
@@ -12,7 +12,7 @@ export async function whyNoPackets(
   router: Pick<WeaveClient, "call">,
   agent: Pick<Agent, "hostChanged"> | undefined,
 ): Promise<string> {
-  const problem = whyNotReady(await router.call("GET /v1/ready"));
+  const problem = whyNotReadyForPods(await router.call("GET /v1/ready"));
   if (problem !== "") agent?.hostChanged();
   return problem;
 }
