@@ -170,7 +170,9 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
     // This segment belongs to no connection, so the NAT skips it.
     const lateFin = `s = socket.socket(2, 3, 6); s.sendto(bytes.fromhex("03e70009" + "00" * 8 + "5011" + "00" * 6), ("${distant}", 0))`;
     await inside("web", `python3 -c 'import socket; ${lateFin}' 2>/dev/null || true`);
-    expect(await sh("nft list counters")).not.toMatch(/dropped_spoofed {\s+packets [1-9]/);
+    const refused = await sh("for family in 4 6; do nft list map bridge weave spoofing.refused$family; done");
+    expect(refused).not.toContain(await addressOf("web"));
+    expect(refused).not.toContain(await addressOf("web", "weave", "GlobalIPv6Address"));
     await expectPortsAndInternet();
   });
 
