@@ -157,6 +157,8 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
   });
 
   test("the container and its host keep finding each other's MACs, and the host sees no forged packet", async () => {
+    // The host records only the first refused source of a port, and may have refused one during the start.
+    await sh("for family in 4 6; do nft flush map bridge weave spoofing.refused$family; done");
     // The entry for the gateway now expires several times per second.
     const settings = ["ipv4", ...(hasIpv6 ? ["ipv6"] : [])].map(
       (family) =>
