@@ -16,6 +16,8 @@ import { meshLab } from "../support/mesh-lab.ts";
 import { isFull } from "../support/steps.ts";
 import { pingAllPairs, stopPings } from "../support/traffic/ping-stream.ts";
 
+// The routers inherit this variable. Freed bytecode would hide some growth of their memory (router-bytecode.cjs).
+process.env["WEAVE_TEST_NO_BYTECODE"] = "1";
 const lab = meshLab({ hosts: 3, password: true });
 const program = fileURLToPath(new URL("../support/attacks/stranger-program.ts", import.meta.url));
 const victim = "10.99.0.1";

@@ -5,12 +5,16 @@
  *
  * `bundle.sh` copies this file into the bundle, and replaces `router/main.js` by a call of `start`. Run as a program,
  * with the router's flags, this file writes the bytecode. V8 ignores bytecode that was made with other flags.
+ *
+ * A test that limits the growth of a router's memory must set WEAVE_TEST_NO_BYTECODE. The bytecode takes about 4 MB,
+ * which V8 may free during the test, and that would hide as much growth.
  */
 const { readdirSync, readFileSync, writeFileSync } = require("node:fs");
 const { dirname, join } = require("node:path");
 const { Script } = require("node:vm");
 
 const router = join(__dirname, "router/main.js");
+const bytecodeOf = (file) => (process.env.WEAVE_TEST_NO_BYTECODE ? undefined : readFileSync(`${file}.bytecode`));
 
 /** Stack traces keep the file's name and positions, to which the source maps refer. */
 function compile(file, cachedData) {
@@ -22,7 +26,7 @@ function compile(file, cachedData) {
 /** Loads the router into `main`, the module of `router/main.js`. */
 exports.start = (main) => {
   const load = (loaded, file) => {
-    const body = compile(file, readFileSync(`${file}.bytecode`)).runInThisContext();
+    const body = compile(file, bytecodeOf(file)).runInThisContext();
     const requireThere = Object.assign((name) => loaded.require(name), { main: require.main });
     body.call(loaded.exports, loaded.exports, requireThere, loaded, file, dirname(file));
   };
