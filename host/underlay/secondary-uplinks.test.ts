@@ -37,3 +37,11 @@ test.each<[string, string, string[]]>([
     ...captured.map(({ address, vpnDevice }) => `${address} captured by ${vpnDevice}`),
   ]).toEqual(expected);
 });
+
+test("an interface without a gateway is reported, unless it leads only to containers", async () => {
+  await using host = await scratchNamespace("uplinks");
+  const bridge = "ip link add docker0 up type bridge; ip address add 192.0.2.129/25 dev docker0";
+  expect(await host.run("sh", "-ec", `${links}; ${bridge}`)).toMatchObject({ status: 0 });
+  const { withoutGateway } = await readSecondaryUplinks("IPv4", host.path);
+  expect(withoutGateway).toEqual([{ address: "203.0.113.2", device: "eth1" }]);
+});

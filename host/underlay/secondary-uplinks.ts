@@ -20,6 +20,7 @@ import { routingNumbers } from "../kernel/state.ts";
 import { listAddresses } from "../netlink/address.ts";
 import { listRoutes, mainTable, type NextHop, type Route, routeOf } from "../netlink/route.ts";
 import { configuredProtocols, internetSample } from "./route.ts";
+import { isInternalDevice } from "./underlay-devices.ts";
 
 /**
  * The routing tables for published ports on secondary uplinks (features/publish/reply-routing.ts): one with the routes
@@ -97,7 +98,9 @@ export async function readSecondaryUplinks(family: IpFamily, netns?: string): Pr
   }
   const withoutGateway = addresses.filter(
     ({ address, device }) =>
-      !["lo", usual.device, ...allDevices].includes(device) && !found.some((exit) => exit.address === address),
+      !isInternalDevice(device) &&
+      ![usual.device, ...allDevices].includes(device) &&
+      !found.some((exit) => exit.address === address),
   );
   return { uplinks, captured, withoutGateway };
 }

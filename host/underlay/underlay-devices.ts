@@ -63,7 +63,8 @@ const containerDevices = new RegExp(
 const linkLocalIpv4 = "169.254.0.0/16" as Prefix;
 
 /** Whether the interface is loopback, one of ours, or leads only to containers. */
-const isInternalDevice = (name: string) => name === "lo" || isOverlayDevice(name) || containerDevices.test(name);
+export const isInternalDevice = (name: string): boolean =>
+  name === "lo" || isOverlayDevice(name) || containerDevices.test(name);
 
 const isLinkLocal = (address: string) =>
   [linkLocalIpv4, linkLocalIpv6].some((prefix) => prefixContains(prefix, address));
