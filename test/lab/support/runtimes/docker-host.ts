@@ -31,15 +31,16 @@ function findInstalledRelease(): DockerRelease {
 
 const installedRelease = findInstalledRelease();
 
-function chosenRelease(): DockerRelease {
-  const chosen = process.env["WEAVE_TEST_DOCKER"] ?? String(installedRelease);
+/** Returns the release that WEAVE_TEST_DOCKER names, or `byDefault` if it is not set. @throws if the release is unknown */
+export function chooseRelease(byDefault: DockerRelease): DockerRelease {
+  const chosen = process.env["WEAVE_TEST_DOCKER"] ?? String(byDefault);
   const release = releases.find((one) => String(one) === chosen);
   if (release === undefined) throw new Error(`WEAVE_TEST_DOCKER is ${chosen}. Use one of ${releases.join(", ")}`);
   return release;
 }
 
 /** The release that `startDocker` starts by default. WEAVE_TEST_DOCKER changes it. */
-export const dockerRelease: DockerRelease = chosenRelease();
+export const dockerRelease: DockerRelease = chooseRelease(installedRelease);
 
 /** The folder with a release's programs, which the first call downloads. Empty for the installed release. */
 async function programsOf(release: DockerRelease): Promise<string> {
