@@ -6,6 +6,7 @@ const long = [
   // These mostly wait, so they suit the time in which `unit-slow` computes beside them.
   "test/lab/connectivity/idle-bytes",
   "test/lab/commands/alerts",
+  "test/lab/applications/applications",
   "test/lab/runtimes/reference-dockerd",
   "test/lab/runtimes/reference-runtimes",
   "test/lab/host/two-releases",
