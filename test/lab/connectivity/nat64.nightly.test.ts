@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { netnsOfName } from "../../../host/netns.ts";
 import { run } from "../../../host/run.ts";
-import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
+import { hostNamed, labFolder, readLab } from "../../../weave-cli/lab/state.ts";
 import { counting, type LabProgram, meshLab } from "../support/mesh-lab.ts";
 import { scratchPods } from "../support/runtimes/scratch-pods.ts";
 import { eventually, stepsOn } from "../support/steps.ts";
@@ -19,6 +19,8 @@ const [server, six, second, gateway, home, homeRouter] = ["h1", "h2", "h3", "h4"
 const publicOf = (host: string) => `198.51.100.${host.slice(1)}`;
 /** With this length, an IPv4 address lies on both sides of the reserved byte (RFC 6052, 2.2). */
 const prefix = "2001:db8:64::/48";
+/** Lab hosts share /etc and /run with the machine, so the test writes its files here. */
+const files = labFolder(lab.name);
 const addresses = new Map<string, string>();
 let programs: string;
 let nameServer: LabProgram | undefined;
@@ -28,12 +30,12 @@ async function startNameServer(modules: string): Promise<void> {
   await nameServer?.stop();
   // Unbound synthesizes only for zones that it resolves, so the zone is an upstream and not local data.
   const configuration = `server:
-    interface: 2001:db8:1::1\naccess-control: ::/0 allow\nusername: ""\nchroot: ""\npidfile: ""\ndirectory: /run
+    interface: 2001:db8:1::1\naccess-control: ::/0 allow\nusername: ""\nchroot: ""\npidfile: ""\ndirectory: ${files}
     use-syslog: no\nverbosity: 1\nmodule-config: "${modules}"\ndns64-prefix: ${prefix}
-    auth-zone:\nname: .\nzonefile: /run/root.zone\nfor-downstream: no\nfor-upstream: yes`;
+    auth-zone:\nname: .\nzonefile: ${files}/root.zone\nfor-downstream: no\nfor-upstream: yes`;
   const zone = ". 1 SOA a. b. 1 1 1 1 1\n. 1 NS a.\nipv4only.arpa. 1 A 192.0.0.170\nipv4only.arpa. 1 A 192.0.0.171";
-  await sh(gateway, `echo '${configuration}' >/run/unbound.conf; echo '${zone}' >/run/root.zone`);
-  nameServer = lab.start(gateway, "sh", "-c", `exec ${programs}/unbound -dd -c /run/unbound.conf 2>&1`);
+  await sh(gateway, `echo '${configuration}' >${files}/unbound.conf; echo '${zone}' >${files}/root.zone`);
+  nameServer = lab.start(gateway, "sh", "-c", `exec ${programs}/unbound -dd -c ${files}/unbound.conf 2>&1`);
   await nameServer.printed("start of service");
 }
 
@@ -80,16 +82,16 @@ beforeAll(async () => {
   await sh(
     six,
     `ip link set eth0 up; ip address add 2001:db8:1::2/64 dev eth0 nodad; ip route add default via 2001:db8:1::1
-    echo nameserver 2001:db8:1::1 >/etc/resolv.conf`,
+    echo nameserver 2001:db8:1::1 >${files}/resolv.conf; mount --bind ${files}/resolv.conf /etc/resolv.conf`,
   );
   await sh(
     gateway,
     `ip address add 2001:db8:1::1/64 dev lan nodad
-    printf 'tun-device nat64\\nipv4-addr 192.168.255.1\\nprefix ${prefix}\\nmap 192.168.255.2 2001:db8:1::2\\n' >/run/tayga.conf
-    ${programs}/tayga -c /run/tayga.conf --mktun; ip link set nat64 up
+    printf 'tun-device nat64\\nipv4-addr 192.168.255.1\\nprefix ${prefix}\\nmap 192.168.255.2 2001:db8:1::2\\n' >${files}/tayga.conf
+    ${programs}/tayga -c ${files}/tayga.conf --mktun; ip link set nat64 up
     ip route add 192.168.255.0/24 dev nat64; ip route add ${prefix} dev nat64`,
   );
-  lab.start(gateway, `${programs}/tayga`, "-c", "/run/tayga.conf", "-d");
+  lab.start(gateway, `${programs}/tayga`, "-c", `${files}/tayga.conf`, "-d");
   await weave(server, "launch");
   for (const host of [second, home]) await weave(host, "join", await invite(server));
   for (const host of [server, second, home]) await attach(host);
@@ -106,9 +108,9 @@ test("without DNS64, join and doctor name a remedy, and it works", async () => {
   expect(stdout).toMatch(remedy);
   expect(stdout).not.toContain("connect the host to a network");
 
-  await sh(six, "cp /etc/hosts /run/hosts; echo 2001:db8:64:c000:0:aa00:: ipv4only.arpa >>/etc/hosts");
+  await sh(six, `cp /etc/hosts ${files}/hosts.before; echo 2001:db8:64:c000:0:aa00:: ipv4only.arpa >>/etc/hosts`);
   await weave(six, "status", "--ready", "--wait", "60");
-  await sh(six, "weave reset --force; cat /run/hosts >/etc/hosts");
+  await sh(six, `weave reset --force; cat ${files}/hosts.before >/etc/hosts`);
   await weave(server, "host", "rm", six);
 }, 300_000);
 
