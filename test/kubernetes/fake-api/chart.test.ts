@@ -69,6 +69,7 @@ test("all options of a launch can be values, but for those that the pods decide"
   const names = ["dns-listen-address", "no-dns"]; // pods ask CoreDNS
   const decided = [
     ...names,
+    "deferred-starts", // the pod has no access to Docker
     "join",
     "offer-services",
     "open",
