@@ -10,10 +10,10 @@
  * which V8 may free during the test, and that would hide as much growth.
  */
 const { readdirSync, readFileSync, writeFileSync } = require("node:fs");
-const { dirname, join } = require("node:path");
+const path = require("node:path");
 const { Script } = require("node:vm");
 
-const router = join(__dirname, "router/main.js");
+const router = path.join(__dirname, "router/main.js");
 const bytecodeOf = (file) => (process.env.WEAVE_TEST_NO_BYTECODE ? undefined : readFileSync(`${file}.bytecode`));
 
 /** Stack traces keep the file's name and positions, to which the source maps refer. */
@@ -28,7 +28,7 @@ exports.start = (main) => {
   const load = (loaded, file) => {
     const body = compile(file, bytecodeOf(file)).runInThisContext();
     const requireThere = Object.assign((name) => loaded.require(name), { main: require.main });
-    body.call(loaded.exports, loaded.exports, requireThere, loaded, file, dirname(file));
+    body.call(loaded.exports, loaded.exports, requireThere, loaded, file, path.dirname(file));
   };
   require.extensions[".js"] = load;
   load(main, router);
@@ -36,8 +36,8 @@ exports.start = (main) => {
 
 function writeBytecode() {
   const { setFlagsFromString } = require("node:v8");
-  const shared = join(__dirname, "shared");
-  const chunks = readdirSync(shared).flatMap((name) => (name.endsWith(".js") ? join(shared, name) : []));
+  const shared = path.join(__dirname, "shared");
+  const chunks = readdirSync(shared).flatMap((name) => (name.endsWith(".js") ? path.join(shared, name) : []));
   for (const file of [router, ...chunks]) {
     setFlagsFromString("--no-lazy");
     const script = compile(file);
