@@ -35,6 +35,7 @@ import type { Reported } from "../containers/descriptions.ts";
 import type { FeatureContext } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
+import type { Release } from "./address-order.ts";
 import { DaemonFiles, type FileReader } from "./daemon-files.ts";
 import { type DockerNetwork, findNetwork, isWeaves, KnownNetworks, parseNetwork } from "./known-networks.ts";
 import { serversAskedInside, withoutLoopback } from "./upstream-servers.ts";
@@ -48,6 +49,8 @@ interface AdapterPlatform {
 
 /** A container during Docker's call `Join`. Its aliases, its health and its ports are not known yet. */
 export interface StartingContainer extends ContainerSpec {
+  /** True if Docker is connecting a further network to a container that has started already. */
+  readonly isRunning: boolean;
   /**
    * The id of the network that carries the container's multicast: its first network whose driver is weave. Undefined
    * if the container was created on a network of another driver.
@@ -83,6 +86,9 @@ const followed = {
   event: ["start", "rename", "connect", "disconnect", "create", "destroy", "health_status"],
 };
 
+/** The key in the store for the version of the last dockerd that answered. */
+const versionKey = "docker/version";
+
 /** The maximum number of images whose labels are cached. */
 const imagesMax = 32;
 
@@ -115,11 +121,13 @@ export class DockerAdapter implements RuntimeAdapter {
   readonly #api: DockerApi;
   readonly #hostNameServers: () => readonly string[];
   readonly #containers = new Map<string, KnownContainer>();
-  /** Docker's major version. Undefined until the router has asked the current dockerd. */
-  #release: number | undefined;
+  readonly #store: FeatureContext["store"];
+  /** Undefined until the router has asked the current dockerd. */
+  #version: string | undefined;
 
   constructor({ api, files, hostNameServers }: AdapterPlatform, store: FeatureContext["store"]) {
     this.#api = api;
+    this.#store = store;
     this.files = new DaemonFiles(() => api.find(), files);
     this.#hostNameServers = hostNameServers;
     this.networks = new KnownNetworks(store, () => this.#read<NetworkInspectInfo[]>("/networks", this.#patienceMs));
@@ -151,7 +159,7 @@ export class DockerAdapter implements RuntimeAdapter {
     if (subscription === undefined) return undefined;
     void subscription.ended.then(() => {
       this.isUp = false;
-      this.#release = undefined;
+      this.#version = undefined;
     });
     this.isUp = true;
     this.networks.forget();
@@ -271,7 +279,8 @@ export class DockerAdapter implements RuntimeAdapter {
     const resolvers = await this.resolversFor(given);
     const dnsServers = this.#chosenServers(given);
     const multicastNetwork = spec.isForeign ? undefined : first?.on.id;
-    return { ...spec, resolvers, dnsServers, multicastNetwork, networkLabels: labelsIn(network.Labels) };
+    const { isRunning } = container;
+    return { ...spec, isRunning, resolvers, dnsServers, multicastNetwork, networkLabels: labelsIn(network.Labels) };
   }
 
   /**
@@ -288,12 +297,24 @@ export class DockerAdapter implements RuntimeAdapter {
    * container's `--dns`.
    */
   resolversFor(given: readonly unknown[]): Promise<readonly string[]> {
-    return serversAskedInside(given.length > 0 ? given : this.files.option("dns"), this.#hostNameServers, async () => {
-      if (this.#release !== undefined) return this.#release;
-      const version = await this.#read<DockerVersion>("/version", startingMs / 4);
-      if (version !== undefined) this.#release = Number.parseInt(String(version.Version), 10);
-      return this.#release ?? 0;
-    });
+    const major = async () => releaseOf(await this.#askVersion())[0];
+    return serversAskedInside(given.length > 0 ? given : this.files.option("dns"), this.#hostNameServers, major);
+  }
+
+  /** Returns Docker's release. A starting dockerd does not answer, and is assumed to have that of the previous one. */
+  async release(): Promise<Release> {
+    const stored = this.#store.get(versionKey);
+    const previous = stored && Buffer.from(stored).toString();
+    const version = this.isUp || previous === undefined ? await this.#askVersion(startingMs) : undefined;
+    if (version !== undefined && version !== previous)
+      this.#store.write([{ key: versionKey, value: Buffer.from(version) }]);
+    return releaseOf(version ?? previous);
+  }
+
+  async #askVersion(timeoutMs: Millis = startingMs / 4): Promise<string | undefined> {
+    const sent = this.#version === undefined ? await this.#read<DockerVersion>("/version", timeoutMs) : undefined;
+    if (sent !== undefined) this.#version = String(sent.Version);
+    return this.#version;
   }
 
   /**
@@ -327,6 +348,11 @@ export class DockerAdapter implements RuntimeAdapter {
     const answer = await this.#api.ask(path, { timeoutMs });
     return answer?.status === 200 ? ((parseJson(answer.text) ?? undefined) as Sent<Published> | undefined) : undefined;
   }
+}
+
+function releaseOf(version = ""): Release {
+  const [major, minor] = version.split(".").map((part) => Number.parseInt(part, 10));
+  return [major || 0, minor || 0];
 }
 
 type Joined = Membership & { readonly on: DockerNetwork };

@@ -85,6 +85,12 @@ export class DaemonFiles {
     return Object.keys(this.#configOf(id).NetworkSettings.Networks);
   }
 
+  /** A container's `--gw-priority` on a network, for the same time. */
+  priorityOf(id: string, network: string): number | undefined {
+    const settings = this.#configOf(id).NetworkSettings.Networks[network];
+    return v.is(v.object({ GwPriority: v.number() }), settings) ? settings.GwPriority : undefined;
+  }
+
   /** Whether a user stopped the container, which matters to the policy `unless-stopped`. False if that is unknown. */
   wasStoppedByUser(id: string): boolean {
     return this.#configOf(id).HasBeenManuallyStopped === true;
@@ -136,7 +142,7 @@ export class DaemonFiles {
   warnings(): readonly string[] {
     const withoutOptions = "policies may drop queries to the DNS servers of Docker's option dns";
     const withoutFolder =
-      "policies may drop a container's first queries to the servers of --dns, and with Docker 28 its /etc/hosts has its address in the form ::ffff:ADDRESS";
+      "policies may drop a container's first queries to the servers of --dns, and with Docker 28 its /etc/hosts has its address in the form ::ffff:ADDRESS, and may list the wrong one of several addresses first";
     const config = this.#configFile();
     if (config === undefined)
       return [

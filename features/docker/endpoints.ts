@@ -13,7 +13,6 @@ import type { Fields } from "../../base/json/values.ts";
 import { dockerPartOf, type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { NetworkStack } from "../../host/runtimes/runtime-container.ts";
 import { assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
 import { settingsIn } from "../containers/descriptions.ts";
@@ -23,6 +22,7 @@ import type { Overlay } from "../containers/overlay.ts";
 import { type AddressOwner, ownerBy } from "../containers/owners.ts";
 import { assertLabelsTakeEffect } from "../containers/weave-labels.ts";
 import type { StartingContainer } from "./adapter.ts";
+import { inAddressOrder, positionAmong } from "./address-order.ts";
 import { interfacePrefix, ipv6For, isDefault, ownerFor, ownerOf } from "./addresses.ts";
 import { refusal, unsupported } from "./error.ts";
 import { groupDestinations } from "./multicast-routes.ts";
@@ -222,9 +222,11 @@ async function prepareStart(
   if (container !== undefined && !container.isInternal && egressNetworkOf(container) === undefined)
     await egressPorts.ensureBridge();
   if (container !== undefined) await assertNotAttached(before, container, request.SandboxKey ?? "", overlay);
-  const sandbox = await sandboxFor(request, before, container, overlay);
+  const id = container?.id ?? (await containerIn(request.SandboxKey ?? "", overlay));
+  const sandbox = await sandboxFor(request, before, { id, container }, overlay);
   const resolvers = container?.resolvers ?? (await adapter.resolversFor([]));
-  const networkStack = await networkStackOf(container, sandbox, overlay);
+  const inspected = container && adapter.containers.get(container.id);
+  const networkStack = inspected?.networkStack ?? (id === undefined ? undefined : adapter.files.networkStackOf(id));
   const priority = container?.networks.find(({ network }) => network === before.network)?.priority;
   await containers.lifeCycle.run({
     kind: "report",
@@ -247,19 +249,16 @@ async function prepareStart(
 }
 
 /**
- * Returns a starting container's `NetworkStack`, from an earlier inspection or from Docker's files. While dockerd starts,
- * the container is found by the first process in its namespace. If that fails, the inspection after the start reports it.
+ * Returns the id of a sandbox's container while dockerd starts, from the first process in its namespace. Docker's files
+ * then have the container's settings. If this fails, the inspection after the start reports them.
  */
-async function networkStackOf(
-  container: StartingContainer | undefined,
-  { key }: Sandbox,
-  { adapter: { files, containers }, containers: { kernel } }: DockerOverlay,
-): Promise<NetworkStack | undefined> {
-  if (container !== undefined) return containers.get(container.id)?.networkStack ?? files.networkStackOf(container.id);
+async function containerIn(
+  key: string,
+  { adapter, containers: { kernel } }: DockerOverlay,
+): Promise<string | undefined> {
   const namespace = await kernel.namespaceOfSandbox(key);
   const path = namespace && (await kernel.namespacesByIdentity()).get(namespace.identity);
-  const id = path === undefined ? undefined : files.containerOf(path);
-  return id === undefined ? undefined : files.networkStackOf(id);
+  return path === undefined ? undefined : adapter.files.containerOf(path);
 }
 
 /**
@@ -286,14 +285,14 @@ async function assertNotAttached(
 }
 
 /**
- * Decides the new interface's rank (see `ranks`), its first routes, and whether it carries multicast.
+ * Decides the new interface's rank (see `ranks`), the position of its addresses, its first routes, and whether it carries multicast.
  * @throws DOCKER_REFUSED
  */
 async function sandboxFor(
   request: PluginRequest,
   row: EndpointRow,
-  container: StartingContainer | undefined,
-  { endpoints, containers }: DockerOverlay,
+  { id, container }: { readonly id: string | undefined; readonly container: StartingContainer | undefined },
+  { adapter, endpoints, containers }: DockerOverlay,
 ): Promise<Sandbox> {
   const key = request.SandboxKey ?? "";
   const siblings = endpoints
@@ -310,9 +309,18 @@ async function sandboxFor(
   const isFirst = container === undefined || container.multicastNetwork === request.NetworkID;
   const isTaken = answered.some(({ hasMulticast }) => hasMulticast) || siblings.some(({ inside }) => inside);
   const isDnsLate = (await containers.kernel.namespaceOfSandbox(key)) === undefined;
-  const order = answered.reduce((next, taken) => Math.max(next, taken.order + 1), 0);
+  const { name = "", isInternal = false } = adapter.networks.find(request.NetworkID ?? "") ?? {};
+  const priority =
+    container === undefined && id !== undefined
+      ? adapter.files.priorityOf(id, name)
+      : container?.networks.find(({ network }) => network === row.network)?.priority;
+  const position = positionAmong(
+    answered,
+    { priority: priority ?? 0, isInternal, network: name },
+    { release: await adapter.release(), isRunning: container?.isRunning ?? siblings.some(({ inside }) => inside) },
+  );
   const routes = containers.hostRoutes.firstRoutesOf(row);
-  return { key, rank, order, routes, hasMulticast: isFirst && !isTaken, isDnsLate };
+  return { key, rank, ...position, routes, hasMulticast: isFirst && !isTaken, isDnsLate };
 }
 
 /** Refuses a container whose label `weave.route` would have no effect. @throws ROUTE_REFUSED, DOCKER_REFUSED */
@@ -396,7 +404,8 @@ export async function leaveEndpoint(request: PluginRequest, overlay: DockerOverl
 export async function endpointInfo(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
   const row = rowOf(request, overlay);
   if (row === undefined) return { Value: {} };
-  await overlay.platform.changeHostsFile(overlay.adapter.files, "correct", row);
+  const siblings = overlay.endpoints.all().filter((other) => sandboxOf(other) && sandboxOf(other) === sandboxOf(row));
+  await overlay.platform.changeHostsFile(overlay.adapter.files, "correct", row, inAddressOrder(siblings));
   await overlay.oneAddress.connected(row);
   return { Value: { "works.weave.interface": row.hostInterface, addresses: row.addresses.map(formatCidr).join(" ") } };
 }

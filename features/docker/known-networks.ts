@@ -25,7 +25,7 @@ export interface DockerNetwork {
   readonly ipv6: boolean;
 }
 
-type StoredNetwork = Pick<DockerNetwork, "name" | "pool" | "mtu" | "ipv6">;
+type StoredNetwork = Pick<DockerNetwork, "name" | "isInternal" | "pool" | "mtu" | "ipv6">;
 /** Lists Docker's networks. Returns undefined if Docker does not answer. */
 type ListNetworks = () => Promise<readonly Sent<NetworkInspectInfo>[] | undefined>;
 
@@ -48,11 +48,16 @@ export class KnownNetworks {
 
   /** Finds a network whose driver is weave, by its id or by the id of its pool. @throws DOCKER_REFUSED */
   async get(id: string): Promise<StoredNetwork> {
-    const stored = this.#stored(keyPrefix + id) ?? this.#allStored().find(({ pool }) => pool === id);
+    const stored = this.find(id) ?? this.#allStored().find(({ pool }) => pool === id);
     const network =
       stored ?? (await this.read())?.filter(isWeaves).find((listed) => listed.id === id || listed.pool === id);
     if (network !== undefined) return network;
     throw refusal(`Docker did not report the name of network ${id.slice(0, 12)}. Start the container again`);
+  }
+
+  /** Finds a network whose driver is weave by its id, without asking Docker. */
+  find(id: string): StoredNetwork | undefined {
+    return this.#stored(keyPrefix + id);
   }
 
   /** The names of the networks whose driver is weave. */
@@ -96,9 +101,9 @@ export class KnownNetworks {
     const added = networks.filter(({ id }) => !stored.has(keyPrefix + id));
     for (const { id } of networks) stored.delete(keyPrefix + id);
     const writes = [
-      ...added.map(({ id, name, pool, mtu, ipv6 }) => ({
+      ...added.map(({ id, name, isInternal, pool, mtu, ipv6 }) => ({
         key: keyPrefix + id,
-        value: Buffer.from(JSON.stringify({ name, pool, mtu, ipv6 })),
+        value: Buffer.from(JSON.stringify({ name, isInternal, pool, mtu, ipv6 })),
       })),
       ...Array.from(stored, (key) => ({ key, value: undefined })),
     ];

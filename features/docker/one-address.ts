@@ -11,6 +11,7 @@ import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { type Entered, interfaceOf, type NamespaceOwner } from "../containers/namespaces.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { DockerAdapter } from "./adapter.ts";
+import { inAddressOrder } from "./address-order.ts";
 import { dockersAddresses, egressLinkIn, hasHiddenAddress, hiddenBehind, withoutNat } from "./egress-nat.ts";
 import type { EgressPorts } from "./egress-ports.ts";
 import type { EgressKernel } from "./platform.ts";
@@ -96,7 +97,7 @@ export class OneAddress implements NamespaceOwner<Plan> {
     if (egress === undefined || !rows.some(({ networkStack }) => networkStack === "plain")) return undefined;
     const arrived = rows.filter((row) => sandboxOf(row) && (row.inside || this.#isInside.has(row.hostInterface)));
     if (arrived.length === 0) return undefined;
-    const [first] = arrived.filter(({ hostInterface }) => this.#isInside.get(hostInterface) !== false).sort(shownFirst);
+    const [first] = inAddressOrder(arrived).filter(({ hostInterface }) => this.#isInside.get(hostInterface) !== false);
     const publishesUdp = rows.some(({ published }) => published?.some(({ protocol }) => protocol === "UDP"));
     return {
       egressPort: egress.port,
@@ -137,13 +138,15 @@ export class OneAddress implements NamespaceOwner<Plan> {
   }
 
   /**
-   * Deletes the UDP flows that arrived before the NAT. They would stay untranslated for as long as their client keeps
-   * sending, which a VPN's peer does during the container's whole start.
+   * Deletes the UDP flows that arrived before the NAT, or while it led to another network's address. They would miss
+   * the server for as long as their client keeps sending, which a VPN's peer does during the container's whole start.
    */
   async finish(plan: Plan | undefined, { netns }: Entered): Promise<void> {
     if (plan?.shown === undefined || plan.udpAddresses.length === 0) return;
+    const { shown, udpAddresses } = plan;
     await this.#deps.kernel.forgetByDestination(
-      ({ protocol, server = "" }) => protocol === ipProtocols.UDP && plan.udpAddresses.includes(server),
+      ({ protocol, address = "", server = "" }) =>
+        protocol === ipProtocols.UDP && udpAddresses.includes(address) && !shown.addresses.includes(server),
       netns,
     );
   }
@@ -151,13 +154,4 @@ export class OneAddress implements NamespaceOwner<Plan> {
   #configure({ hostInterface: port }: EndpointRow): Promise<void> {
     return this.#deps.containers.lifeCycle.run({ kind: "configure", port });
   }
-}
-
-/**
- * Sorts a container's interfaces by `--gw-priority`, and then in the order in which Docker connected them. That is also
- * their order in /etc/hosts, so the container's host name resolves to the first.
- */
-function shownFirst(a: EndpointRow, b: EndpointRow): number {
-  const orderOf = (row: EndpointRow) => dockerPartOf(row)?.sandbox?.order ?? 0;
-  return (b.priority ?? 0) - (a.priority ?? 0) || orderOf(a) - orderOf(b);
 }

@@ -57,8 +57,16 @@ const SandboxSchema = v.object({
   key: v.string(),
   /** A number that distinguishes this interface from the container's other interfaces. It starts at 0. */
   rank: v.number(),
-  /** Greater than that of each interface that the container had when Docker connected this one. */
+  /**
+   * Greater than that of each interface that the container had when Docker connected this one. With `precedence`, it is
+   * 0 for all interfaces that the container started with.
+   */
   order: v.optional(v.number(), 0),
+  /**
+   * The interface's `--gw-priority`, and its Docker network, as of `Join` (features/docker/address-order.ts). Absent if
+   * the container was running by then, or if this release of Docker lets only `order` decide.
+   */
+  precedence: v.optional(v.object({ priority: v.number(), isInternal: v.boolean(), network: v.string() })),
   /** The networks that the reply to `Join` routed through the host, in the format of `Attachment.routes`. */
   routes: v.array(v.string()),
   /** The reply to `Join` included the multicast routes. */

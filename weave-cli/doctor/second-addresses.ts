@@ -21,27 +21,33 @@ const RowSchema = v.object({
   ...TrackedAttachmentSchema.entries,
   name: v.string(),
   networkStack: v.optional(v.picklist(networkStacks)),
+  ownNetworks: v.optional(v.array(v.object({ name: v.string(), hasEgress: v.boolean() }))),
 });
 
 /** An address outside all of a container's subnets (RFC 5737). */
 const outside = "192.0.2.1";
-const configure =
-  "let servers listen on 0.0.0.0, and make programs announce the output of hostname -i, as in --cluster.advertise-address=$(hostname -i):9094";
+/** On a network with IPv6, `hostname -i` may print an address of each family. */
+const ownAddress = '$(hostname -i | grep -oE "([0-9]+[.]){3}[0-9]+" | head -n1)';
+const configure = `let servers listen on 0.0.0.0, and make programs announce the address of the host name, for example: --cluster.advertise-address=${ownAddress}:9094`;
+const missesServers = "and their published ports miss a server that listens only on the host name";
 const hint = (what: string, next: string): Finding => ({ ...ok("second-address", what), next });
 
-/** For each state of a container, the finding for the containers with these names. */
+/** For each state of a container, the finding for the containers with these names, given one row of each. */
 const findings = {
   "self-managed": (names: string) =>
     hint(
-      `containers with NET_ADMIN or --privileged see a second address: ${names}`,
+      `containers with NET_ADMIN or --privileged see a second address, ${missesServers}: ${names}`,
       `drop that capability, or ${configure}`,
     ),
   "other-runtime": (names: string) =>
-    hint(`containers with a runtime other than runc or crun see a second address: ${names}`, configure),
-  "on a bridge": (names: string) =>
+    hint(
+      `containers with a runtime other than runc or crun see a second address, ${missesServers}: ${names}`,
+      configure,
+    ),
+  "on a bridge": (names: string, rows: readonly Row[]) =>
     hint(
       `containers that are also on one of Docker's bridges use its address for their default route and published ports: ${names}`,
-      "docker network disconnect BRIDGE CONTAINER; ports and the internet work without that bridge",
+      `ports and the internet work without the bridge, so disconnect it, and restart the container for its servers to bind the new address: ${rows.map(commandToLeaveBridges).join("; ")}`,
     ),
   "not hidden": (names: string) =>
     hint(
@@ -62,20 +68,35 @@ const findings = {
     ),
 };
 
+function commandToLeaveBridges({ name, ownNetworks = [] }: Row): string {
+  const known = ownNetworks.flatMap((network) => (network.hasEgress ? network.name : []));
+  const bridges = known.length > 0 ? known : ["BRIDGE"];
+  const commands = bridges.map((bridge) => `docker network disconnect ${quoted(bridge)} ${name}`);
+  return [...commands, `docker restart ${name}`].join(" && ");
+}
+
+/** Quotes a word for the shell if necessary. Docker allows any character in a network's name. */
+function quoted(word: string): string {
+  return /^[\w.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
 /** Looks into each running container's namespace. Returns nothing without root. */
 export async function secondAddressFindings(): Promise<readonly Finding[]> {
   if (process.geteuid?.() !== 0) return [];
   const rows = readRows(runPaths(process.env).endpoints, RowSchema).filter((row) => sandboxOf(row) && row.inside);
   const isLate = rows.length > 0 && (await hidesLate());
-  const states: { readonly name: string; readonly state: keyof typeof findings }[] = [];
+  const states: { readonly row: Row; readonly state: keyof typeof findings }[] = [];
   for (const own of Map.groupBy(rows, sandboxOf).values()) {
     const state = await stateOf(own, isLate).catch(fallBackTo(undefined, "doctor-finds-a-container-gone"));
-    if (state !== undefined) states.push({ name: own[0]?.name ?? "", state });
+    if (state !== undefined) states.push({ row: own[0] as Row, state });
   }
-  const namesOf = (all: typeof states) => all.map(({ name }) => name).sort();
+  states.sort((a, b) => (a.row.name < b.row.name ? -1 : 1));
   return Array.from(
     Map.groupBy(states, ({ state }) => state),
-    ([state, all]) => findings[state](namesOf(all).join(", ")),
+    ([state, all]) => {
+      const found = all.map(({ row }) => row);
+      return findings[state](found.map(({ name }) => name).join(", "), found);
+    },
   );
 }
 

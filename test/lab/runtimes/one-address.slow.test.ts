@@ -2,8 +2,10 @@
  * Programs in a Docker container see one address (features/docker/README.md#one-address). The reference scenarios compare the usual
  * cases with Docker's bridge. This lab has IPv6, the kernel's traps, a stopped router, and the containers that keep a second address.
  */
+import { existsSync } from "node:fs";
 import { beforeAll, describe, expect, test } from "vitest";
 import type { ScratchNamespace } from "../../../host/testing/scratch-namespace.ts";
+import type { Finding } from "../../../weave-cli/doctor/finding.ts";
 import { labStart } from "../../../weave-cli/lab/power.ts";
 import { containerLab, isFull, soon } from "../support/container-lab.ts";
 import { dockerRelease, egressAddressOf } from "../support/runtimes/docker-host.ts";
@@ -87,12 +89,21 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
     if (release < 28) await soon(() => inside(name, shown)).toBe(twice(address));
     expect(await inside(name, shown)).toBe(twice(address));
   }
-  const hints = async () => {
-    const { findings } = JSON.parse((await lab.attempt("h1", "weave doctor --json")).stdout);
-    return (findings as { code: string; what: string }[]).flatMap(({ code, what }) =>
-      code === "second-address" ? what : [],
-    );
+  const findings = async () => {
+    const all: Finding[] = JSON.parse((await lab.attempt("h1", "weave doctor --json")).stdout).findings;
+    return all.filter(({ code }) => code === "second-address");
   };
+  const hints = async () => (await findings()).map(({ what }) => what);
+  /** Returns the shell code at the end of doctor's remedy. */
+  async function remedyFor(hint: RegExp): Promise<string> {
+    await soon(hints).toContainEqual(expect.stringMatching(hint));
+    return (await findings()).find(({ what }) => hint.test(what))?.next.split(": ")[1] ?? "";
+  }
+  /** Creates a container whose server binds the first address of its host name, as its first action. */
+  const createServer = (name: string, flags: string) =>
+    sh(`docker create --stop-signal KILL --tmpfs /www --name ${name} ${flags} busybox sh -c \
+      'set -- $(grep "^[0-9.]*[[:space:]].*$(hostname)" /etc/hosts); echo $1 >/www/index.html; exec httpd -f -h /www -p $1:80'`);
+  const boundAddressAt = (port: number) => outside(`busybox timeout 5 busybox wget -qO- http://${host}:${port}/`);
 
   beforeAll(async () => {
     python = `python3 ${await lab.file("program.py", program)}`;
@@ -240,23 +251,86 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
     await sh("docker restart web");
     await expectShown("web", await addressOf("web", "back"));
     await sh(`docker network connect ${release < 28 ? "" : "--gw-priority 1"} weave web`);
-    await expectShown("web", await addressOf("web", release < 28 ? "back" : "weave"));
+    await lab.settled();
+    await expectShown("web", await addressOf("web", "back"));
+    if (release < 28) return;
+    await sh("docker restart web");
+    await expectShown("web", await addressOf("web"));
+  });
+
+  test("on several networks, the host name, the default route and the ports agree at every start", async () => {
+    await sh("docker network create -d weave --ipam-driver weave aside");
+    const servers = [
+      // Before release 26, Docker's random order decides.
+      { name: "plain", port: 8015, networks: ["weave", "aside"], expected: release < 26 ? undefined : "aside" },
+      ...(release < 28
+        ? []
+        : [{ name: "ranked", port: 8016, networks: ["aside", "--gw-priority 10 weave"], expected: "weave" }]),
+    ];
+    for (const { name, port, networks } of servers) {
+      await createServer(name, `--restart always -p ${port}:80 --network ${networks[0]}`);
+      await sh(`docker network connect ${networks[1]} ${name}`);
+    }
+    const names = servers.map(({ name }) => name).join(" ");
+    async function expectAgreement(): Promise<void> {
+      for (const { name, port, expected } of servers) {
+        await soon(() => sh(`docker exec ${name} cat /www/index.html`)).not.toBe("");
+        const bound = await sh(`docker exec ${name} cat /www/index.html`);
+        if (expected !== undefined) expect(bound, name).toBe(await addressOf(name, expected));
+        await expectShown(name, bound);
+        await soon(() => boundAddressAt(port)).toBe(bound);
+      }
+    }
+    for (let start = 0; start < 3; start++) {
+      await sh(`docker restart ${names}`);
+      await expectAgreement();
+    }
+    // This name sorts first.
+    await sh("docker network create -d weave --ipam-driver weave added; docker network connect added plain");
+    await lab.settled();
+    await expectAgreement();
+    // A starting dockerd does not report the priority.
+    await sh(`docker network disconnect added plain; docker stop ${names}`);
+    await lab.restartDocker("h1");
+    await expectAgreement();
+    await sh(`docker rm -f ${names}`);
+  });
+
+  test("doctor's remedy for a container on a bridge leaves it with a working port", async () => {
+    await sh("docker network create front");
+    await createServer("bridged", "-p 8017:80 --network front");
+    await sh("docker network connect weave bridged; docker start bridged");
+    await soon(() => sh("docker exec bridged cat /www/index.html")).not.toBe("");
+    await sh(await remedyFor(/Docker's bridges.*: bridged$/));
+    await soon(() => boundAddressAt(8017)).toBe(await addressOf("bridged"));
+    await sh("docker rm -f bridged");
   });
 
   test("doctor names the containers that keep a second address, and its remedy works", async () => {
     const flags = { admin: "--cap-add NET_ADMIN", boxed: "--runtime sandboxed" };
+    const volumes = ["/usr", "/lib", "/lib64"].flatMap((path) => (existsSync(path) ? `-v${path}:${path}:ro` : []));
+    // The variable stands in for Debian's /etc/host.conf.
+    const debian = `${volumes.join(" ")} -e RESOLV_MULTI=on`;
     for (const [name, flag] of Object.entries(flags)) {
-      await sh(`docker run -d --stop-signal KILL --network weave --name ${name} ${flag} -p 81 busybox httpd -f -p 81`);
+      const options = `--stop-signal KILL --network weave --name ${name} ${flag} ${debian} -p 81`;
+      await sh(`docker run -d ${options} busybox /bin/httpd -f -p 81`);
       await soon(() => inside(name, ask(distant, 7))).toBe(twice(host));
       expect(await inside(name, shown)).toBe(twice(await sh(egressAddressOf(name))));
-      const announced = await sh(`docker exec ${name} hostname -i | grep -o '10\\.[0-9.]*'`);
+      const announced = await addressOf(name);
+      const remedy = await remedyFor(new RegExp(`second address.*: ${name}$`));
+      // Debian's hostname prints an address of each family, and BusyBox's only the one for IPv4.
+      expect((await sh(`docker exec ${name} /usr/bin/hostname -i`)).split(" ")).toHaveLength(2);
+      for (const path of ["/usr/bin", "/bin"])
+        expect(await sh(`docker exec -e PATH=${path} ${name} /bin/sh -c 'echo ${remedy}'`)).toBe(
+          `--cluster.advertise-address=${announced}:9094`,
+        );
       const published = await sh(`docker port ${name} 81 | head -n1 | cut -d: -f2`);
       await inside("web", `busybox nc ${announced} 81 </dev/null`);
       await outside(`busybox nc ${host} ${published} </dev/null`);
     }
     expect(await hints()).toEqual(
       expect.arrayContaining([
-        expect.stringMatching(/NET_ADMIN.*: admin$/),
+        expect.stringMatching(/NET_ADMIN.*published ports.*: admin$/),
         expect.stringMatching(/runtime.*: boxed$/),
       ]),
     );

@@ -81,6 +81,8 @@ export class DockerModel extends Runtime {
 
   protected override async finishStart(container: ModelContainer): Promise<void> {
     await super.finishStart(container);
+    // Only with an old release does the order of these connections decide which address the container shows.
+    if (!this.isOld) container.networks = container.networks.toSorted();
     const sandbox = this.#sandboxes.get(container);
     if (!this.isOld || sandbox?.egress === undefined) return;
     container.netns?.paths.push(sandbox.key);
@@ -195,8 +197,7 @@ export class DockerModel extends Runtime {
       find: () => ({ pid: undefined }),
       ask: async (path, question) => {
         const timeoutMs = question?.timeoutMs ?? 5_000;
-        // The router asks this only if the real machine has a name server, which must not change the run.
-        if (path === "/version") return { status: 200, text: '{"Version":"28"}' };
+        if (path === "/version") return { status: 200, text: `{"Version":"${this.isOld ? "20.10.24" : "28.5.2"}"}` };
         const read = async () => {
           await this.started;
           const body = await this.#get(new URL(path, "http://docker"));

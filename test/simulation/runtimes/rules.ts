@@ -123,7 +123,7 @@ function* brokenInside(machine: Machine, container: ModelContainer): Iterable<st
       yield `${name} keeps repeating ARP fast`;
   }
   const egress = container.isPrivileged ? undefined : egressOf(machine, container);
-  // The model keeps the networks in the order in which they were connected.
+  // The model keeps the networks in the order of their addresses: those of the start, and then the later ones.
   const meshAddress = veths.find(({ network }) => network === numberOf(networks[0] ?? ""))?.address;
   if (egress && (egress.shown.join() !== meshAddress || egress.destination !== meshAddress))
     yield `${name} shows [${egress.shown.join()}] and gets its ports at ${egress.destination}, and not ${meshAddress}`;
