@@ -253,6 +253,8 @@ export class RuntimeFollower {
       this.#hooks.swept(this.#refreshAll(await this.#changedIds(known, hasMissedEvents)));
       this.#problem = undefined;
     } catch (error) {
+      // A runtime that has stopped meanwhile is no problem. The next subscription lists its containers again.
+      if (!this.adapter.isUp) return;
       const reason = `cannot list the containers of ${runtime}, so their names may be outdated: ${(error as Error).message}`;
       if (reason !== this.#problem) this.#deps.event(event("warn", "containers-not-listed", { reason }));
       this.#problem = reason;

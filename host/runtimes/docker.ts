@@ -38,14 +38,30 @@ export async function askDocker(path: string, question: DockerQuestion = {}): Pr
   return text === undefined ? undefined : { status: response?.statusCode ?? 0, text };
 }
 
+/** The open subscriptions to Docker's events. */
+const subscriptions = new Set<Subscription>();
+
+/**
+ * Ends all subscriptions, because Docker no longer accepts connections. A dockerd that is stopping closes its socket
+ * first, and its event streams only after it has stopped its containers. Subscribers thus learn that Docker is down
+ * before they see a request fail.
+ */
+async function endSubscriptions(): Promise<undefined> {
+  const ended = Array.from(subscriptions, (subscription) => subscription.ended);
+  for (const { end } of subscriptions) end();
+  await Promise.all(ended);
+}
+
 async function open(options: RequestOptions, body?: object): Promise<IncomingMessage | undefined> {
-  if (!existsSync(dockerSocket)) return undefined;
+  if (!existsSync(dockerSocket)) return endSubscriptions();
   return new Promise((resolve) => {
     const asked = request({ socketPath: dockerSocket, ...options }, (response) =>
       resolve(response.setEncoding("utf8")),
     );
     asked.on("timeout", () => asked.destroy());
-    asked.on("error", () => resolve(undefined));
+    asked.on("error", ({ code }: NodeJS.ErrnoException) =>
+      resolve(code === "ECONNREFUSED" || code === "ENOENT" ? endSubscriptions() : undefined),
+    );
     asked.end(body && JSON.stringify(body));
   });
 }
@@ -75,7 +91,11 @@ async function watchDocker(filters: object, take: (event: Fields) => void): Prom
     if (rest.length > answerBytesMax) end();
     for (const event of lines.map(parseJson).filter(isFields)) take(event);
   });
-  return { ended: new Promise((ended) => response.once("close", () => ended("closed the connection"))), end };
+  const ended = new Promise<string>((resolve) => response.once("close", () => resolve("closed the connection")));
+  const subscription = { ended, end };
+  subscriptions.add(subscription);
+  void ended.then(() => subscriptions.delete(subscription));
+  return subscription;
 }
 
 /** The functions through which the router talks to Docker. A simulator can replace them. */
