@@ -328,7 +328,13 @@ export function featuresOf(
     // Claims the addresses that containers have, before anything allocates one.
     containers,
     // Not a warning, which would fail `weave doctor` and fire an alert for a day after the clients have been reloaded.
-    { name: "Changed addresses", statusLine: () => stored.changeNotices().join("; ") || undefined },
+    {
+      name: "Changed addresses",
+      statusLine() {
+        const networkName = (number: number) => networks.find(number)?.name ?? String(number);
+        return stored.changeNotices({ networkName, defersStarts: config.defersStarts }).join("; ") || undefined;
+      },
+    },
     dnsAddressFeature(context, config.dns, { networks, hostAddress }, platform.dns),
     ingress,
     hostAddress,

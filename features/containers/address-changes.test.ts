@@ -11,6 +11,7 @@ import { StoredContainers } from "./stored-containers.ts";
 import { inSandbox, rowFilesInMemory, rowOf } from "./testing/memory-mesh.ts";
 
 const labelled = { namespace: "shop", labels: { app: "web" } };
+const host = { networkName: (number: number) => (number === 0 ? "weave" : "back"), defersStarts: true };
 
 /** A host on which Docker's container `web` has run with the address `first`, and has stopped. */
 async function afterWeb() {
@@ -43,25 +44,48 @@ test.each([
   [
     "old",
     {},
-    /Docker did not say which container.*one at a time and leave --deferred-starts on, use Docker 29 or later, or set it with --ip/,
+    /could not identify the container.*next time, start containers one at a time, use Docker 29 or later, or set it with --ip/,
   ],
-  ["new", { labelled: { ...labelled, labels: { app: "web", version: "2" } } }, /Docker did not say/],
-  ["new", { labelled: { ...labelled, labels: { app: "db", version: "2" } } }, /policies select changed \(app\)/],
+  ["new", { labelled: { ...labelled, labels: { app: "web", version: "2" } } }, /could not identify/],
+  [
+    "new",
+    { labelled: { ...labelled, labels: { app: "db", version: "2" } } },
+    /or up to a minute earlier \(app\).*in labels that no policy selects/,
+  ],
   ["new", { labelled: { ...labelled, namespace: "bank" } }, /its namespace changed/],
 ])("the notice for the container %s with %j names both addresses and the cause", async (id, more, cause) => {
   const { stored, first, second, run } = await afterWeb();
   await run(id, second, more);
-  expect(stored.changeNotices()).toEqual([
+  expect(stored.changeNotices(host)).toEqual([
     expect.stringContaining(`container web changed from ${first} to ${second},`),
   ]);
-  expect(stored.changeNotices()[0]).toMatch(cause);
+  expect(stored.changeNotices(host)[0]).toMatch(cause);
+});
+
+test("the notice gives the command that turns deferred starts on, if they are off", async () => {
+  const { stored, second, run } = await afterWeb();
+  await run("old", second);
+  expect(stored.changeNotices({ ...host, defersStarts: false })[0]).toContain("run weave set deferred-starts=on");
+});
+
+test("the notice names the network if the container is on several", async () => {
+  const { stored, second, run } = await afterWeb();
+  await run("old", second);
+  await run("old", "10.39.7.1", { network: 7, hostInterface: "second" });
+  expect(stored.changeNotices(host)).toEqual([expect.stringContaining(`to ${second} on network weave, because`)]);
+});
+
+test("there is a notice for a throw-away container if its own address has changed", async () => {
+  const { stored, second, run } = await afterWeb();
+  await run("old", second, { isThrowAway: true });
+  expect(stored.changeNotices(host)).toHaveLength(1);
 });
 
 test("the notice says if another container has taken the address", async () => {
   const { stored, first, second, run } = await afterWeb();
   await run("other", first, { name: "other" });
   await run("old", second);
-  expect(stored.changeNotices()).toEqual([expect.stringMatching(/container web .* was given away/)]);
+  expect(stored.changeNotices(host)).toEqual([expect.stringMatching(/container web .* was given away/)]);
 });
 
 test("containers whose addresses changed for the same reason share a notice", async () => {
@@ -71,19 +95,19 @@ test("containers whose addresses changed for the same reason share a notice", as
   await run("new", second, { labelled: { ...labelled, namespace: "bank" } });
   await run("new-blog", first, { name: "blog", labelled: { ...labelled, namespace: "bank" } });
   const both = `container web changed from ${first} to ${second}, container blog changed from ${second} to ${first}`;
-  expect(stored.changeNotices()).toEqual([expect.stringContaining(`${both}, because its namespace changed`)]);
+  expect(stored.changeNotices(host)).toEqual([expect.stringContaining(`${both}, because its namespace changed`)]);
 });
 
 test("the notice outlasts a launch and a re-creation, is hidden while the container is stopped, and ends after a day", async () => {
   const { time, launch, second, run, stop } = await afterWeb();
   await run("old", second);
   stop();
-  expect(launch().changeNotices()).toEqual([]);
+  expect(launch().changeNotices(host)).toEqual([]);
   time.ms += reportedForMs - 1;
   await run("new", second);
-  expect(launch().changeNotices()).toHaveLength(1);
+  expect(launch().changeNotices(host)).toHaveLength(1);
   time.ms += 1;
-  expect(launch().changeNotices()).toEqual([]);
+  expect(launch().changeNotices(host)).toEqual([]);
 });
 
 test.each([
@@ -94,14 +118,14 @@ test.each([
 ])("there is no notice for %s", async (_, more) => {
   const { stored, second, run } = await afterWeb();
   await run("new", second, more);
-  expect(stored.changeNotices()).toEqual([]);
+  expect(stored.changeNotices(host)).toEqual([]);
 });
 
 test("there is no notice for an address that the user has asked for", async () => {
   const { stored, second, run } = await afterWeb();
   stored.noteFixed([{ kind: "exact", address: parseAddressWithPrefix(`${second}/12`) as Cidr }]);
   await run("new", second);
-  expect(stored.changeNotices()).toEqual([]);
+  expect(stored.changeNotices(host)).toEqual([]);
 });
 
 test("there is no notice for running containers of two runtimes that have one name", async () => {
@@ -110,5 +134,5 @@ test("there is no notice for running containers of two runtimes that have one na
     await run("old", first);
     await run("pod", second, { runtime: { kind: "podman" } });
   }
-  expect(stored.changeNotices()).toEqual([]);
+  expect(stored.changeNotices(host)).toEqual([]);
 });

@@ -5,7 +5,7 @@
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { abridged } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
-import type { EndpointRow } from "./endpoint-row.ts";
+import { type EndpointRow, idOf } from "./endpoint-row.ts";
 
 export interface LastAddress {
   readonly network: number;
@@ -19,6 +19,15 @@ export interface AddressChange {
   /** When the address changed, in milliseconds since the Unix epoch. */
   readonly atMs: number;
   readonly cause: ChangeCause;
+  /** False if the old address was that of a predecessor with the same name. */
+  readonly isSameContainer: boolean;
+}
+
+/** The facts about the host that the notices mention. */
+export interface NoticeContext {
+  readonly networkName: (network: number) => string;
+  /** The option `deferred-starts`. */
+  readonly defersStarts: boolean;
 }
 
 export type ChangeCause =
@@ -42,8 +51,14 @@ export function changeNoticesOf(
   rows: readonly EndpointRow[],
   lastOf: (row: EndpointRow) => LastAddress | undefined,
   unixMs: number,
+  { networkName, defersStarts }: NoticeContext,
 ): readonly string[] {
-  const changes = rows.flatMap((row) => describeChange(row, lastOf(row), unixMs) ?? []);
+  const changes = rows.flatMap((row) => {
+    const change = describeChange(row, lastOf(row), unixMs, defersStarts);
+    if (change === undefined) return [];
+    const isOnSeveral = rows.some((other) => idOf(other) === idOf(row) && other.network !== row.network);
+    return isOnSeveral ? { ...change, what: `${change.what} on network ${networkName(row.network)}` } : change;
+  });
   return Array.from(
     Map.groupBy(changes, ({ advice }) => advice),
     ([advice, alike]) => `${alike.map(({ what }) => what).join(", ")}, ${advice}`,
@@ -51,12 +66,13 @@ export function changeNoticesOf(
 }
 
 /** Returns undefined if there is nothing to report about this interface. */
-function describeChange(row: EndpointRow, last: LastAddress | undefined, unixMs: number) {
-  if (last?.change === undefined || row.inside === undefined || row.isThrowAway) return undefined;
-  const { from, atMs, cause } = last.change;
+function describeChange(row: EndpointRow, last: LastAddress | undefined, unixMs: number, defersStarts: boolean) {
+  if (last?.change === undefined || row.inside === undefined) return undefined;
+  const { from, atMs, cause, isSameContainer } = last.change;
+  if (row.isThrowAway && !isSameContainer) return undefined;
   if (Math.abs(unixMs - atMs) >= reportedForMs || !row.addresses.some(({ address }) => address === last.address))
     return undefined;
-  const [reason, prevention] = explain(cause, row);
+  const [reason, prevention] = explain(cause, row, defersStarts);
   return {
     what: `container ${row.name} changed from ${formatIpv4(from)} to ${formatIpv4(last.address)}`,
     advice:
@@ -65,20 +81,27 @@ function describeChange(row: EndpointRow, last: LastAddress | undefined, unixMs:
   };
 }
 
-function explain(cause: ChangeCause, { runtime }: EndpointRow): readonly [reason: string, prevention: string] {
+function explain(
+  cause: ChangeCause,
+  { runtime }: EndpointRow,
+  defersStarts: boolean,
+): readonly [reason: string, prevention: string] {
   const fix = runtime?.kind === "docker" || runtime?.kind === "podman" ? "set it with --ip" : "request a fixed address";
   switch (cause.kind) {
     case "namespace":
       return ["its namespace changed", fix];
     case "labels":
-      return [`a label that policies select changed (${abridged(cause.keys, 3)})`, fix];
+      return [
+        `a label changed that a policy selected at that time, or up to a minute earlier (${abridged(cause.keys, 3)})`,
+        `put changing values in labels that no policy selects, or ${fix}`,
+      ];
     case "taken":
       return ["the old one was given away while the container was stopped", fix];
     case "unidentified":
       if (runtime?.kind === "docker")
         return [
-          "Docker did not say which container it was starting",
-          `start containers one at a time and leave --deferred-starts on, use Docker 29 or later, or ${fix}`,
+          "weave could not identify the container, which happens when Docker starts several at once",
+          `${defersStarts ? "" : "run weave set deferred-starts=on and "}start containers one at a time, use Docker 29 or later, or ${fix}`,
         ];
       if (runtime?.kind === "podman")
         return ["podman's event log did not have its labels", `check events_logger in containers.conf, or ${fix}`];

@@ -16,7 +16,7 @@ import { identityOf, isClosed, isRuntimeId, startsClosed } from "../../host/cont
 import type { ImageLabels } from "../../host/runtimes/container-labels.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
-import { type ChangeCause, changeNoticesOf, type LastAddress } from "./address-changes.ts";
+import { type ChangeCause, changeNoticesOf, type LastAddress, type NoticeContext } from "./address-changes.ts";
 import { allowlistOf } from "./allowlist.ts";
 import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
 import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
@@ -168,6 +168,14 @@ export class StoredContainers {
     );
   }
 
+  /** Returns the ids of a runtime's containers that have been on the network, and have no interface in it now. */
+  idsAbsentFrom(network: number, runtime: Description["runtime"]): readonly string[] {
+    const onNetwork = this.existing().flatMap((stored) => (lastAddressOn(stored, network) && stored.description) ?? []);
+    return onNetwork.flatMap((own) =>
+      own.runtime === runtime && !this.#running.has(`${own.id} ${network}`) ? own.id : [],
+    );
+  }
+
   /** Whether a starting container may have a lease: its own, or that of an earlier container with the same name. */
   mayHaveLease({ id, name }: Pick<Reported, "id" | "name">): boolean {
     return this.get(id)?.leaseKey !== undefined || [...this.#all.values()].some((stored) => stored.name === name);
@@ -312,8 +320,9 @@ export class StoredContainers {
     if (earlier === undefined || last === undefined) return { network, address };
     // A fixed address or another subnet is the user's choice.
     if (this.#fixed.has(address) || !cidrContains(subnetOf(held[0]), last.address)) return { network, address };
-    const change = { from: last.address, atMs: this.#deps.unixMs(), cause: this.#causeOfChange(row, earlier, last) };
-    return { network, address, change };
+    const cause = this.#causeOfChange(row, earlier, last);
+    const isSameContainer = earlier === this.#all.get(identityOf(row));
+    return { network, address, change: { from: last.address, atMs: this.#deps.unixMs(), cause, isSameContainer } };
   }
 
   #causeOfChange(row: EndpointRow, earlier: StoredContainer, { network, address }: LastAddress): ChangeCause {
@@ -329,9 +338,9 @@ export class StoredContainers {
   }
 
   /** Returns the notices about running containers whose address has recently changed. */
-  changeNotices(): readonly string[] {
+  changeNotices(context: NoticeContext): readonly string[] {
     const lastOf = (row: EndpointRow) => lastAddressOn(this.#all.get(identityOf(row)), row.network);
-    return changeNoticesOf(this.#table.all(), lastOf, this.#deps.unixMs());
+    return changeNoticesOf(this.#table.all(), lastOf, this.#deps.unixMs(), context);
   }
 
   /**

@@ -47,28 +47,55 @@ async function findLeaseKey(overlay: DockerOverlay, network: string, name: strin
     return known?.description && stored.leaseKeyFor(known.description, number);
   }
   const container =
-    name === undefined ? await onlyLocked(listed, overlay) : listed.find((candidate) => candidate.name === name);
+    name === undefined
+      ? await onlyLocked(listed, network, overlay)
+      : listed.find((candidate) => candidate.name === name);
   if (container === undefined || !stored.mayHaveLease(container)) return undefined;
   return stored.leaseKeyFor(container, number);
 }
 
 /**
- * Guesses which stopped container is starting: the only one whose lock Docker holds. Returns undefined if none or
- * several are locked, or if the locked one has no lease on an address. Most starts are of new containers, and then this
- * function does not wait.
+ * Guesses which container is starting or being reconnected: the only one whose lock Docker holds. Returns undefined if
+ * none or several are locked, or if the locked one has no lease on an address. Most starts are of new containers, and
+ * then this function does not wait.
  */
-async function onlyLocked(stopped: readonly Reported[], overlay: DockerOverlay): Promise<Reported | undefined> {
+async function onlyLocked(
+  stopped: readonly Reported[],
+  network: string,
+  overlay: DockerOverlay,
+): Promise<Reported | undefined> {
   const { stored } = overlay.containers;
   if (overlay.deferredStarts.isStarting)
     return overlay.deferredStarts.identify(stopped, (others, timeoutMs) => locked(others, overlay, timeoutMs));
   // Stop guessing after a wrong guess, because its cause may last. For example, `docker cp` locks a container too.
   if (stored.hasRefused) return undefined;
-  const { known = [], others = [] } = Object.groupBy(stopped, (candidate) =>
+  const candidates = [...stopped, ...(await listDisconnected(stopped, network, overlay))];
+  const { known = [], others = [] } = Object.groupBy(candidates, (candidate) =>
     stored.mayHaveLease(candidate) ? "known" : "others",
   );
   if (known.length > fewContainers && (await locked(others, overlay)).length > 0) return undefined;
   const [only, ...more] = await locked(known, overlay);
   return only === undefined || more.length > 0 || (await locked(others, overlay)).length > 0 ? undefined : only;
+}
+
+/**
+ * Returns the running containers that have been disconnected from the network. `docker network connect` holds the
+ * container's lock, as a start does (`ConnectToNetwork` in Moby's daemon/container_operations.go). Usually all absent
+ * containers are among the stopped ones, and then this function sends no request.
+ */
+async function listDisconnected(
+  stopped: readonly Reported[],
+  network: string,
+  { adapter, containers, networks }: DockerOverlay,
+): Promise<readonly Reported[]> {
+  const absent = new Set(containers.stored.idsAbsentFrom(networks.get(network).number, "docker"));
+  for (const { id } of stopped) absent.delete(id);
+  if (absent.size === 0) return [];
+  const running = (await adapter.listContainers({ status: ["running", "paused"] }, busyMs)) ?? [];
+  // A container that is stopping is absent and locked too, but Docker still lists it on the network.
+  return running
+    .filter((container) => absent.has(container.id) && !container.networks.some((on) => on.network === network))
+    .map(reportedOf);
 }
 
 /**

@@ -182,6 +182,14 @@ test("a container with the route default leaves by no network of Docker, wheneve
   await soon(() => leaves()).toBe(true);
 });
 
+test("a running container gets its address again when it is reconnected", async () => {
+  await run("h1", "replugged", "busybox");
+  const address = await addressOf("h1", "replugged");
+  await sh("h1", "docker network disconnect weave replugged; docker network connect weave replugged");
+  expect(await addressOf("h1", "replugged")).toBe(address);
+  await sh("h1", "docker rm -f replugged");
+});
+
 test("a container gets its last address again, and one with another selected label or another name does not", async () => {
   const started = (name: string, app: string, version = 1) =>
     run("h1", name, `-l app=${app} -l version=${version} busybox`).then(() => addressOf("h1", name));

@@ -46,10 +46,10 @@ export class LeaseRules {
 
   /** The router reports each changed address. The model of CNI gives its containers no name, and so no lease. */
   *brokenAtRest(containers: readonly ModelContainer[], router: FeatureRouter): Iterable<string> {
-    const notices = router.features.containers.stored.changeNotices();
+    const notices = router.features.containers.stored.changeNotices({ networkName: String, defersStarts: true });
     for (const container of containers.filter(({ name }) => !name.startsWith("cni")))
       for (const { network, address } of vethsOf(this.#site.machine, container)) {
-        const change = new RegExp(`container ${container.name} changed from \\S+ to ${address},`);
+        const change = new RegExp(`container ${container.name} changed from \\S+ to ${address}[, ]`);
         const isReported = notices.some((text) => change.test(text));
         if (this.#last.get(`${container.name} ${network}`)?.hasChanged && !isReported)
           yield `no notice says that the address of ${container.name} has changed to ${address}`;

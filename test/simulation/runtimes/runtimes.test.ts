@@ -95,6 +95,18 @@ test.each(["docker", "podman"] as const)(
   },
 );
 
+test("a running container gets its address again when it is reconnected to a network", async () => {
+  const subject = { runtime: "docker", container: "docker0" } as const;
+  const rounds = networkNames.flatMap((network, round): [number, RuntimeWork][] => [
+    [2_000 + 4_000 * round, { kind: "disconnect", ...subject, network }],
+    [3_000 + 4_000 * round, { kind: "connect", ...subject, network }],
+  ]);
+  const { violations, eventsByName } = await played(
+    runtimeScenario(2, [[0, { ...onTwoNetworks, ...subject, hasRoute: false }], ...rounds]),
+  );
+  expect([violations, eventsByName["docker connect"], eventsByName["address changed"]]).toEqual([[], 2, undefined]);
+});
+
 test("a scenario shrinks to the steps that matter, and still plays", async () => {
   const scenario = drawRuntimeScenario(3);
   const kept = shrink(scenario, ({ steps }) => steps.includes(7) && steps.includes(55), 150);
