@@ -26,12 +26,17 @@ interface Deps extends Pick<FeatureContext, "store" | "clock" | "controllers" | 
   readonly isEnabled: boolean;
 }
 
-/** The stored state. It exists while the option is on, and afterwards until the last deferred start is done. */
+/**
+ * The stored state. It exists once the router has reached Docker's API. It is kept even while the option is off, because
+ * the option may be turned on while Docker is stopped, and the next start of dockerd then depends on `mayStart`.
+ */
 const State = v.object({
   /** The last dockerd whose failed starts have been listed (`DaemonFiles.instance`). */
   daemon: v.string(),
   /** Whether Docker's API lets the router start containers. An authorization plugin may deny that. */
   mayStart: v.boolean(),
+  /** Whether a router with the option on has run since the last deferred start was done. */
+  mayHaveDeferred: v.boolean(),
   /** The containers to start. `startedAt` is absent until the router has inspected the container. */
   due: v.array(v.object({ id: v.string(), startedAt: v.optional(v.string()) })),
 });
@@ -60,7 +65,8 @@ type LockTest = (containers: readonly Reported[], timeoutMs: Millis) => Promise<
 
 const stateKey = "docker/deferred-starts";
 /** Docker logs this error, and stores it in the container's `State.Error`. */
-const deferral = "weave defers this start so that the container keeps its address, and starts the container shortly";
+const deferral =
+  "weave defers this start so that the container keeps its address. Weave will start the container if it has a restart policy; otherwise run docker start";
 /** How long a ping must stay unanswered before the router concludes that dockerd is still starting. */
 const silentMs: Millis = 900;
 /** How long each request then waits in addition, because a user's start may overtake the response to the ping. */
@@ -107,6 +113,7 @@ export class DeferredStarts {
 
   /** Does not wait for any start, because Docker needs the router's API for it. */
   begin(): void {
+    if (this.#deps.isEnabled) this.#update({ mayHaveDeferred: true });
     void this.#controller.start();
   }
 
@@ -116,10 +123,10 @@ export class DeferredStarts {
 
   /** Returns why the host is not ready, or undefined if no container waits for the router. */
   problem(): string | undefined {
-    if (this.#state === undefined || this.#deps.adapter.files.instance() === undefined) return undefined;
+    if (!this.#state?.mayHaveDeferred || this.#deps.adapter.files.instance() === undefined) return undefined;
     if (this.#state.due.length > 0) return "weave has not yet started all containers whose start it has deferred";
-    const mayHaveDeferred = this.#isNewDaemon() && this.#deps.overlay.containers.stored.idsOf("docker").length > 0;
-    return mayHaveDeferred ? "Docker is starting, and containers may be waiting for its API" : undefined;
+    const mayBeWaiting = this.#isNewDaemon() && this.#deps.overlay.containers.stored.idsOf("docker").length > 0;
+    return mayBeWaiting ? "Docker is starting, and containers may be waiting for its API" : undefined;
   }
 
   warnings(): readonly string[] {
@@ -214,7 +221,7 @@ export class DeferredStarts {
   /** Makes the starts that this dockerd has failed, and prepares for the next dockerd. */
   async #serve(daemon: string): Promise<void> {
     const { adapter, isEnabled } = this.#deps;
-    if (this.#state !== undefined && this.#state.daemon !== daemon) {
+    if (this.#state?.mayHaveDeferred && this.#state.daemon !== daemon) {
       // List the containers once for each dockerd. A start that fails later was requested by a user, who sees the error.
       const stopped = await adapter.listContainers({ status: ["exited", "restarting"] }, turnMs);
       if (stopped === undefined) throw new Error("Docker does not list its containers. Check docker ps");
@@ -225,16 +232,15 @@ export class DeferredStarts {
     }
     await this.#startAll(daemon);
     if (this.#isClosed || !adapter.isUp || this.#due.length > 0) return;
-    if (!isEnabled) return this.#store(undefined);
     // Ask to start a container that cannot exist, to learn whether the API would allow a start.
     const answer = await this.#deps.api.ask(`/containers/${"0".repeat(64)}/start`, {
       method: "POST",
       timeoutMs: turnMs,
     });
     if (answer === undefined) throw new Error("Docker does not answer. Check docker ps");
-    if (answer.status !== 404)
+    if (isEnabled && answer.status !== 404)
       this.#deps.event(event("warn", "docker-starts-not-deferred", { reason: messageIn(answer.text) ?? answer.text }));
-    this.#store({ daemon, mayStart: answer.status === 404, due: [] });
+    this.#store({ daemon, mayStart: answer.status === 404, mayHaveDeferred: isEnabled, due: [] });
   }
 
   /** Starts the due containers, until each has run or has been given up, or dockerd has ended. */
@@ -374,11 +380,11 @@ export class DeferredStarts {
     if (this.#state !== undefined) this.#store({ ...this.#state, ...changes });
   }
 
-  #store(state: State | undefined): void {
+  #store(state: State): void {
     const isChanged = !isSameJson(state, this.#state);
     this.#state = state;
     try {
-      if (isChanged) this.#deps.store.write([{ key: stateKey, value: state && Buffer.from(JSON.stringify(state)) }]);
+      if (isChanged) this.#deps.store.write([{ key: stateKey, value: Buffer.from(JSON.stringify(state)) }]);
     } catch {
       // Start the containers even on a full disk. If this router crashes, the next one lists the failed starts again.
       ignoreError("deferred-starts-are-listed-again");

@@ -213,6 +213,38 @@ describe("faults during the deferred starts", () => {
     await expectAllBack(before);
   });
 
+  test("a container that loses its restart policy while it waits is not started", { timeout }, async () => {
+    await run("last", "--restart always --network weave busybox");
+    await cutPower();
+    const booting = boot({ release });
+    await until(async () => (await rows()).length > 0, { what: "the first start", timeoutMs: 300_000, everyMs: 20 });
+    await labKill(lab.name, "h1", "router");
+    await booting;
+    await lab.sh("h1", "docker update --restart no last");
+    await labStart(lab.name, "h1");
+    await patiently(isReady).toBe(true);
+    expect(await running()).toEqual(all);
+    expect(await lab.sh("h1", "docker inspect -f {{.State.Error}} last")).toContain("otherwise run docker start");
+    await lab.sh("h1", "docker rm last");
+  });
+
+  test("stopping Docker logs no warning, even during the deferred starts", { timeout }, async () => {
+    const before = await addresses();
+    const warnings = () => lab.sh("h1", "grep -h ' warn ' /var/log/weave/* || true");
+    await cutPower();
+    const daemon = await boot({ release });
+    await patiently(isReady).toBe(true);
+    // This container ignores SIGTERM, so dockerd runs for some seconds after it has closed its socket.
+    await lab.sh("h1", "docker run -d --name slow --stop-timeout 4 --network weave busybox");
+    const earlier = await warnings();
+    await daemon.stop("SIGTERM");
+    await (await boot({ release })).stop("SIGTERM");
+    expect(await warnings()).toBe(earlier);
+    await boot({ release });
+    await expectAllBack(before);
+    await lab.sh("h1", "docker rm slow");
+  });
+
   test("a boot script that starts the same containers succeeds", { timeout }, async () => {
     const before = await addresses();
     await cutPower();

@@ -56,7 +56,7 @@ export class FeatureRouter {
     const inModel = kernelPlatform(machine, clock, this.writeRules);
     const kernel = new Reconciler(undefined, inModel);
     kernel.start(report);
-    const flags = ["--ipalloc-range", formatCidr(host.launch.range), "--port", String(routerPort)];
+    const flags = ["--ipalloc-range", formatCidr(host.launch.range), "--port", String(routerPort), ...site.flags];
     const composition = new Composition({
       config: readConfig({ arguments: flags, environment: {}, configuration: "", hostName: host.name }),
       paths: runPaths({}),

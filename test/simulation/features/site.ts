@@ -45,6 +45,8 @@ export class Site implements HostObserver {
   readonly host: Host;
   machine = this.#newMachine();
   router: FeatureRouter | undefined;
+  /** Further flags for the router's next launch. */
+  flags: readonly string[] = [];
   /** Only on the host that has the models of the runtimes. */
   runtimes: Runtimes | undefined;
   readonly lan: Lan;

@@ -32,6 +32,7 @@ export interface SiteView extends Member {
   readonly lan: Lan;
   readonly runtimes: Runtimes | undefined;
   readonly isBusy: boolean;
+  readonly flags: readonly string[];
 }
 
 /** A host whose features have begun. */

@@ -52,6 +52,12 @@ export const rebootStories = (seed: number) => ({
     [4_000, { ...powerCut, routerAfterMs: 20_000 }],
     [26_000, { kind: "events-end" }],
   ]),
+  "the option is turned on while the host is down": runtimeScenario(seed, [
+    [0, { ...powerCut, deferredStarts: "off" }],
+    ...containers.map(([afterMs, step]) => [4_000 + afterMs, step] as const),
+    [8_000, { ...powerCut, deferredStarts: "on" }],
+    [12_000, { kind: "events-end" }],
+  ]),
   "router crashes during the deferred starts": runtimeScenario(seed, [
     ...containers,
     ...afterEachCut([0, 5, 20, 100, 200], (afterMs) => [

@@ -27,6 +27,7 @@ describe.each(isFull ? releases : releases.slice(0, 1))("$release", ({ seed }) =
   test.each([
     "power cuts during the deferred starts",
     "a router that launches long after dockerd",
+    "the option is turned on while the host is down",
     "a stopped sidecar with a stale error",
   ] as const)("%s: no address changes", async (story) => {
     expect((await play(story))["address changed"]).toBeUndefined();

@@ -91,13 +91,14 @@ export class RuntimeHost {
     return this.#models.docker instanceof DockerDaemon ? this.#models.docker : undefined;
   }
 
-  #reboot({ dockerAfterMs, routerAfterMs }: Reboot): void {
+  #reboot({ dockerAfterMs, routerAfterMs, deferredStarts }: Reboot): void {
     const { host, machine } = this.#site;
     const { time } = this.#world;
     const isCalm = host.running && this.#crashes.size === 0 && machine.refusesAfter === undefined;
     const daemon = new DockerDaemon(this.#site, this.#daemon);
     this.#models.docker = daemon;
     if (!isCalm) daemon.disturb();
+    if (deferredStarts) this.#site.flags = ["--deferred-starts", deferredStarts];
     time.after(dockerAfterMs, () => daemon.boot());
     if (routerAfterMs === undefined) return;
     host.powerCut(false);

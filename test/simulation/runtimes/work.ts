@@ -89,6 +89,8 @@ export interface Reboot {
   readonly kind: "reboot";
   readonly dockerAfterMs: Millis;
   readonly routerAfterMs?: Millis | undefined;
+  /** The option `deferred-starts` for the router's next launches. */
+  readonly deferredStarts?: "on" | "off";
 }
 
 export type RuntimeWork = Command | RuntimeFault;
