@@ -125,12 +125,15 @@ test("they answer if only a routing rule has the second uplink, and doctor finds
 test("the host and its Docker containers reach the second address, and a forged source of its LAN is refused", async () => {
   const fromHere = `python3 ${folder}/client.py tcp,0.0.0.0,${ipv4.own[1]},${ports.there},1`;
   expect(await sh("h1", fromHere)).toBe(ipv4.own[1]);
+  await using container = await scratchNamespace("pod");
+  const inside = `nsenter --net=${container.path}`;
   await sh(
     "h1",
-    `ip netns add app; ip link add docker0 up type veth peer name eth0 netns app; ip address add 172.17.0.1/16 dev docker0
-    ip -n app address add 172.17.0.2/16 dev eth0; ip -n app link set eth0 up; ip -n app route add default via 172.17.0.1`,
+    `${inside} ip link add eth0 up type veth peer name docker0 netns $$
+    ip link set docker0 up; ip address add 172.17.0.1/16 dev docker0
+    ${inside} ip address add 172.17.0.2/16 dev eth0; ${inside} ip route add default via 172.17.0.1`,
   );
-  await soon(() => sh("h1", `ip netns exec app ${fromHere}`)).toBe(ipv4.own[1]);
+  await soon(() => sh("h1", `${inside} ${fromHere}`)).toBe(ipv4.own[1]);
 
   await lab.client("h1").call("PUT /v1/published", { name: "there", ports: "8003:80", masquerade: true });
   await sh("h1", `ip rule del priority 10000; ip route add default via ${ipv4.gateway} dev up1 metric 200`);
