@@ -25,7 +25,7 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import { connectionLabels, firstClientPort } from "./compiler/frame.ts";
 import type { Judge } from "./judge.ts";
-import { isAmong, withFloating } from "./pod-interface.ts";
+import { egressAddressesOf, isAmong, withFloating } from "./pod-interface.ts";
 
 /**
  * When connection tracking starts, it may take the server of an existing UDP flow for the client. The router corrects
@@ -148,10 +148,15 @@ async function abort(connections: readonly TrackedConnection[], rows: readonly E
       `${textOf(server)} ${textOf(seen)}`,
     ]),
   );
-  const isMeant = ({ local, remote }: ContainerSocket) => remote && ends.has(`${textOf(local)} ${textOf(remote)}`);
   for (const row of rows) {
     const netns = row.inside?.netns;
     if (netns === undefined || !withFloating(row).some((address) => addresses.has(address))) continue;
+    // A socket has the mesh address even where the host sees the egress address (features/docker/README.md#one-address).
+    const isMeant = ({ local, remote }: ContainerSocket) =>
+      remote !== undefined &&
+      [local.address, ...egressAddressesOf(row)].some((address) =>
+        ends.has(`${textOf({ address, port: local.port })} ${textOf(remote)}`),
+      );
     await listSockets(netns, ipProtocols.TCP)
       .then((sockets) => abortSockets(netns, sockets.filter(isMeant)))
       .catch(() => ignoreError("connection-reset-is-optional"));
