@@ -28,7 +28,8 @@ const runtimes = runtimesOf(lab, folder);
 
 const get = (name: string) => `timeout 2 wget -qO- ${name} || echo failed`;
 const lookUp = (name: string) => `nslookup -type=a ${name}.weave.internal | sed -n '3,$s/^Address: //p' | sort | xargs`;
-const ownAddress = "ip -4 -o address show eth0 | sed -n 's,.* inet \\(10\\.[0-9.]*\\)/.*,\\1,p'";
+/** A Docker container lists its address twice, because the egress interface shows it too. */
+const ownAddress = "ip -4 -o address | sed -n 's,.* inet \\(10\\.[0-9.]*\\)/.*,\\1,p' | sort -u";
 
 /** One runtime's containers. `@` in a line stands for the beginning of their names. */
 function columnOf(runtime: Runtime) {
