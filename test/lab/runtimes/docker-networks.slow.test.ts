@@ -34,7 +34,7 @@ test("one more container starts no program, and makes the router compare none of
       "h1",
       "sh",
       "-c",
-      "exec strace -f -X raw -e trace=execve,sendto -p $(head -1 /run/weave/router.pid | cut -d' ' -f1) 2>&1",
+      "exec strace -f -yy -X raw -e trace=execve,sendto -p $(head -1 /run/weave/router.pid | cut -d' ' -f1) 2>&1",
     );
     await trace.printed("attached");
     await lab.sh("h1", "docker run -d --name counted --network weave -p 8099:80 busybox");
@@ -44,13 +44,17 @@ test("one more container starts no program, and makes the router compare none of
     await trace.stop("SIGINT");
     // RTM_GETLINK, RTM_GETADDR, RTM_GETROUTE and RTM_GETRULE, with NLM_F_DUMP.
     const dump = /nlmsg_type=0x(12|16|1a|22)\b[^{]*nlmsg_flags=0x(301|1\|0x300)/g;
-    return [/execve\(/g, dump].map((pattern) => trace.stdout().match(pattern)?.length ?? 0) as [number, number];
+    // strace names a socket's protocol only if the socket is in its own namespace, which is the host's.
+    const ofHost = /NETLINK:\[ROUTE:.*nlmsg_type=0x(1a|22)\b[^{]*nlmsg_flags=0x(301|1\|0x300)/g;
+    const matches = (pattern: RegExp) => trace.stdout().match(pattern)?.length ?? 0;
+    return { programs: matches(/execve\(/g), dumps: matches(dump), dumpsOfHost: matches(ofHost) };
   };
   // The router compares everything every two minutes. That may fall into one of the two runs.
   const [first, second] = [await count(), await count()];
-  expect(Math.min(first[0], second[0])).toBe(0);
-  // There are 16: those of the container's own namespace, and the addresses of the bridges.
-  expect(Math.min(first[1], second[1])).toSatisfy((dumps: number) => dumps > 0 && dumps <= 20);
+  expect(Math.min(first.programs, second.programs)).toBe(0);
+  expect(Math.min(first.dumpsOfHost, second.dumpsOfHost)).toBe(0);
+  // There are 37, in the container's own namespace. A comparison of the host's state would add about 20.
+  expect(Math.min(first.dumps, second.dumps)).toSatisfy((dumps: number) => dumps > 0 && dumps <= 46);
 });
 
 test("a network's subnet, range, MTU and IPv6; Docker's next container creates it again in the mesh", async () => {
