@@ -25,6 +25,7 @@ ${services
     (name) => `  ${name}:
     image: busybox
     command: sh -c "httpd -p 5432 -h /www; exec httpd -f -h /www"
+    container_name: shop_${name}_\${RELEASE}
     labels: { release: "\${RELEASE}" }
     ports: [${name === "web" ? '"8080:80", "8081:5432"' : ""}]`,
   )
@@ -38,7 +39,7 @@ const containerOf = (service: string) =>
   `$(docker ps -q --filter label=com.docker.compose.service=${service} --filter label=com.docker.compose.project=shop)`;
 const addresses = () => Promise.all(services.map((name) => lab.known("h1", name)));
 
-/** Creates all containers, and waits until each host knows them. Another label gives each a new address. */
+/** Creates all containers, and waits until each host knows them. Another name gives each a new address. */
 async function deploy(release: number): Promise<void> {
   const up = (host: string) => {
     const own = services.filter((name) => hostOf[name] === host).join(" ");
