@@ -109,7 +109,7 @@ testVariants(
     table.put(rowOf("next", allocate("next"), next));
     await stored.keep(table.all()[0] as EndpointRow);
     const leaseKey = await stored.leaseKeyFor({ id: "next", name: "web" } as never, secondNetwork);
-    return stored.leasedTo(leaseKey).some((one) => formatIpv4(one) === second);
+    return stored.leasedTo(leaseKey).some((address) => formatIpv4(address) === second);
   },
   { version: "2", secondNetwork: 7 },
   true,

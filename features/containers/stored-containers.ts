@@ -60,7 +60,7 @@ type Deps = Pick<FeatureContext, "store" | "ipam" | "request" | "clock"> & {
   readonly isSelected: (key: string) => boolean;
 };
 
-/** What the choice of a lease depends on. */
+/** The name and labels that decide which lease a container gets. */
 type Claimant = Pick<StoredContainer, "name" | "labelled">;
 
 const keyPrefix = "containers/";

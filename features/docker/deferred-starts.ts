@@ -90,7 +90,7 @@ export class DeferredStarts {
   #ping: { readonly sentAt: Millis; readonly ended: Promise<unknown> } | undefined;
   /** Whether the router has refused a start since it last listed the failed starts. */
   #hasRefused = false;
-  /** What has happened since the router began to start containers. Undefined if it is not starting any. */
+  /** The current round of starts. Undefined if the router is not starting any containers. */
   #round: Round | undefined;
   /** The warning about each container that Docker could not start, keyed by its id. */
   readonly #failed = new Map<string, string>();
@@ -213,7 +213,7 @@ export class DeferredStarts {
     try {
       await this.#serve(daemon);
     } catch (error) {
-      // A dockerd that has ended is no problem of the router. The next one tries the same containers again.
+      // Ignore the error if dockerd has exited, because the next dockerd tries the same containers again.
       if (adapter.isUp && adapter.files.instance() === daemon) throw error;
     }
   }

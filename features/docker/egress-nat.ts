@@ -21,7 +21,7 @@ import type { Address } from "../../host/netlink/address.ts";
 import { localTable, mainTable, type Route } from "../../host/netlink/route.ts";
 import { accept, drop, match, type Rule, translateSource, translateTo } from "../../host/nftables/rules.ts";
 
-/** What a container's namespace has at the moment. */
+/** The current addresses and routes in a container's network namespace. */
 export interface Addressing {
   readonly addresses: readonly Address[];
   /** The IPv4 routes of the main table, and those that weave has added to the local table. */

@@ -86,7 +86,7 @@ function obstacleIn({ uplinks, captured }: SecondaryUplinks): string | undefined
   const surplus = uplinks.slice(secondaryUplinksMax).map(({ addresses, device }) => `${addresses[0]} on ${device}`);
   if (surplus.length > 0)
     return `does not answer at ${surplus.join(", ")}, because weave routes replies through at most ${secondaryUplinksMax} secondary uplinks. Move these addresses to another uplink`;
-  // A private address is no sign that clients from the internet arrive there.
+  // Skip private addresses, because clients from the internet may never use them.
   const [lost] = captured.filter(({ address }) => !isPrivate(address));
   if (lost === undefined) return undefined;
   return `does not answer at ${lost.address}, because its replies would leave through ${lost.vpnDevice}. Add a routing rule that sends packets from that address to its own gateway (docs/guides/publish.md#several-uplinks)`;

@@ -57,7 +57,7 @@ export interface InspectedContainer extends ListedContainer {
   readonly networkStack: NetworkStack;
 }
 
-/** Who handles the packets in a container's network namespace. */
+/** The kind of network stack that handles a container's packets. */
 export type NetworkStack = (typeof networkStacks)[number];
 export const networkStacks = [
   /** The host's kernel, with settings that the container cannot change. */

@@ -8,7 +8,7 @@ import { discoveryName, synthesized, wellKnownPrefix } from "../../base/nat64.ts
 import { discoverNat64Prefix, hasUnderlayRoute, isIpv6Only } from "../../host/underlay/nat64.ts";
 import { type Finding, fail, ok } from "./finding.ts";
 
-/** What a host without a route to the IPv4 internet knows of its network. */
+/** Facts about the network of a host that has no IPv4 route to the internet. */
 export interface Ipv6Only {
   readonly nat64Prefix: Prefix | undefined;
 }

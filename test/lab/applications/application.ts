@@ -1,4 +1,4 @@
-/** What the applications have in common: a Compose project across the hosts, and a client that keeps a journal. */
+/** The parts that all applications share: a Compose project across the hosts, and a client that keeps a journal. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "vitest";

@@ -92,7 +92,7 @@ test("while the home has no power, etcd accepts writes and alerts reach the page
   await eventually(() => etcd.lastRound("written")).toBeGreaterThan(since);
   await eventually(() => alertmanager.lastNotifiedRound()).toBeGreaterThan(since);
   // Every client's round involves the home, so a success would mean that the rounds prove nothing.
-  expect(applications.filter((one) => one.lastRound("succeeded") > since).map(({ name }) => name)).toEqual([]);
+  expect(applications.filter((app) => app.lastRound("succeeded") > since).map(({ name }) => name)).toEqual([]);
 });
 
 testRecoveryAfter("the home is powered on", () => boot(lab, home));

@@ -47,6 +47,6 @@ export interface Runtimes {
   /** Called for each row that enters the table, before the endpoint machine's next step. */
   changed(before: EndpointRow | undefined, after: EndpointRow): void;
   isBusy(): boolean;
-  /** What the kernel must do for the containers of the runtimes that have told the router everything. */
+  /** The expected kernel state for the containers of each runtime that has no unreported changes. */
   facts(): Iterable<readonly [fact: string, holds: () => boolean]>;
 }

@@ -14,7 +14,7 @@ import { isOpen, vethsOf } from "./rules.ts";
 import { CallFailed, type ModelContainer, type Runtime } from "./runtime.ts";
 import type { Command } from "./work.ts";
 
-/** What Docker stores about a container, and what the rules remember. */
+/** A container's state in Docker, and the history that the simulator's rules need. */
 interface Life {
   error: string;
   exitCode: number;
