@@ -34,6 +34,9 @@ export const AttachRequest = v.object({
       "Further source addresses that the container may use: `10.2.9.1`, `10.2.9.0/24`, `fd00::/64` or a MAC address. Absent: no change.",
     ),
   ),
+  services: v.optional(
+    about(requestListOf(word), "The services of which the container is a replica, such as `web`. Absent: no change."),
+  ),
   routes: v.optional(
     about(
       requestListOf(word),

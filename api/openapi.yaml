@@ -3081,6 +3081,11 @@ components:
           maxItems: 1000
           description: "Further source addresses that the container may use: `10.2.9.1`, `10.2.9.0/24`, `fd00::/64` or a MAC
             address. Absent: no change."
+        services:
+          type: array
+          items: {type: string, minLength: 1, maxLength: 4096}
+          maxItems: 1000
+          description: "The services of which the container is a replica, such as `web`. Absent: no change."
         routes:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}

@@ -16,9 +16,10 @@ import type { Settings } from "./settings.ts";
 import { assertLabelsTakeEffect } from "./weave-labels.ts";
 
 /** Returns the settings that the request changes. @throws API_REQUEST_INVALID if it has one of weave's own labels */
-export function changesOf({ namespace, labels, names, routes, allowedAddresses }: AttachRequest): Settings {
+export function changesOf(request: AttachRequest): Settings {
+  const { namespace, labels, names, services, routes, allowedAddresses } = request;
   assertLabelsTakeEffect(labels, "attach");
-  return { namespace, labels, names, routes, allowed: allowedAddresses };
+  return { namespace, labels, names, services, routes, allowed: allowedAddresses };
 }
 
 /**

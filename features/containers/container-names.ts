@@ -7,8 +7,11 @@ import type { Rows } from "./endpoint-table.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { ChangeNames } from "./life-cycle/requests.ts";
 import { hostsPrefix } from "./owners.ts";
-import { assertPublishable, entryOfGiven, type RecordEntry, servicesMax } from "./record-entry.ts";
+import { assertPublishable, entryOfGiven, mergeNames, type RecordEntry, servicesMax } from "./record-entry.ts";
+import type { Settings } from "./settings.ts";
 import type { StoredNames } from "./stored-names.ts";
+
+type NameSettings = Pick<Settings, "names" | "services">;
 
 interface NamesDeps {
   readonly table: Rows;
@@ -42,12 +45,8 @@ export class ContainerNames {
    * Returns the DNS names of a stopped container: those from its runtime, followed by those from its settings.
    * @throws NAME_INVALID
    */
-  ofStopped(names: readonly string[], ofSettings: readonly string[]): RecordEntry["names"] {
-    const all = [
-      ...this.ofRuntime(names).map(({ name }) => name),
-      ...ofSettings.map((name) => checkedName(name, this.domain)),
-    ];
-    return Array.from(new Set(all), (name, at) => ({ name, ...(at > 0 && { isAlias: true }) }));
+  ofStopped(names: readonly string[], settings: NameSettings): RecordEntry["names"] {
+    return mergeNames([...this.ofRuntime(names), ...this.ofSettings(settings)]);
   }
 
   /**
@@ -60,10 +59,21 @@ export class ContainerNames {
     return names.map((whole) => ({ name: whole, source: "runtime" }));
   }
 
-  /** @throws NAME_INVALID */
-  ofTexts(texts: readonly string[], source: "settings" | "user"): readonly RowName[] {
-    const isAlias = source === "settings";
-    return texts.map((text) => ({ name: checkedName(text, this.domain), source, ...(isAlias && { isAlias }) }));
+  /** Returns the names from the labels `weave.name` and `weave.service`, or their flags. @throws NAME_INVALID */
+  ofSettings({ names = [], services = [] }: NameSettings): readonly RowName[] {
+    const wildcard = services.find((text) => text.startsWith("*"));
+    if (wildcard !== undefined) throw invalid(wildcard, "a service cannot be a wildcard. Use a name such as web");
+    const alias = (text: string): RowName => ({
+      name: checkedName(text, this.domain),
+      source: "settings",
+      isAlias: true,
+    });
+    return [...names.map(alias), ...services.map((text) => ({ ...alias(text), isService: true }))];
+  }
+
+  /** Returns the names from `weave attach --name`. @throws NAME_INVALID */
+  ofUser(texts: readonly string[]): readonly RowName[] {
+    return texts.map((text) => ({ name: checkedName(text, this.domain), source: "user" }));
   }
 
   /**

@@ -255,10 +255,14 @@ export class Containers implements Feature {
    */
   #namesFor(container: Container, { names: wanted }: AttachRequest, settings: Settings, port: string) {
     const before = this.#table.get(port) ?? { names: [] };
-    if (wanted !== undefined)
-      return { names: this.names.ofTexts(wanted, "user").reduce(withName, before.names), warnings: [] };
+    // A process or a namespace has no stored settings, so only its row remembers the services of an earlier attach.
+    const services = settings.services ?? before.names.flatMap(({ name, isService }) => (isService ? name : []));
+    if (wanted !== undefined) {
+      const kept = [...before.names.filter(({ isService }) => !isService), ...this.names.ofSettings({ services })];
+      return { names: this.names.ofUser(wanted).reduce(withName, kept), warnings: [] };
+    }
     const own = this.names.ofContainer(container);
-    const aliases = this.names.ofTexts(settings.names ?? [], "settings");
+    const aliases = this.names.ofSettings({ ...settings, services });
     const names = withNames({ names: withNames(before, "runtime", own) }, "settings", aliases);
     const name = own[0]?.name;
     if (name === undefined || `${name}.`.startsWith(`${container.name.toLowerCase()}.`)) return { names, warnings: [] };

@@ -28,6 +28,8 @@ const FactsSchema = v.object({
   labelled: v.optional(LabelledSchema),
   /** The container's health check fails, or has not passed yet. */
   isUnhealthy: v.optional(v.boolean()),
+  /** The container has received its stop signal, and has not exited yet. */
+  isStopping: v.optional(v.boolean()),
 });
 
 /** A port that the runtime publishes on the host. It mirrors `PublishedPort` of host/runtimes/runtime-container.ts. */
@@ -50,6 +52,8 @@ export const RowNameSchema = v.object({
   source: v.picklist(["runtime", "settings", "user"]),
   /** The name is not the container's own name, so reverse DNS lookups leave it out. */
   isAlias: v.optional(v.boolean()),
+  /** The container is a replica of the service with this name (`weave.service`). */
+  isService: v.optional(v.boolean()),
   /** The port numbers for SRV records, keyed by service, such as `_http._tcp`. */
   services: v.optional(v.record(v.string(), v.number())),
   /** The addresses that a user gave for this name. If absent, the name resolves to the addresses of the interface. */
@@ -89,8 +93,8 @@ export const RowSchema = v.object({
   networkStack: v.optional(v.picklist(networkStacks)),
 });
 
-export function factsOf({ name, description, labelled, isUnhealthy }: ContainerFacts): ContainerFacts {
-  return { name, description, labelled, isUnhealthy };
+export function factsOf({ name, description, labelled, isUnhealthy, isStopping }: ContainerFacts): ContainerFacts {
+  return { name, description, labelled, isUnhealthy, isStopping };
 }
 
 /**

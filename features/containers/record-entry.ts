@@ -75,6 +75,8 @@ const textThat = (isValid: (text: string) => boolean) => v.pipe(v.string(), v.ch
 const Name = v.object({
   name: textThat((name) => nameOf(name) === name),
   isAlias: v.optional(v.boolean()),
+  /** Whether the container declares this name as a service (`weave.service`). */
+  isService: v.optional(v.boolean()),
   services: v.optional(
     v.pipe(
       v.record(textThat(isService), wholeNumber(1, 65_535)),
@@ -142,6 +144,8 @@ const entrySchema = (listOf: ListSchema) =>
       }),
     ),
     isUnhealthy: v.optional(v.boolean()),
+    /** Whether the container has received its stop signal, and should get no new connections. */
+    isStopping: v.optional(v.boolean()),
     /**
      * The published ports whose replies the container routes back through a publishing host, named by `returnRouteId`
      * of features/publish.
@@ -256,17 +260,13 @@ export function entriesOf(
   isDerived = (_mac: string) => false,
   annotations: Annotations = {},
 ): readonly RecordEntry[] {
-  const { name, network, priority, labelled, isPod } = row;
+  const { name, network, priority, labelled, isPod, isStopping } = row;
   const id = idOf(row);
   // A running container with a closed port counts as unhealthy, so that DNS sends no clients to it yet.
   const isUnhealthy = row.isUnhealthy || (row.inside && isClosed(row)) || undefined;
   // Publish no names while the interface is outside the container. That means that the container has not started yet,
   // or has stopped while no router ran.
   const names = row.inside ? row.names : [];
-  const own = Map.groupBy(
-    names.filter(({ given }) => given === undefined),
-    (rowName) => rowName.name,
-  );
   const addresses = addressesOn(row);
   const macs = [row.mac, ...(row.allowed ?? [])]
     .map((text) => text.toLowerCase())
@@ -281,17 +281,20 @@ export function entriesOf(
       priority,
       addresses,
       macs: macs.length === 0 ? undefined : macs,
-      names: Array.from(own.values(), merged),
+      names: mergeNames(names.filter(({ given }) => given === undefined)),
       labelled,
       isPod,
       asPod: annotations.asPod,
       isUnhealthy,
+      isStopping,
       isWithheld,
       returnRoutes: annotations.returnRoutes,
       closedPorts: annotations.closedPorts,
       ...(labelled && policyFactsOf(row)),
     },
-    ...names.flatMap((rowName) => entryOfGiven(id, rowName) ?? []).map((entry) => ({ ...entry, isUnhealthy })),
+    ...names
+      .flatMap((rowName) => entryOfGiven(id, rowName) ?? [])
+      .map((entry) => ({ ...entry, isUnhealthy, isStopping })),
   ];
 }
 
@@ -310,12 +313,18 @@ export function entryOfGiven(id: string, name: RowName): RecordEntry | undefined
   return name.given && { kind: "name", id, ...name.given, names: [merged([name])] };
 }
 
+/** Converts a container's names to the form that its entry has, with each name listed once. */
+export function mergeNames(names: readonly RowName[]): RecordEntry["names"] {
+  return Array.from(Map.groupBy(names, ({ name }) => name).values(), merged);
+}
+
 /** Merges the copies of one DNS name that several sources gave a container. */
 function merged(same: readonly RowName[]): RecordEntry["names"][number] {
   const services = Object.fromEntries(same.flatMap((name) => Object.entries(name.services ?? {})));
   return {
     name: (same[0] as RowName).name,
     ...(same.every(({ isAlias }) => isAlias) && { isAlias: true }),
+    ...(same.some((name) => name.isService) && { isService: true }),
     ...(Object.keys(services).length > 0 && { services }),
   };
 }

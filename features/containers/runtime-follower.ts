@@ -187,10 +187,10 @@ export class RuntimeFollower {
   #keepNames({ id, runtime, networks }: ContainerSpec): void {
     const { stored, names } = this.#deps;
     const description = stored.get(id)?.description;
-    const aliases = (description && settingsIn(description).names) ?? [];
+    const settings = description ? settingsIn(description) : {};
     const kept = networks
       .filter((network) => network.names.length > 0)
-      .map((network) => ({ network: network.network, names: names.ofStopped(network.names, aliases) }));
+      .map((network) => ({ network: network.network, names: names.ofStopped(network.names, settings) }));
     stored.keepNames({ id, runtime, networks: kept.toSorted((a, b) => a.network - b.network) });
   }
 

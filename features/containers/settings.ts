@@ -15,6 +15,8 @@ export interface Settings {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** DNS names in addition to those from the runtime. */
   readonly names?: readonly string[] | undefined;
+  /** The services of which the container is a replica. Each is also one of its DNS names. */
+  readonly services?: readonly string[] | undefined;
   /** The networks that the container routes via its host, such as `192.168.5.0/24` or `default`. */
   readonly routes?: readonly string[] | undefined;
   /** Further source addresses and MACs that the container may use; see `Attachment.allowed`. */
@@ -54,6 +56,8 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
   const allowed = listAt("weave.allow-address");
   if (allowed?.some((text) => parseAllowedAddress(text) === undefined))
     throw invalid("weave.allow-address", "addresses, networks without host bits, or MAC addresses");
+  const services = listAt("weave.service");
+  if (services?.length === 0) throw invalid("weave.service", "the service's name, such as weave.service=web");
   const routes = listAt("weave.route");
   routes?.forEach(destinationsOf);
   const destinations = listAt(egressLabel);
@@ -66,6 +70,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     namespace,
     labels: Object.fromEntries(selectable),
     names: listAt("weave.name"),
+    services,
     routes,
     allowed,
     ...(destinations && { allowlist: parseAllowlist(destinations) }),

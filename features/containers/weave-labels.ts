@@ -55,6 +55,14 @@ export const weaveLabels = {
     podAnnotation: useService,
     network: labelEachContainer,
   },
+  "weave.service": {
+    container: takesEffect,
+    attach: "Use --service instead, or the API's field services",
+    cni: "Remove it, and run weave attach --service NAME CONTAINER",
+    podLabel: useService,
+    podAnnotation: useService,
+    network: labelEachContainer,
+  },
   "weave.route": {
     container: takesEffect,
     attach: "Use --route instead, or the API's field routes",

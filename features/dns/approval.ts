@@ -43,8 +43,8 @@ export function countedNames(
   domain: string,
   { isAdmin, isConfined, hasApproval }: Publisher,
 ): readonly Omit<NameRecord, "isAway">[] {
-  const { host, id: owner, network, isUnhealthy } = entry;
-  const common = { host, owner, network, isUnhealthy, isConfined };
+  const { host, id: owner, network, isUnhealthy, isStopping } = entry;
+  const common = { host, owner, network, isUnhealthy, isStopping, isConfined };
   // A host gets only one DNS name: its host name as an admin signed it. Other names in its entry are ignored, because
   // the host could choose them freely.
   if (entry.kind === "host") {

@@ -49,6 +49,27 @@ test("a name belongs to an approval, then to an exposed host, then to containers
   expect(office.find("office")).toEqual(["192.0.2.1"]);
 });
 
+test("a name that is both an alias and a service is published once, as a service, and an approval overrides it", async () => {
+  const { home, office, setAdmin } = twoHosts();
+  const web = `web.${domain}`;
+  const settings = { names: ["web", "www"], services: ["WEB"] };
+  const names = [...home.names.ofRuntime(["web-1", "web"]), ...home.names.ofSettings(settings)];
+  const published = [
+    { name: `web-1.${domain}` },
+    { name: web, isAlias: true, isService: true },
+    { name: `www.${domain}`, isAlias: true },
+  ];
+  await home.put({ ...rowOf("web-1", "10.32.0.1"), names });
+  expect(office.directory.at("10.32.0.1")?.names).toEqual(published);
+  expect(home.names.ofStopped(["web-1", "web"], settings)).toEqual(published);
+  const records = () => office.dns.server.index.seenFrom([0]).named(web);
+  expect(records()).toMatchObject([{ host: a, isService: true }]);
+  setAdmin(b, true);
+  await office.dns.approve(b, web);
+  expect(records()).toMatchObject([{ host: b, addresses: [] }]);
+  expect(() => home.names.ofSettings({ services: ["*.web"] })).toThrow("a service cannot be a wildcard");
+});
+
 test("a name that loses gives a warning on its host, is marked in the list, and is not in reverse look-ups", async () => {
   const { home, office } = twoHosts();
   const reverse = (address: string, ...networks: number[]) => home.dns.server.index.seenFrom(networks).at(address);

@@ -16,6 +16,7 @@ const aNameRecord = fc
     addresses: fc.uniqueArray(fc.constantFrom("10.0.0.1", "10.0.0.2", "fd00::1"), { minLength: 1 }),
     level: fc.constantFrom(...levels),
     isUnhealthy: fc.boolean(),
+    isStopping: fc.boolean(),
     isAway: fc.boolean(),
   })
   .map((one): NameRecord => ({ ...common, ...one }));
@@ -34,8 +35,9 @@ function search(records: readonly NameRecord[], name: string, network: number): 
     const first = levels.find((level) => found.some((one) => one.level === level));
     const replicas = found.filter(({ level }) => level === first);
     const here = replicas.filter(({ isAway }) => !isAway);
-    const healthy = here.filter(({ isUnhealthy }) => !isUnhealthy);
-    return ([healthy, here].find((rank) => rank.length > 0) ?? replicas)
+    const staying = here.filter(({ isStopping }) => !isStopping);
+    const healthy = staying.filter(({ isUnhealthy }) => !isUnhealthy);
+    return ([healthy, staying, here].find((rank) => rank.length > 0) ?? replicas)
       .flatMap(({ addresses }) => addresses)
       .toSorted()
       .join();

@@ -12,7 +12,7 @@ const levels = ["approved", "host", "container", "other"] as const;
 export type Level = (typeof levels)[number];
 
 /** One DNS name of a directory entry. The record of a stopped container has no addresses. */
-export interface NameRecord extends Pick<RecordEntry, "network" | "addresses" | "isUnhealthy">, Name {
+export interface NameRecord extends Pick<RecordEntry, "network" | "addresses" | "isUnhealthy" | "isStopping">, Name {
   readonly host: PeerKey;
   /** The id of the directory entry that has the name, such as a container's id. */
   readonly owner: string;
@@ -49,13 +49,24 @@ export interface Names {
 /** The maximum number of records returned for one name or address. A response of 64 KiB has no room for more. */
 export const recordsMax = 2_048;
 
-/** The number of health ranks within a precedence level: healthy, unhealthy, on an unreachable host, and stopped. */
-const ranksInLevel = 4;
+/**
+ * The states of a replica, in the order in which DNS prefers them. An unhealthy replica ranks above a stopping one,
+ * because it may be a replacement whose first health check is still to come.
+ */
+const replicaStates = ["ready", "unhealthy", "stopping", "unreachable", "stopped"] as const;
+export type ReplicaState = (typeof replicaStates)[number];
+const ranksInLevel = replicaStates.length;
 
-function healthRank({ addresses, isAway, isUnhealthy }: NameRecord): number {
-  if (addresses.length === 0) return 3;
-  if (isAway) return 2;
-  return isUnhealthy ? 1 : 0;
+/** Returns the state of the replica that a record describes. If several states apply, it returns the worst. */
+export function replicaStateOf({ addresses, isAway, isStopping, isUnhealthy }: NameRecord): ReplicaState {
+  if (addresses.length === 0) return "stopped";
+  if (isAway) return "unreachable";
+  if (isStopping) return "stopping";
+  return isUnhealthy ? "unhealthy" : "ready";
+}
+
+function healthRank(record: NameRecord): number {
+  return replicaStates.indexOf(replicaStateOf(record));
 }
 
 /** A multimap from a key to name records, with a separate map for each rank. Rank 0 is the best. */

@@ -199,7 +199,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
 /**
  * Validates weave's labels during `setup`, which is the last chance to fail the start. If podman's log lacks the
  * `create` event, the labels are read after the start, and an invalid one leaves the container's bridge port blocked.
- * @throws as `describe`, `ContainerNames.ofTexts` and `assertEnforceable`
+ * @throws as `describe`, `ContainerNames.ofSettings` and `assertEnforceable`
  */
 async function checkLabels({ overlay, domain }: Parts, setup: Setup, created: Reported | undefined): Promise<void> {
   const { stored, names } = overlay.containers;
@@ -209,7 +209,7 @@ async function checkLabels({ overlay, domain }: Parts, setup: Setup, created: Re
       ? await stored.describe(created).catch(unlessImageIsUnknown)
       : stored.get(setup.owner.container)?.description;
   const settings = description ? settingsIn(description) : settingsOf(labels);
-  names.ofTexts(settings.names ?? [], "settings");
+  names.ofSettings(settings);
   assertEnforceable(setup.names[0] ?? "", settings, domain !== undefined);
 }
 

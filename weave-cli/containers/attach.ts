@@ -19,6 +19,7 @@ export interface AttachOptions {
   readonly label?: readonly string[];
   readonly namespace?: string;
   readonly name?: string;
+  readonly service?: readonly string[];
   readonly withoutDns?: boolean;
 }
 
@@ -36,6 +37,7 @@ export async function attach(words: readonly string[], options: AttachOptions): 
     addresses,
     network: options.network,
     interface: options.interface,
+    ...(options.service && { services: given(options.service) }),
     ...(options.allowAddress && { allowedAddresses: given(options.allowAddress) }),
     routes: options.route && given(options.route),
     namespace,

@@ -28,7 +28,7 @@ interface HandlerDeps extends FeatureContext {
   readonly table: EndpointTable;
   readonly record: Pick<HostRecord, "publish">;
   readonly stored: StoredContainers;
-  readonly names: Pick<ContainerNames, "ofTexts">;
+  readonly names: Pick<ContainerNames, "ofSettings">;
   readonly networks: Pick<Networks, "usedHere">;
   readonly adoption: Pick<Adoption, "forget">;
   readonly namespaces: Pick<Namespaces, "reconcile" | "doubt">;
@@ -94,7 +94,7 @@ function ruleHandlers({ stored, names, datapath, hooks, kernel, table }: Handler
   return {
     async describe([container, changes]) {
       const description = await stored.describe(container, changes);
-      return { description, aliases: names.ofTexts(settingsIn(description).names ?? [], "settings") };
+      return { description, aliases: names.ofSettings(settingsIn(description)) };
     },
     async admit([row], signal) {
       await datapath.changedOver();

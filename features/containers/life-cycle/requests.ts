@@ -88,6 +88,7 @@ export interface Observed
     Pick<
       EndpointRow,
       | "isUnhealthy"
+      | "isStopping"
       | "priority"
       | "isForeign"
       | "isThrowAway"
