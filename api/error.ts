@@ -164,6 +164,10 @@ export const apiErrors = {
    * network.
    */
   NETWORK_REFUSED: "refused",
+  /** This host does not serve discovery for the network. Facts: network. */
+  DISCOVERY_UNKNOWN: "unknown",
+  /** This host or the named host may not use the network, or a limit is reached. Facts: network. */
+  DISCOVERY_REFUSED: "refused",
   /** The host has no such interface. Facts: port. */
   LAN_PORT_UNKNOWN: "unknown",
   /** The interface cannot be a LAN port. Facts: port. */

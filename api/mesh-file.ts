@@ -27,6 +27,12 @@ export const HostSettings = v.object({
       host: about(v.nullable(key), "The key of the container's host. Null: the port may move."),
     }),
   ),
+  discovery: requestListOf(
+    v.object({
+      network: word,
+      approved: about(requestListOf(key), "The keys of the hosts whose containers are listed."),
+    }),
+  ),
 });
 
 export type GrantView = Json<typeof GrantView>;

@@ -1851,6 +1851,223 @@ paths:
           description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, PUBLISH_REFUSED, NOT_AN_ADMIN,
             PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/discovery:
+    get:
+      summary: List the networks whose containers this host serves through Docker's API
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    network: {type: string}
+                    exists: {type: boolean, description: False while the mesh has no such network.}
+                    directory: {type: string, description: The directory that holds the socket `docker.sock`.}
+                    listed: {type: integer, description: The number of listed containers.}
+                    approved:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          name: {type: string}
+                          key: {type: string}
+                          state:
+                            enum: [reachable, unreachable, confined, removed, replaced]
+                            type: string
+                            description: "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left,
+                              and a host with another key has its name."
+                        required: [name, key, state]
+                      description: The other hosts whose containers are listed.
+                  required: [network, exists, directory, listed, approved]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/discovery/{network}:
+    get:
+      summary: List a served network's containers, and say why any of them is left out
+      parameters:
+        - name: network
+          in: path
+          required: true
+          description: The network's name.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  network: {type: string}
+                  exists: {type: boolean, description: False while the mesh has no such network.}
+                  directory: {type: string, description: The directory that holds the socket `docker.sock`.}
+                  listed: {type: integer, description: The number of listed containers.}
+                  approved:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        key: {type: string}
+                        state:
+                          enum: [reachable, unreachable, confined, removed, replaced]
+                          type: string
+                          description: "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left,
+                            and a host with another key has its name."
+                      required: [name, key, state]
+                    description: The other hosts whose containers are listed.
+                  containers:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        id: {type: string}
+                        host: {type: string, description: The name of the container's host.}
+                        addresses: {type: array, items: {type: string}}
+                        state:
+                          enum: [listed, no-label, not-approved, no-address, not-offered, not-fetched, unreachable, over-limit]
+                          type: string
+                          description: "`listed`, or why the container is not."
+                        reason:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: Why the container is not listed and what to do, or why it may get no requests.
+                      required: [name, id, host, addresses, state, reason]
+                required: [network, exists, directory, listed, approved, containers]
+        default:
+          description: Failure, DISCOVERY_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    put:
+      summary: Serve a network's containers through Docker's API. The network need not exist yet
+      parameters:
+        - name: network
+          in: path
+          required: true
+          description: The network's name.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, required: [], properties: {}}}}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  network: {type: string}
+                  exists: {type: boolean, description: False while the mesh has no such network.}
+                  directory: {type: string, description: The directory that holds the socket `docker.sock`.}
+                  listed: {type: integer, description: The number of listed containers.}
+                  approved:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        key: {type: string}
+                        state:
+                          enum: [reachable, unreachable, confined, removed, replaced]
+                          type: string
+                          description: "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left,
+                            and a host with another key has its name."
+                      required: [name, key, state]
+                    description: The other hosts whose containers are listed.
+                  warnings: {type: array, items: {type: string}}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [network, exists, directory, listed, approved, warnings, changed]
+        default:
+          description: Failure, NETWORK_INVALID, DISCOVERY_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Stop serving a network, and delete its approvals and the stored labels
+      parameters:
+        - name: network
+          in: path
+          required: true
+          description: The network's name.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/discovery/{network}/hosts/{host}:
+    put:
+      summary: List another host's containers too. The approval is bound to the host's key
+      parameters:
+        - name: network
+          in: path
+          required: true
+          description: The network's name.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+        - name: host
+          in: path
+          required: true
+          description: The host's name, id or key.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, required: [], properties: {}}}}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  name: {type: string}
+                  key: {type: string}
+                  state:
+                    enum: [reachable, unreachable, confined, removed, replaced]
+                    type: string
+                    description: "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left,
+                      and a host with another key has its name."
+                  warnings: {type: array, items: {type: string}}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [name, key, state, warnings, changed]
+        default:
+          description: Failure, DISCOVERY_UNKNOWN, DISCOVERY_REFUSED, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Stop listing a host's containers, and delete their stored labels
+      parameters:
+        - name: network
+          in: path
+          required: true
+          description: The network's name.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+        - name: host
+          in: path
+          required: true
+          description: The host's name, id or key.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, DISCOVERY_UNKNOWN, DISCOVERY_REFUSED, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/lan-ports:
     get:
       summary: List this host's LAN ports
@@ -2163,7 +2380,20 @@ paths:
                               description: "The key of the container's host. Null: the port may move."
                           required: [name, network, ports, masquerade, host]
                         maxItems: 1000
-                    required: [exposed, routes, acceptedRoutes, names, published]
+                      discovery:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            network: {type: string, minLength: 1, maxLength: 4096}
+                            approved:
+                              type: array
+                              items: {type: string, pattern: "^[0-9a-f]{64}$"}
+                              maxItems: 1000
+                              description: The keys of the hosts whose containers are listed.
+                          required: [network, approved]
+                        maxItems: 1000
+                    required: [exposed, routes, acceptedRoutes, names, published, discovery]
                   networks:
                     type: array
                     items:
@@ -2297,7 +2527,20 @@ paths:
                                     description: "The key of the container's host. Null: the port may move."
                                 required: [name, network, ports, masquerade, host]
                               maxItems: 1000
-                          required: [exposed, routes, acceptedRoutes, names, published]
+                            discovery:
+                              type: array
+                              items:
+                                type: object
+                                properties:
+                                  network: {type: string, minLength: 1, maxLength: 4096}
+                                  approved:
+                                    type: array
+                                    items: {type: string, pattern: "^[0-9a-f]{64}$"}
+                                    maxItems: 1000
+                                    description: The keys of the hosts whose containers are listed.
+                                required: [network, approved]
+                              maxItems: 1000
+                          required: [exposed, routes, acceptedRoutes, names, published, discovery]
                         - {type: "null"}
                       description: The settings that the host reports. Null without a valid answer.
                   required: [key, settings]

@@ -19,6 +19,8 @@ export interface RunPaths {
   readonly values: string;
   /** The folder with the addresses that DNS responses have given to containers, in one file for each container. */
   readonly resolved: string;
+  /** The directory of the discovery sockets, each at `NETWORK/docker.sock`. Containers mount its subdirectories. */
+  readonly discovery: string;
   /** The file with the key that authenticates the browser sessions of the web map. */
   readonly mapKey: string;
   /** The token of `weave join`, until the router has read it. */
@@ -49,6 +51,7 @@ export function runPaths(environment: Readonly<Record<string, string | undefined
     forwarding: `${directory}/forwarding.json`,
     values: `${directory}/values`,
     resolved: `${directory}/resolved`,
+    discovery: `${directory}/discovery`,
     mapKey: `${directory}/map.key`,
     token: `${directory}/token`,
     routerPid: `${directory}/router.pid`,

@@ -26,6 +26,7 @@ import {
   ReleaseRequest,
 } from "./containers.ts";
 import { ExplainRequest, ExplainView, TraceRequest, TraceView } from "./diagnosis.ts";
+import { discoveryRoutes } from "./discovery.ts";
 import type { ApiErrorCode } from "./error.ts";
 import { HostContainersView, HostView } from "./hosts.ts";
 import { lanRoutes } from "./lan.ts";
@@ -369,6 +370,7 @@ export const routes = {
   },
   ...announcedRoutes,
   ...publishRoutes,
+  ...discoveryRoutes,
   ...lanRoutes,
   ...clusterRoutes,
   ...settingsRoutes,

@@ -15,7 +15,7 @@ import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { DatapathStatus } from "../datapath/datapath-types.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
-import type { FlowInput, FlowOutput, SettingsInput, SettingsOutput } from "../gossip/survey/survey-types.ts";
+import type { FeatureInput, FeatureOutput } from "../gossip/survey/survey-types.ts";
 import type { Attachment } from "../host/containers/attachment.ts";
 import type { Kernel } from "../host/kernel/state.ts";
 import type { AntiSpoofing } from "../host/spoofing/spoof.ts";
@@ -226,9 +226,9 @@ export interface MeshContext extends SharingDeps {
 /** A feature's access to the survey protocol, in which hosts query each other (gossip/survey). */
 export interface SurveyContext {
   /** Sends a request or a response to another host. */
-  send(input: FlowInput | SettingsInput): void;
+  send(input: FeatureInput): void;
   /** Calls `received` with each request and response from another host. */
-  watch(received: (output: FlowOutput | SettingsOutput) => void): void;
+  watch(received: (output: FeatureOutput) => void): void;
 }
 
 /**

@@ -32,6 +32,7 @@ import { ownerBy, routeOwner } from "../features/containers/owners.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
 import { StoredContainers } from "../features/containers/stored-containers.ts";
 import { StoredNames } from "../features/containers/stored-names.ts";
+import { Discovery } from "../features/discovery/feature.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { HostDocker } from "../features/docker/host-docker.ts";
@@ -107,7 +108,11 @@ export function featuresOf(
     table,
   );
   const isExposed = new ExposedFlag(context.store);
-  const record = new HostRecord({ ...context, isExposed }, table, storedNames, stored);
+  const isSelected: SelectedLabels["isSelected"] = {
+    get: () => lateSelectedLabels.get().isSelected.get(),
+    watch: (changed) => lateSelectedLabels.get().isSelected.watch(changed),
+  };
+  const record = new HostRecord({ ...context, isExposed, isSelected }, table, storedNames, stored);
   const directory = new Directory(context, record);
   const containers = new Containers(
     { ...context, networks, table, record, stored, storedNames },
@@ -220,6 +225,7 @@ export function featuresOf(
       ...context,
       directory,
       hosts: () => overview.hosts(),
+      isSelected: (key) => selectedLabels.has(key),
       routes: () => routes.elections().map(({ network, gateway }) => ({ network, gateway: gateway.host })),
       resolvedNames: (id, address) => names.server.resolvedNames.namesOf(id, address),
       platform: platform.flows,
@@ -251,6 +257,14 @@ export function featuresOf(
   };
   const publish = publishFeature({ ...context, ...publishing, table, record, directory, ingress, networks });
   const returnRoutes = publish.returnRoutes;
+  const discovery = new Discovery({
+    ...context,
+    table,
+    directory,
+    networks,
+    domain: config.dns.domain,
+    socketsDirectory: paths.discovery,
+  });
   const meshFile = new MeshFileFeature({
     ...context,
     networks,
@@ -258,6 +272,7 @@ export function featuresOf(
     routes,
     names: containers.names,
     publications: publish.stored,
+    discovery: discovery.served,
   });
   const nodeRole = new NodeRole({
     ...context,
@@ -299,6 +314,7 @@ export function featuresOf(
     allowlists,
     publish,
     returnRoutes,
+    discovery,
     meshFile,
     nodeRole,
     refusedSenders,
@@ -363,6 +379,7 @@ export function featuresOf(
     nodeRole,
     intrudersFeature(context),
     publish,
+    discovery,
     docker,
     new HostMulticast({ ...context, networks, platform: platform.multicast }),
     refusedSenders,

@@ -4,12 +4,14 @@ import { type EventOutput, event } from "../base/machine.ts";
 import type { Clock, Millis } from "../base/time.ts";
 import { isAboutNodeRoles } from "../features/cluster/node-roles.ts";
 import type { MeshRevisions, SurveyContext } from "../features/feature.ts";
-import type { FlowOutput, SettingsOutput } from "../gossip/survey/survey-types.ts";
+import type { FeatureOutput } from "../gossip/survey/survey-types.ts";
 import type { RouterOutput } from "./core/core-types.ts";
 
 const surveyKinds = [
   "settings-wanted",
   "settings-received",
+  "labels-wanted",
+  "labels-received",
   "flow-page-wanted",
   "flow-page-received",
   "probe-announced",
@@ -24,7 +26,7 @@ export const changeKinds = [
   ...surveyKinds,
 ] as const;
 
-function isOfSurvey(output: RouterOutput): output is FlowOutput | SettingsOutput {
+function isOfSurvey(output: RouterOutput): output is FeatureOutput {
   return (surveyKinds as readonly string[]).includes(output.kind);
 }
 
@@ -39,7 +41,7 @@ export class MeshChanges {
   readonly #owners: PacedRevision;
   readonly #ipam: PacedRevision;
   readonly #valueWatchers: ((names: ReadonlySet<string>) => void)[] = [];
-  readonly #surveyWatchers: ((output: FlowOutput | SettingsOutput) => void)[] = [];
+  readonly #surveyWatchers: ((output: FeatureOutput) => void)[] = [];
   readonly #report: (event: EventOutput) => void;
 
   constructor(clock: Pick<Clock, "now" | "after">, report: (event: EventOutput) => void) {

@@ -208,11 +208,16 @@ export const modules: Readonly<Record<string, Module>> = {
       "features/subnet-routes",
     ],
   },
+  "features/discovery": {
+    job: "lists the containers of trusted hosts, with their labels, through a read-only subset of Docker's API",
+    imports: ["gossip/survey", "features/containers", "features/networks"],
+  },
   "features/mesh-file": {
     job: "reads the settings that a mesh file describes, and asks other hosts for theirs",
     imports: [
       "gossip/survey",
       "features/containers",
+      "features/discovery",
       "features/host-access",
       "features/dns",
       "features/networks",
@@ -323,6 +328,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "weave-cli",
       "mesh/members",
       "features/containers",
+      "features/discovery",
       "features/host-access",
       "features/networks",
       "features/policy",

@@ -19,6 +19,8 @@ export namespace weave_survey {
         settingsAnswer?: (weave_survey.PageAnswer.$Properties|null);
         appliedQuestion?: (weave_survey.AppliedQuestion.$Properties|null);
         appliedAnswer?: (weave_survey.AppliedAnswer.$Properties|null);
+        labelsQuestion?: (weave_survey.LabelsQuestion.$Properties|null);
+        labelsAnswer?: (weave_survey.PageAnswer.$Properties|null);
         static encode(message: weave_survey.Message.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Message & weave_survey.Message.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -35,9 +37,35 @@ export namespace weave_survey {
             settingsAnswer?: (weave_survey.PageAnswer.$Properties|null);
             appliedQuestion?: (weave_survey.AppliedQuestion.$Properties|null);
             appliedAnswer?: (weave_survey.AppliedAnswer.$Properties|null);
+            labelsQuestion?: (weave_survey.LabelsQuestion.$Properties|null);
+            labelsAnswer?: (weave_survey.PageAnswer.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Message.$Properties;
+    }
+
+    interface ILabelsQuestion extends weave_survey.LabelsQuestion.$Properties {
+    }
+
+    class LabelsQuestion {
+        constructor(properties?: weave_survey.LabelsQuestion.$Properties);
+        $unknowns?: Uint8Array[];
+        nonce: Uint8Array;
+        key: Uint8Array;
+        ids: string[];
+        static encode(message: weave_survey.LabelsQuestion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.LabelsQuestion & weave_survey.LabelsQuestion.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace LabelsQuestion {
+        interface $Properties {
+            nonce?: (Uint8Array|null);
+            key?: (Uint8Array|null);
+            ids?: (string[]|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.LabelsQuestion.$Properties;
     }
 
     interface IAppliedQuestion extends weave_survey.AppliedQuestion.$Properties {

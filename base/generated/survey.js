@@ -29,6 +29,8 @@ export const weave_survey = $root.weave_survey = (() => {
         Message.prototype.settingsAnswer = null;
         Message.prototype.appliedQuestion = null;
         Message.prototype.appliedAnswer = null;
+        Message.prototype.labelsQuestion = null;
+        Message.prototype.labelsAnswer = null;
 
         Message.encode = function (message, writer, _depth) {
             if (!writer)
@@ -55,6 +57,10 @@ export const weave_survey = $root.weave_survey = (() => {
                 $root.weave_survey.AppliedQuestion.encode(message.appliedQuestion, writer.uint32(66).fork(), _depth + 1).ldelim();
             if (message.appliedAnswer != null && $Object.hasOwnProperty.call(message, "appliedAnswer"))
                 $root.weave_survey.AppliedAnswer.encode(message.appliedAnswer, writer.uint32(74).fork(), _depth + 1).ldelim();
+            if (message.labelsQuestion != null && $Object.hasOwnProperty.call(message, "labelsQuestion"))
+                $root.weave_survey.LabelsQuestion.encode(message.labelsQuestion, writer.uint32(82).fork(), _depth + 1).ldelim();
+            if (message.labelsAnswer != null && $Object.hasOwnProperty.call(message, "labelsAnswer"))
+                $root.weave_survey.PageAnswer.encode(message.labelsAnswer, writer.uint32(90).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -142,6 +148,18 @@ export const weave_survey = $root.weave_survey = (() => {
                         message.appliedAnswer = $root.weave_survey.AppliedAnswer.decode(reader, reader.size(), $undefined, _depth + 1, message.appliedAnswer);
                         continue;
                     }
+                case 10: {
+                        if (wireType !== 2)
+                            break;
+                        message.labelsQuestion = $root.weave_survey.LabelsQuestion.decode(reader, reader.size(), $undefined, _depth + 1, message.labelsQuestion);
+                        continue;
+                    }
+                case 11: {
+                        if (wireType !== 2)
+                            break;
+                        message.labelsAnswer = $root.weave_survey.PageAnswer.decode(reader, reader.size(), $undefined, _depth + 1, message.labelsAnswer);
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -166,6 +184,119 @@ export const weave_survey = $root.weave_survey = (() => {
         };
 
         return Message;
+    })();
+
+    weave_survey.LabelsQuestion = (function() {
+
+        const LabelsQuestion = function (properties) {
+            this.ids = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        LabelsQuestion.prototype.nonce = $util.newBuffer([]);
+        LabelsQuestion.prototype.key = $util.newBuffer([]);
+        LabelsQuestion.prototype.ids = $util.emptyArray;
+
+        LabelsQuestion.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.nonce != null && $Object.hasOwnProperty.call(message, "nonce") && message.nonce.length)
+                writer.uint32(10).bytes(message.nonce);
+            if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key.length)
+                writer.uint32(18).bytes(message.key);
+            if (message.ids != null && message.ids.length)
+                for (let i = 0; i < message.ids.length; ++i)
+                    writer.uint32(26).string(message.ids[i]);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        LabelsQuestion.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.weave_survey.LabelsQuestion();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.nonce = value;
+                        else
+                            delete message.nonce;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.key = value;
+                        else
+                            delete message.key;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.ids && message.ids.length))
+                            message.ids = [];
+                        message.ids.push(reader.stringVerify());
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        LabelsQuestion.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/weave_survey.LabelsQuestion";
+        };
+
+        return LabelsQuestion;
     })();
 
     weave_survey.AppliedQuestion = (function() {

@@ -7,6 +7,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Subscription } from "../../host/runtimes/docker.ts";
 import type { NetworkStack, PublishedPort } from "../../host/runtimes/runtime-container.ts";
 import type { Reported } from "./descriptions.ts";
+import type { SharedDetails } from "./shared-labels.ts";
 
 /** The runtimes that keep stopped containers, and that report labels only on request. */
 export type FollowedRuntime = "docker" | "podman";
@@ -20,6 +21,8 @@ export interface ContainerSpec extends Reported {
   readonly isHealthy: boolean;
   /** See `InspectedContainer.isThrowAway`. Absent until the container has been inspected. */
   readonly isThrowAway?: boolean;
+  /** Present if the container has the label `weave.share-labels=true` and has been inspected. */
+  readonly shared?: SharedDetails | undefined;
   /** The container's networks whose driver is weave. */
   readonly networks: readonly NetworkSpec[];
   /** The container's networks of other drivers. */

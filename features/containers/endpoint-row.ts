@@ -3,11 +3,12 @@ import * as v from "valibot";
 import { labels, type Parsed } from "../../api/schema.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import { type Attachment, startsClosed, TrackedAttachmentSchema } from "../../host/containers/attachment.ts";
+import { type Attachment, isClosed, startsClosed, TrackedAttachmentSchema } from "../../host/containers/attachment.ts";
 import { networkStacks } from "../../host/runtimes/runtime-container.ts";
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import type { Description } from "./descriptions.ts";
 import { checkedAddress } from "./dns-name.ts";
+import { detailsBytesMax, jsonBytesOf, SharedDetails } from "./shared-labels.ts";
 
 const texts = v.array(v.string());
 
@@ -91,6 +92,8 @@ export const RowSchema = v.object({
   published: v.optional(v.array(PublishedPortSchema)),
   /** Only for Docker's containers, and absent until the router has read the container's settings. */
   networkStack: v.optional(v.picklist(networkStacks)),
+  /** The runtime's last report for discovery. It may hold secrets. Read it with `sharedDetailsIn`. */
+  shared: v.optional(SharedDetails),
 });
 
 export function factsOf({ name, description, labelled, isUnhealthy, isStopping }: ContainerFacts): ContainerFacts {
@@ -103,6 +106,18 @@ export function factsOf({ name, description, labelled, isUnhealthy, isStopping }
  */
 export function idOf({ description, containerId }: EndpointRow): string {
   return description?.id ?? containerId;
+}
+
+/** Whether the container has opted in to discovery, with its own label `weave.share-labels=true`. */
+export function sharesLabels({ description }: Pick<EndpointRow, "description">): boolean {
+  return description?.fromLabels.sharesLabels === true;
+}
+
+/** Returns the details of a running container that shares its labels, unless they are unknown or exceed their limit. */
+export function sharedDetailsIn(row: EndpointRow): SharedDetails | undefined {
+  const { shared } = row;
+  if (!sharesLabels(row) || !row.inside || isClosed(row) || shared?.id !== idOf(row)) return undefined;
+  return jsonBytesOf(shared) <= detailsBytesMax ? shared : undefined;
 }
 
 /** Returns the interface's IPv4 and IPv6 addresses, without prefix lengths. */

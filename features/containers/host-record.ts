@@ -31,12 +31,17 @@ import {
   refusalOf,
   textOf,
 } from "./record-entry.ts";
+import { publicLabelsOf } from "./shared-labels.ts";
 import type { StoredNames } from "./stored-names.ts";
 
 type Deps = Pick<
   FeatureContext,
   "self" | "values" | "share" | "ipam" | "confinement" | "watchValues" | "revisions" | "controllers" | "clock"
-> & { readonly isExposed: Input<boolean> };
+> & {
+  readonly isExposed: Input<boolean>;
+  /** Tells whether a policy on any host may test the label with a key. */
+  readonly isSelected: Input<(key: string) => boolean>;
+};
 
 /** The source of the record's entries for stopped containers, which keep their DNS names. */
 interface Stopped {
@@ -102,6 +107,7 @@ export class HostRecord {
         entries: this.#revision,
         ofHost: derived({ ipam, isExposed: deps.isExposed }, () => entriesOfHost(deps), haveSameTexts),
         networks: derived({ members }, () => deps.confinement()?.map(({ number }) => number), isDeepStrictEqual),
+        isSelected: deps.isSelected,
         foreignPages,
       },
       apply: () => {
@@ -250,7 +256,17 @@ export class HostRecord {
   #shared(): readonly RecordEntry[] {
     const granted = this.#deps.confinement();
     const isGranted = ({ network }: RecordEntry) => granted?.some(({ number }) => number === network) ?? true;
-    return this.entries().filter((entry) => !entry.isWithheld && isGranted(entry));
+    return this.entries().flatMap((entry) => (!entry.isWithheld && isGranted(entry) ? this.#publicPartOf(entry) : []));
+  }
+
+  /** Removes the labels that may be secret from the entry of a container that shares its labels through discovery. */
+  #publicPartOf(entry: RecordEntry): RecordEntry {
+    const { sharing, labelled } = entry;
+    if (sharing === undefined || labelled === undefined) return entry;
+    return {
+      ...entry,
+      labelled: { ...labelled, labels: publicLabelsOf(labelled.labels, this.#deps.isSelected.get()) },
+    };
   }
 }
 

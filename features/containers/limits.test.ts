@@ -1,6 +1,8 @@
 /** Other hosts learn all about a large container, or its own host reports what they miss. */
+
 import { expect, test } from "vitest";
 import { ignoredErrors } from "../../base/ignored-errors.ts";
+import { Variable } from "../../base/input.ts";
 import { valueBytesMax } from "../../gossip/shared-values.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import { HostRecord } from "./host-record.ts";
@@ -116,7 +118,7 @@ test("too many names of a stopped container are a warning, and so are too many e
   const { context, table, isExposed } = twoHosts().home;
   const warningsFor = (entries: readonly RecordEntry[]) =>
     new HostRecord(
-      { ...context, isExposed },
+      { ...context, isExposed, isSelected: new Variable(() => true) },
       table,
       { entries: () => [] },
       { entries: () => entries, watch: () => {} },

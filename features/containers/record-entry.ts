@@ -18,7 +18,16 @@ import { containerIdPattern, isClosed } from "../../host/containers/attachment.t
 import { unicastMac } from "../../host/spoofing/allowed-address.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { isService, nameOf } from "./dns-name.ts";
-import { addressesOn, type EndpointRow, floatingOn, idOf, type Labelled, type RowName } from "./endpoint-row.ts";
+import {
+  addressesOn,
+  type EndpointRow,
+  floatingOn,
+  idOf,
+  type Labelled,
+  type RowName,
+  sharedDetailsIn,
+  sharesLabels,
+} from "./endpoint-row.ts";
 
 export interface RecordEntry extends Parsed<typeof Entry> {
   /**
@@ -146,6 +155,11 @@ const entrySchema = (listOf: ListSchema) =>
     isUnhealthy: v.optional(v.boolean()),
     /** Whether the container has received its stop signal, and should get no new connections. */
     isStopping: v.optional(v.boolean()),
+    /**
+     * Present if the container has the label `weave.share-labels=true`. `revision` is the `startedAt` of its
+     * `SharedDetails`, which says nothing about the labels. It is absent while the host cannot give out these details.
+     */
+    sharing: v.optional(v.object({ revision: v.optional(wholeNumber(0, Number.MAX_SAFE_INTEGER)) })),
     /**
      * The published ports whose replies the container routes back through a publishing host, named by `returnRouteId`
      * of features/publish.
@@ -287,6 +301,7 @@ export function entriesOf(
       asPod: annotations.asPod,
       isUnhealthy,
       isStopping,
+      sharing: sharesLabels(row) ? { revision: sharedDetailsIn(row)?.startedAt } : undefined,
       isWithheld,
       returnRoutes: annotations.returnRoutes,
       closedPorts: annotations.closedPorts,

@@ -152,9 +152,9 @@ export class RuntimeFollower {
       const ports = byPort(own, (row) => this.#observed(row, spec));
       if (own.length > 0) await lifeCycle.run({ kind: "report", ports, container: spec, netns });
       // Interfaces from `weave attach` or CNI keep their names and settings. They only learn the container's other
-      // networks.
+      // networks, and its details for discovery.
       if (attached.length > 0)
-        await lifeCycle.run({ kind: "report", ports: byPort(attached, () => ({ ownNetworks })) });
+        await lifeCycle.run({ kind: "report", ports: byPort(attached, () => ({ ownNetworks, shared: spec.shared })) });
       await this.#hooks.running(spec);
     } finally {
       this.#keepNames(spec);
@@ -174,6 +174,7 @@ export class RuntimeFollower {
       published,
       dnsServers,
       networkStack,
+      shared: spec.shared,
       ...(resolvers && { resolvers }),
       ...(network && { priority: network.priority, runtimeNames: this.#deps.names.ofRuntime(network.names) }),
     };

@@ -6,6 +6,7 @@ import { composeProject, isWeaveLabel } from "../../host/runtimes/container-labe
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import { type Allowlist, egressLabel, parseAllowlist } from "./allowlist.ts";
 import { destinationsOf } from "./container-routes.ts";
+import { optsIn } from "./shared-labels.ts";
 import { assertLabelsTakeEffect, type WeaveLabel } from "./weave-labels.ts";
 
 /** A container's settings. An absent field means that the setting is not given. */
@@ -23,6 +24,8 @@ export interface Settings {
   readonly allowed?: readonly string[] | undefined;
   /** The destinations in the label `weave.egress`. `weave attach` has no flag for them. */
   readonly allowlist?: Allowlist | undefined;
+  /** Whether discovery may list the container with all its labels. `weave attach` has no flag for this. */
+  readonly sharesLabels?: true | undefined;
   /**
    * The labels that policies ignore because the image has them too, even if the user also set them on the container.
    * They are kept only for warnings.
@@ -74,6 +77,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     routes,
     allowed,
     ...(destinations && { allowlist: parseAllowlist(destinations) }),
+    ...(optsIn(labels, all) && { sharesLabels: true }),
     ...(ignored.length > 0 && { ignored: Object.fromEntries(ignored) }),
     ...(unselectable.length > 0 && { unselectable }),
   };

@@ -28,6 +28,7 @@ const useNetworkPolicy = "Remove it, and restrict the pod with a NetworkPolicy";
 const useOwnNamespace = "Remove it, and create the pod in that Kubernetes namespace";
 const useService = "Remove it, and name the pod with a Service";
 const useAllowAddresses = "Remove it, and set allowAddresses in the CNI configuration";
+const useKubernetesDiscovery = "Remove it, and let the proxy find the pod through the Kubernetes API";
 const setByWeave = "Remove it, because weave sets this label itself";
 const reserved: Uses = {
   container: setByWeave,
@@ -86,6 +87,14 @@ export const weaveLabels = {
     cni: useAllowAddresses,
     podLabel: useAllowAddresses,
     podAnnotation: useAllowAddresses,
+    network: labelEachContainer,
+  },
+  "weave.share-labels": {
+    container: takesEffect,
+    attach: "Create the container with this label in Docker or podman",
+    cni: "Remove it, and use a Docker or podman network with the driver weave",
+    podLabel: useKubernetesDiscovery,
+    podAnnotation: useKubernetesDiscovery,
     network: labelEachContainer,
   },
   "weave.host": reserved,

@@ -32,6 +32,7 @@ import {
 } from "../../host/runtimes/runtime-container.ts";
 import type { ContainerSpec, ContainerSummary, RuntimeAdapter } from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
+import { sharedDetailsOf } from "../containers/shared-labels.ts";
 import type { FeatureContext } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
@@ -204,6 +205,7 @@ export class DockerAdapter implements RuntimeAdapter {
       networkStack,
       isHealthy: isHealthy(container),
       isThrowAway: container.isThrowAway,
+      shared: sharedDetailsOf(container),
       // Without `--dns`, leave the row's resolvers unchanged: Docker keeps the host's DNS servers as they were at the
       // container's start.
       resolvers: dnsServers.length > 0 ? await this.resolversFor(dnsServers) : undefined,

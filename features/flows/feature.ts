@@ -17,7 +17,7 @@ import { Revision } from "../../base/input.ts";
 import { parseIp } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import type { FlowOutput, SettingsOutput } from "../../gossip/survey/survey-types.ts";
+import type { FeatureOutput } from "../../gossip/survey/survey-types.ts";
 import type { AnnouncedProbe, PageQuestion } from "../../gossip/survey/wire.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
@@ -193,7 +193,7 @@ export class HostFlows {
    * Handles a message from another host: a page of that host's recorded flows, a request for a page of this host's
    * flows, or the announcement of a test packet (probe).
    */
-  #surveyed(output: FlowOutput | SettingsOutput): void {
+  #surveyed(output: FeatureOutput): void {
     if (output.kind === "flow-page-received") this.#others.received(output.host, output.page);
     else if (output.kind === "flow-page-wanted")
       this.#answer(output.host, output.question).catch(() => ignoreError("flow-page-is-asked-again"));

@@ -13,7 +13,8 @@ import type { Millis } from "../../base/time.ts";
 import { isClosed } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
-import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { addressesOn, type EndpointRow, idOf, sharesLabels } from "../containers/endpoint-row.ts";
+import { publicLabelsOf } from "../containers/shared-labels.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import { isContainer } from "../policy/mesh-objects.ts";
 import { withOwner } from "../policy/objects/owner-labels.ts";
@@ -37,6 +38,8 @@ export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam
   readonly platform: FlowsPlatform;
   readonly directory: DirectoryView;
   readonly endpoints: EndpointsView<EndpointRow>;
+  /** Whether a policy on any host may test the label with this key. */
+  readonly isSelected: (key: string) => boolean;
   /** Returns the subnet routes to networks behind gateway hosts, including the default route. */
   routes(): readonly { readonly network: Cidr; readonly gateway: PeerKey }[];
 }
@@ -210,11 +213,14 @@ export class Holders {
       const entry = directory.at(addressesOn(row)[0] ?? "");
       return entry?.id === named.id ? { ...this.#holderOf(entry), ...named } : named;
     }
-    return getOrCreate(this.#holdersByRow, row, () => {
-      const { namespace = "default", labels = {} } = row.labelled ?? {};
-      const owned = withOwner(labels, { hostName: this.#hostName });
+    const { namespace = "default", labels = {} } = row.labelled ?? {};
+    const withLabels = (shown: typeof labels) => {
+      const owned = withOwner(shown, { hostName: this.#hostName });
       return { ...named, namespace, labels: owned, ...(row.resolvers?.length && { resolvers: row.resolvers }) };
-    });
+    };
+    // Flows are stored, sent to admins and shown in the map, so they get no label that may be secret.
+    if (sharesLabels(row)) return withLabels(publicLabelsOf(labels, this.#deps.isSelected));
+    return getOrCreate(this.#holdersByRow, row, () => withLabels(labels));
   }
 
   #holderOf(entry: DirectoryEntry): Holder {

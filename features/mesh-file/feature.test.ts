@@ -37,7 +37,7 @@ function admin() {
       return answers?.map(({ settings }) => settings?.acceptedRoutes);
     },
     answer: (route: string) => {
-      const settings = { exposed: [], routes: [], acceptedRoutes: [route], names: [], published: [] };
+      const settings = { exposed: [], routes: [], acceptedRoutes: [route], names: [], published: [], discovery: [] };
       for (const received of watchers)
         received({ kind: "settings-received", host: office, settings: utf8Encode(JSON.stringify(settings)) });
     },

@@ -3,6 +3,7 @@ import type { GrantView, HostSettings, SettingsView } from "../../api/mesh-file.
 import { cidrContains, formatCidr, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
 import { exposedOwner, externOwner } from "../containers/owners.ts";
+import type { ServedNetworks } from "../discovery/served-networks.ts";
 import { approvedName, nameApprovals } from "../dns/approval.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Exposure } from "../host-access/exposure.ts";
@@ -19,6 +20,7 @@ export interface SettingsDeps extends FeatureContext {
   readonly exposure: Pick<Exposure, "exposedNetworks">;
   readonly names: Pick<ContainerNames, "of" | "domain">;
   readonly routes: Pick<MeshRoutes, "announcements" | "accepted">;
+  readonly discovery: Pick<ServedNetworks, "get">;
   publications(): readonly Publication[];
 }
 
@@ -50,6 +52,10 @@ export function ownSettings(deps: SettingsDeps): HostSettings {
       const { name, network, masquerade, boundTo } = publication;
       return { name, network, ports: mappingText(publication), masquerade, host: boundTo };
     }),
+    discovery: Array.from(deps.discovery.get(), ([network, approvals]) => ({
+      network,
+      approved: approvals.map(({ key }) => key),
+    })),
   };
 }
 

@@ -25,6 +25,7 @@ import {
 import { atMost } from "../../host/serialize.ts";
 import type { ContainerSpec, ContainerSummary, RuntimeAdapter } from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
+import { sharedDetailsOf } from "../containers/shared-labels.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { NetworkJson } from "./call.ts";
 
@@ -177,8 +178,10 @@ export class PodmanAdapter implements RuntimeAdapter {
 
   async #specOf(container: InspectedContainer): Promise<ContainerSpec> {
     const { id, labels, image, netns, pod, resolvConf, isThrowAway } = container;
-    const own =
-      pod === undefined ? { name: container.name, isHealthy: isHealthy(container) } : await this.#inspectPod(pod);
+    const { hasHealthCheck, ...own } =
+      pod === undefined
+        ? { hasHealthCheck: false, name: container.name, isHealthy: isHealthy(container) }
+        : await this.#inspectPod(pod);
     const joined = container.networks.flatMap(({ network, aliases }) => {
       const known = this.#networks.get(network);
       return known === undefined ? [] : { ...known, names: known.hasDns ? [own.name, ...aliases] : [] };
@@ -188,16 +191,33 @@ export class PodmanAdapter implements RuntimeAdapter {
     const ownNetworks = joined
       .filter(({ driver }) => !driver.startsWith("weave"))
       .map(({ name, isInternal }) => ({ name, hasEgress: !isInternal }));
-    return { id, runtime: "podman", labels, image, netns, ...own, networks, ownNetworks, resolvConf, isThrowAway };
+    const details = sharedDetailsOf(container);
+    const shared = details && hasHealthCheck ? { ...details, hasHealthCheck } : details;
+    return {
+      id,
+      runtime: "podman",
+      labels,
+      image,
+      netns,
+      ...own,
+      networks,
+      ownNetworks,
+      resolvConf,
+      isThrowAway,
+      shared,
+    };
   }
 
   /** A pod is healthy if each of its containers that has a health check runs and passes it. */
-  async #inspectPod(id: string): Promise<Pick<ContainerSpec, "name" | "isHealthy">> {
+  async #inspectPod(
+    id: string,
+  ): Promise<Pick<ContainerSpec, "name" | "isHealthy"> & { readonly hasHealthCheck: boolean }> {
     const args = ["ps", "--all", "--pod", `--filter=pod=${id}`, "--format={{.PodName}} {{.Status}}"];
     const { stdout } = await this.#podman.run(args);
     const checked = stdout.split("\n").filter((line) => /\([a-z]+\)$/.test(line));
     return {
       name: stdout.split(" ")[0] || id,
+      hasHealthCheck: checked.length > 0,
       isHealthy: checked.every((line) => /^\S+ Up .*\(healthy\)$/.test(line)),
     };
   }

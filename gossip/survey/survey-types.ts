@@ -6,7 +6,14 @@ import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Description } from "./description.ts";
-import type { AnnouncedProbe, AppliedAnswer, AppliedQuestion, PageQuestion, SettingsQuestion } from "./wire.ts";
+import type {
+  AnnouncedProbe,
+  AppliedAnswer,
+  AppliedQuestion,
+  LabelsQuestion,
+  PageQuestion,
+  SettingsQuestion,
+} from "./wire.ts";
 
 export interface SurveyDeps {
   readonly crypto: Crypto;
@@ -48,6 +55,22 @@ export type SettingsOutput =
   /** The answer to `ask-settings`. */
   | { readonly kind: "settings-received"; readonly host: PeerKey; readonly settings: Uint8Array };
 
+export type LabelsInput =
+  /** Asks a host for the shared labels of its containers with these ids. */
+  | { readonly kind: "ask-labels"; readonly host: PeerKey; readonly ids: readonly string[] }
+  /** The answer to `labels-wanted`. */
+  | { readonly kind: "labels"; readonly host: PeerKey; readonly question: LabelsQuestion; readonly page: Uint8Array };
+
+export type LabelsOutput =
+  /** A host asks for the shared labels of this host's containers. It may have no right to them. */
+  | { readonly kind: "labels-wanted"; readonly host: PeerKey; readonly question: LabelsQuestion }
+  /** The answer to `ask-labels`. */
+  | { readonly kind: "labels-received"; readonly host: PeerKey; readonly page: Uint8Array };
+
+/** The messages that the router's features send and receive. */
+export type FeatureInput = FlowInput | SettingsInput | LabelsInput;
+export type FeatureOutput = FlowOutput | SettingsOutput | LabelsOutput;
+
 /** Whether a host has applied the records of a question, and if not, why. */
 export interface AppliedOutcome {
   readonly state: AppliedAnswer["state"];
@@ -81,8 +104,7 @@ export type AppliedOutput =
 export type SurveyInput =
   | Wake
   | AppliedInput
-  | SettingsInput
-  | FlowInput
+  | FeatureInput
   /** A user looks at the mesh, so hosts are surveyed for a while. With `once`, each host is asked only once. */
   | { readonly kind: "look"; readonly once?: boolean }
   /** The peers that can be asked. */
@@ -94,8 +116,7 @@ export type SurveyInput =
 
 export type SurveyOutput =
   | AppliedOutput
-  | FlowOutput
-  | SettingsOutput
+  | FeatureOutput
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
   /** Asks the router for this host's description. */
   | { readonly kind: "describe" };

@@ -13,6 +13,7 @@ import type { Identity } from "../../crypto/identity.ts";
 import { Answers } from "./answers.ts";
 import { AppliedMessages } from "./applied-messages.ts";
 import { FlowMessages, unicast } from "./flow-messages.ts";
+import { LabelMessages } from "./label-messages.ts";
 import { Questions } from "./questions.ts";
 import { SettingsMessages } from "./settings-messages.ts";
 import type { SurveyDeps, SurveyInput, SurveyOutput, SurveyStatus } from "./survey-types.ts";
@@ -24,6 +25,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   readonly #answers: Answers;
   readonly #flows: FlowMessages;
   readonly #settings: SettingsMessages;
+  readonly #labels: LabelMessages;
   readonly #applied: AppliedMessages;
   #refused = 0;
 
@@ -33,6 +35,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
     this.#answers = new Answers(deps);
     this.#flows = new FlowMessages(deps);
     this.#settings = new SettingsMessages(deps);
+    this.#labels = new LabelMessages(deps);
     this.#applied = new AppliedMessages(deps);
   }
 
@@ -48,6 +51,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         this.#answers.peers(others);
         this.#flows.peers(others);
         this.#settings.peers(others);
+        this.#labels.peers(others);
         return [];
       }
       case "unicast":
@@ -62,6 +66,10 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         return this.#settings.ask(input.host);
       case "settings":
         return this.#settings.answer(input.host, input.question, input.settings);
+      case "ask-labels":
+        return this.#labels.ask(input.host, input.ids);
+      case "labels":
+        return this.#labels.answer(input.host, input.question, input.page);
       case "ask-applied":
         return this.#applied.ask(input);
       case "end-applied":
@@ -103,6 +111,10 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         return this.#settings.asked(now, source, message);
       case "settingsAnswer":
         return this.#settings.answered(source, message);
+      case "labelsQuestion":
+        return this.#labels.asked(now, source, message);
+      case "labelsAnswer":
+        return this.#labels.answered(source, message);
       case "appliedQuestion":
         return this.#applied.asked(now, source, message);
       case "appliedAnswer":

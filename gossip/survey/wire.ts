@@ -8,6 +8,8 @@
  *   Probe        two addresses, protocol, port
  *   AppliedQuestion  nonce (24), key (32), up to `recordsPerQuestionMax` versions of records
  *   AppliedAnswer    nonce (24), state, and optionally a key (32) and reasons in a NaCl box
+ *   LabelsQuestion   nonce (24), key (32), up to `idsPerQuestionMax` container ids
+ *   LabelsAnswer     nonce (24), key (32), page (up to `labelPageBytesMax`) in a NaCl box
  *   Description  with the limits of `description.ts`
  */
 import * as v from "valibot";
@@ -50,6 +52,9 @@ export const pageBytesMax = 98_304;
 export const cursorLengthMax = 64;
 /** A question with this many records fits into one unicast, even if all have the longest key. */
 export const recordsPerQuestionMax = 128;
+export const idsPerQuestionMax = 256;
+/** A page of shared labels holds at least the largest container, and fits into one unicast. */
+export const labelPageBytesMax = 200 * 1_024;
 export const reasonsMax = 16;
 export const reasonBytesMax = 512;
 /** Protobuf adds a tag and a length to each reason. */
@@ -67,6 +72,8 @@ const messages = {
   pageAnswer: caseOf("pageAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
   settingsQuestion: caseOf("settingsQuestion", question),
   settingsAnswer: caseOf("settingsAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
+  labelsQuestion: caseOf("labelsQuestion", { ...question, ids: listOf(printableUpTo(128), idsPerQuestionMax) }),
+  labelsAnswer: caseOf("labelsAnswer", { ...question, page: bytesUpTo(labelPageBytesMax + boxOverheadBytes) }),
   appliedQuestion: caseOf("appliedQuestion", {
     ...question,
     records: listOf(RecordVersionView, recordsPerQuestionMax),
@@ -92,9 +99,20 @@ export type AnnouncedProbe = Omit<v.InferOutput<typeof messages.probe>, "kind">;
 export type FlowMessage = PageQuestion | PageAnswer | v.InferOutput<typeof messages.probe>;
 export type SettingsQuestion = v.InferOutput<typeof messages.settingsQuestion>;
 export type SettingsAnswer = v.InferOutput<typeof messages.settingsAnswer>;
+export type LabelsQuestion = v.InferOutput<typeof messages.labelsQuestion>;
+export type LabelsAnswer = v.InferOutput<typeof messages.labelsAnswer>;
 export type AppliedQuestion = v.InferOutput<typeof messages.appliedQuestion>;
 export type AppliedAnswer = v.InferOutput<typeof messages.appliedAnswer>;
-type Message = Question | Answer | FlowMessage | SettingsQuestion | SettingsAnswer | AppliedQuestion | AppliedAnswer;
+type Message =
+  | Question
+  | Answer
+  | FlowMessage
+  | SettingsQuestion
+  | SettingsAnswer
+  | LabelsQuestion
+  | LabelsAnswer
+  | AppliedQuestion
+  | AppliedAnswer;
 
 export function encodeMessage(message: Message): Uint8Array {
   return encodeAs(wire.Message, { [message.kind]: message });

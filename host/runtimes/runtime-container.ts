@@ -52,6 +52,13 @@ export interface InspectedContainer extends ListedContainer {
   /** The DNS servers that the user gave with `--dns`. */
   readonly dnsServers: readonly string[];
   readonly published: readonly PublishedPort[];
+  /** The ports from `EXPOSE`, `--expose` and `--publish`, in ascending order. */
+  readonly exposedPorts: Readonly<Record<"tcp" | "udp" | "sctp", readonly number[]>>;
+  /** The image as the user named it. */
+  readonly imageName: string;
+  /** The times of the container's creation and last start, in milliseconds since 1970. 0 if there is none. */
+  readonly createdAt: number;
+  readonly startedAt: number;
   /** The container can change the netfilter rules in its namespace, because it is privileged or has CAP_NET_ADMIN. */
   readonly mayChangeRules: boolean;
   readonly networkStack: NetworkStack;
@@ -145,6 +152,11 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     resolvConf: sent.ResolvConfPath || undefined,
     dnsServers: textsIn(hostConfig?.Dns),
     published: publishedIn(settings?.Ports ?? {}),
+    // podman 4 lists exposed ports only in `NetworkSettings`.
+    exposedPorts: exposedIn(Object.keys({ ...config?.ExposedPorts, ...settings?.Ports })),
+    imageName: config?.Image ?? "",
+    createdAt: timeIn(sent.Created),
+    startedAt: timeIn(state?.StartedAt),
     mayChangeRules: mayChangeRules(hostConfig ?? {}),
     networkStack: networkStackOf(hostConfig ?? {}),
   };
@@ -187,6 +199,23 @@ function publishedIn(ports: Sent<ContainerInspectInfo["NetworkSettings"]["Ports"
       port: Number.parseInt(key, 10),
     }));
   });
+}
+
+/** Parses ports such as `80/tcp`. Docker keeps a range from an image's `EXPOSE` as `8000-8010/tcp` if a builder wrote that. */
+function exposedIn(keys: readonly string[]): InspectedContainer["exposedPorts"] {
+  const ports = { tcp: new Set<number>(), udp: new Set<number>(), sctp: new Set<number>() };
+  for (const key of keys) {
+    const [, first, last = first, protocol = "tcp"] = /^(\d+)(?:-(\d+))?(?:\/(tcp|udp|sctp))?$/.exec(key) ?? [];
+    for (let port = Math.max(1, Number(first)); port <= Math.min(Number(last), 65_535); port++)
+      ports[protocol as keyof typeof ports].add(port);
+  }
+  const sorted = (set: ReadonlySet<number>) => [...set].sort((a, b) => a - b);
+  return { tcp: sorted(ports.tcp), udp: sorted(ports.udp), sctp: sorted(ports.sctp) };
+}
+
+/** Go writes the year 1 for a time that is not set. */
+function timeIn(text: string | null | undefined): number {
+  return Math.max(0, Date.parse(text ?? "") || 0);
 }
 
 function textsIn(values: readonly unknown[] | null | undefined): readonly string[] {

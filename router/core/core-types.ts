@@ -11,10 +11,8 @@ import type { SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "..
 import type {
   AppliedInput,
   AppliedOutput,
-  FlowInput,
-  FlowOutput,
-  SettingsInput,
-  SettingsOutput,
+  FeatureInput,
+  FeatureOutput,
   SurveyInput,
   SurveyOutput,
 } from "../../gossip/survey/survey-types.ts";
@@ -76,8 +74,7 @@ export type RouterInput =
   | { readonly kind: "check"; readonly hosts: readonly PeerKey[] }
   | Extract<SurveyInput, { readonly kind: "look" | "description" }>
   | AppliedInput
-  | FlowInput
-  | SettingsInput
+  | FeatureInput
   | Extract<MeshInput, { readonly kind: "own-addresses" | "spare-addresses" | "redial" | "unix-time" }>
   | Extract<
       DatapathInput,
@@ -105,7 +102,6 @@ export type RouterOutput =
   | Extract<MembersOutput, { readonly kind: "members-changed" }>
   | Extract<SurveyOutput, { readonly kind: "describe" }>
   | AppliedOutput
-  | FlowOutput
-  | SettingsOutput
+  | FeatureOutput
   | PersistOutput
   | EventOutput;

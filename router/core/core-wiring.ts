@@ -48,6 +48,8 @@ const inputWires: Wires<Exclude<RouterInput, { readonly kind: "wake" | "flush" |
   "flow-page": ["survey"],
   "ask-settings": ["survey"],
   settings: ["survey"],
+  "ask-labels": ["survey"],
+  labels: ["survey"],
   "announce-probe": ["survey"],
   "ask-applied": ["survey"],
   "end-applied": ["survey"],

@@ -44,9 +44,10 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "mesh/members/founding.ts targetsMax",
   ],
   "A later round or a repeated message handles the rest.": [
-    "datapath/kernel/route-probes.ts urgentAtOnce",
     "datapath/kernel/route-probes.ts probesAtOnce",
+    "datapath/kernel/route-probes.ts urgentAtOnce",
     "features/containers/stored-containers.ts endedAtOnce",
+    "features/discovery/label-fetcher.ts idsPerQuestionMax",
     "features/lan/handover.ts macsPerHelloMax",
     "features/lan/lan-macs.ts lanMacsMax",
     "features/lan/lan-port.ts hellosMax",
@@ -57,8 +58,8 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "ipam-crdt/ring-admin.ts confirmedMax",
     "ipam-crdt/ring-admin.ts ownersMax",
     "mesh/members/founding.ts missingMax",
-    "router/network/datapath-supervision.ts addressesMax",
     "router/joining/token-addresses.ts tokenAddressesMax",
+    "router/network/datapath-supervision.ts addressesMax",
   ],
   "The items are alternatives or samples, and a few of them are enough.": [
     "datapath/control-peer.ts watchedMax",

@@ -411,6 +411,8 @@ export class Host {
       case "flow-page-received":
       case "flow-page-wanted":
       case "ipam-changed":
+      case "labels-received":
+      case "labels-wanted":
       case "members-changed":
       case "neighbour-down":
       case "neighbour-up":

@@ -19,6 +19,7 @@ const tables: readonly Table[] = [
   { everyday: ["network"], load: () => import("./networks.ts") },
   { everyday: ["route"], load: () => import("./routes.ts") },
   { everyday: ["publish"], load: () => import("./publish.ts") },
+  { everyday: [], load: () => import("./discovery.ts") },
   { everyday: [], load: () => import("./lan.ts") },
   { everyday: ["dns"], load: () => import("./dns.ts") },
   { everyday: ["policy"], load: () => import("./policy.ts") },

@@ -6,6 +6,7 @@ import { routeNamesMax } from "../../api/announced-routes.ts";
 import { type Cidr, cidrContains, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { checkedName } from "../../features/containers/dns-name.ts";
+import { servedNetworksMax } from "../../features/discovery/served-networks.ts";
 import { defaultNetworkName, numberOf, prefixLengthMax } from "../../features/networks/network.ts";
 import { overlap as portsOverlap, portsText } from "../../features/publish/ports.ts";
 import { routesPerHostMax } from "../../features/subnet-routes/announcement.ts";
@@ -36,6 +37,7 @@ export function checkFile(file: ReadFile, mesh: Mesh, prune: boolean): void {
     checkRoutes(file, mesh, name, host);
     checkNames(file, mesh, name, host);
     checkPorts(file, name, host);
+    checkDiscovery(file, name, host);
   }
 }
 
@@ -140,6 +142,23 @@ function checkPorts(file: ReadFile, name: string, { publish }: Host): void {
     const first = publish.find((candidate) => portsOverlap(candidate.ports.hostPorts, port.ports.hostPorts));
     if (first !== undefined && first !== port)
       throw file.errorAt([...path, "ports"], `overlaps ${portsText(first.ports.hostPorts)} of ${first.container}`);
+  }
+}
+
+/** The networks need not exist, because Compose may create them later. */
+function checkDiscovery(file: ReadFile, name: string, host: Host): void {
+  if (Object.keys(host.discovery).length > servedNetworksMax)
+    throw file.errorAt(["hosts", name, "discovery"], `a host serves at most ${servedNetworksMax} networks`);
+  for (const [network, { approve }] of Object.entries(host.discovery)) {
+    const path = ["hosts", name, "discovery", network];
+    const lacksNetwork = ({ confinement }: Host) => Array.isArray(confinement) && !confinement.includes(network);
+    if (lacksNetwork(host)) throw file.errorAt(path, `needs the network ${network}, which the confinement lacks`);
+    for (const [at, other] of approve.entries()) {
+      const refuse = (reason: string) => file.errorAt([...path, "approve", at], reason);
+      const entry = hostIn(file, other);
+      if (entry === undefined) throw refuse(`the file has no host ${other}. Add "${other}: {}" to hosts`);
+      if (lacksNetwork(entry[1])) throw refuse(`the confinement of ${other} lacks the network ${network}`);
+    }
   }
 }
 

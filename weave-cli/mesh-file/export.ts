@@ -31,7 +31,7 @@ const heading = "# yaml-language-server: $schema=/usr/share/weave/mesh.schema.js
 /** A list or mapping whose JSON has fewer characters than this is written on a single line. */
 const inlineLengthMax = 90;
 /** Each item of these fields has a line of its own, so that a change in git shows one item. */
-const blockKeys: ReadonlySet<unknown> = new Set(["expose", "routes", "publish"]);
+const blockKeys: ReadonlySet<unknown> = new Set(["expose", "routes", "publish", "discovery"]);
 
 /** @throws EXPORT_INCOMPLETE, PEER_AMBIGUOUS */
 export function exportOf(mesh: Mesh): Exported {
@@ -113,6 +113,7 @@ class HostExport {
       acceptsRoutes: claimed.acceptedRoutes.toSorted(),
       names: this.#names(claimed),
       publish: claimed.published.flatMap((port) => this.#port(port) ?? []),
+      discovery: this.#discovery(claimed),
     });
     // Keep the confinement (the networks that the host may use) even if the list is empty, which permits no network.
     this.fields = { ...(confinement && { confinement }), ...fields };
@@ -176,6 +177,27 @@ class HostExport {
       network: network === defaultNetworkName ? undefined : network,
       masquerade,
     });
+  }
+
+  #discovery({ discovery }: HostSettings): object {
+    const lacks = ({ networks }: MemberView, network: string) => networks?.every(({ name }) => name !== network);
+    const entries = discovery.flatMap(({ network, approved }) => {
+      const setting = `discovery on ${network}`;
+      if (lacks(this.member, network))
+        return this.#leaveOut(setting, `the host may not use the network ${network}`) ?? [];
+      const approve = approved.flatMap((key) => {
+        const other = memberWith(this.#mesh, key);
+        const approval = `approval of ${other?.name ?? key} for ${setting}`;
+        // Another host may have taken a removed host's name, and applying the file would approve that one.
+        if (other === undefined || other.state === "ejected")
+          return this.#leaveOut(approval, "that host was removed") ?? [];
+        if (lacks(other, network)) return this.#leaveOut(approval, "that host may not use the network") ?? [];
+        return other.name;
+      });
+      pushAll(this.targets, approve);
+      return [[network, withoutEmpty({ approve: approve.toSorted() })] as const];
+    });
+    return sortedFields(entries);
   }
 
   #addressesByName(names: GrantView["names"]): object {

@@ -13,7 +13,7 @@ import { planOf } from "./plan.ts";
 import { readMeshFile } from "./read.ts";
 
 const [home, vps, gone] = ["a", "b", "c"].map((digit) => digit.repeat(64)) as [string, string, string];
-const nothing: HostSettings = { exposed: [], routes: [], acceptedRoutes: [], names: [], published: [] };
+const nothing: HostSettings = { exposed: [], routes: [], acceptedRoutes: [], names: [], published: [], discovery: [] };
 const member = (key: string, name: string, state: MemberView["state"], networks?: readonly string[]): MemberView => ({
   key,
   name,
@@ -194,6 +194,7 @@ test("a host's answer puts no grant into an export", () => {
       { network: "x\nhosts: { vps: { confinement: none } }", twoWay: false },
     ],
     acceptedRoutes: [],
+    discovery: [],
     names: [{ name: "bank.weave.internal", addresses: ["192.0.2.7"] }],
     published: [
       port,

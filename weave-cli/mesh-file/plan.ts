@@ -2,11 +2,13 @@
  * Compares a mesh file with the mesh: the steps that this host runs, in their order, and what waits for other hosts.
  * Pure.
  */
+import type { HostSettings } from "../../api/mesh-file.ts";
 import { unacceptedGrant } from "../../api/network-limit.ts";
 import { isFields } from "../../base/json/values.ts";
 import { pushAll } from "../../base/lists.ts";
 import { hostLabel } from "../../features/policy/objects/owner-labels.ts";
 import { cliError } from "../error.ts";
+import { discoverySteps } from "./discovery-steps.ts";
 import { grantSteps } from "./grant-steps.ts";
 import { type HostPlanning, hostSteps } from "./host-steps.ts";
 import { activeMembers, hasAcceptance, hostIn, identityOf, isOnAdmin, memberWith, sameName } from "./mesh.ts";
@@ -93,7 +95,12 @@ function ownPlanning(planning: Planning): HostPlanning | undefined {
 
 function ownPart(planning: Planning): readonly (Step | Wait)[] {
   const own = ownPlanning(planning);
-  return own === undefined ? [] : [...hostSteps(own, planning.mesh.own), ...waitForLimit(own)];
+  return own === undefined ? [] : [...localSteps(own, planning.mesh.own), ...waitForLimit(own)];
+}
+
+/** Plans the steps that only the host's own root can run. */
+function localSteps(planning: HostPlanning, present: HostSettings): readonly (Step | Wait)[] {
+  return [...hostSteps(planning, present), ...discoverySteps(planning, present)];
 }
 
 /** On a host that is not an admin, lists the grants that the host needs and that an admin has not applied yet. */
@@ -145,7 +152,7 @@ function waitForHost(planning: HostPlanning): readonly Wait[] {
   if (present === undefined) return [];
   if (present === null) return [{ waitsFor: name, text: `${name}: it does not answer, so its own part is unknown` }];
   const command = `weave apply${planning.prune ? " --prune" : ""}`;
-  return hostSteps(planning, present).map((item) =>
+  return localSteps(planning, present).map((item) =>
     isStep(item) ? { waitsFor: name, text: `${stepText(item)} waits for ${command} on ${name}` } : item,
   );
 }

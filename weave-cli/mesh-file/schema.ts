@@ -7,6 +7,7 @@ import { parseIp } from "../../base/ip.ts";
 import { listOf, textThat } from "../../base/json/schema.ts";
 import { isFields } from "../../base/json/values.ts";
 import { nameOf } from "../../features/containers/dns-name.ts";
+import { approvalsMax } from "../../features/discovery/served-networks.ts";
 import { isOrigin, originsMax } from "../../features/host-access/ingress-rules.ts";
 import { defaultNetworkName, isNetworkName } from "../../features/networks/network.ts";
 import { readPorts } from "../../features/publish/ports.ts";
@@ -110,6 +111,16 @@ const Port = fields({
   masquerade: flag("The container sees the publishing host in place of the client."),
 });
 
+const Discovery = fields({
+  approve: v.optional(
+    about(
+      list(hostName, approvalsMax),
+      "The other hosts whose containers are listed. Their labels configure the proxy that reads the socket.",
+    ),
+    [],
+  ),
+});
+
 const keyWanted = "a key of 64 hexadecimal digits, as weave diff prints it";
 export type Host = v.InferOutput<typeof Host>;
 const Host = fields({
@@ -141,6 +152,7 @@ const Host = fields({
     "DNS names that belong to the host, with addresses outside the mesh. An empty list reserves the name for its containers.",
   ),
   publish: v.optional(about(list(Port), "The ports that the host forwards to containers."), []),
+  discovery: mapOf(networkName, Discovery, "The networks whose containers the host serves through Docker's API."),
 });
 
 export type MeshFile = v.InferOutput<typeof MeshFile>;

@@ -97,6 +97,7 @@ export interface Observed
       | "dnsServers"
       | "published"
       | "networkStack"
+      | "shared"
     >
   > {
   /** The container's DNS names from its runtime. They replace the names that the runtime gave earlier. */

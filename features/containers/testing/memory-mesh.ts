@@ -4,7 +4,7 @@ import { type Cidr, parseAddressWithPrefix } from "../../../base/address.ts";
 import { Barrier } from "../../../base/barrier.ts";
 import { Controllers } from "../../../base/controller.ts";
 import type { PeerKey } from "../../../base/host-id.ts";
-import { Revision } from "../../../base/input.ts";
+import { Revision, Variable } from "../../../base/input.ts";
 import type { DurableWrite } from "../../../base/machine.ts";
 import { seededRandom } from "../../../base/random.ts";
 import { hostInterfaceName } from "../../../host/containers/attachment.ts";
@@ -137,7 +137,12 @@ export class MemoryMesh {
       table,
     );
     const isExposed = new ExposedFlag(context.store);
-    const record = new HostRecord({ ...context, isExposed }, table, storedNames, containers);
+    const record = new HostRecord(
+      { ...context, isExposed, isSelected: new Variable(() => true) },
+      table,
+      storedNames,
+      containers,
+    );
     const directory = new Directory(context, record);
     void directory.begin();
     const put = (row: EndpointRow) => {

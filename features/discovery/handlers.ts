@@ -1,0 +1,94 @@
+/** The API's operations for discovery. */
+import type { discoveryRoutes } from "../../api/discovery.ts";
+import { apiError } from "../../api/error.ts";
+import type { Handlers } from "../../api/routes.ts";
+import { grantsNetwork } from "../../mesh/members/terms.ts";
+import type { FeatureContext } from "../feature.ts";
+import { isNetworkName, numberOf } from "../networks/network.ts";
+import type { Approval, ServedNetworks } from "./served-networks.ts";
+import type { DiscoveryViews } from "./views.ts";
+
+interface Deps extends Pick<FeatureContext, "self" | "members" | "peerKeyOf" | "mayUseNetwork" | "confinement"> {
+  readonly served: ServedNetworks;
+  readonly views: DiscoveryViews;
+  /** Resolves when the current settings are in effect. */
+  applied(): Promise<void>;
+}
+
+const refusal = (network: string, text: string) => apiError("DISCOVERY_REFUSED", text, { network });
+const isSameName = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
+
+export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof discoveryRoutes> {
+  const { served, views } = deps;
+  const change = async (network: string, approvals: readonly Approval[] | undefined) => {
+    const changed = served.set(network, approvals);
+    await deps.applied();
+    return changed;
+  };
+  return {
+    "GET /v1/discovery": () => views.all(),
+    "GET /v1/discovery/{network}": ({ network }) => ({
+      ...views.network(network),
+      containers: views.containers(network),
+    }),
+    "PUT /v1/discovery/{network}": async ({ network }) => {
+      assertServable(deps, network);
+      const changed = await change(network, served.get().get(network) ?? []);
+      const view = views.network(network);
+      const absent = `there is no network ${network} yet. Its containers are listed as soon as it exists; weave network ls lists the networks`;
+      return { ...view, changed, warnings: view.exists ? [] : [absent] };
+    },
+    "DELETE /v1/discovery/{network}": async ({ network }) => ({ changed: await change(network, undefined) }),
+    "PUT /v1/discovery/{network}/hosts/{host}": async ({ network, host }) => {
+      const before = served.approvalsOf(network);
+      const { approval, warnings } = approvalOf(deps, host, network);
+      // The new approval supersedes that of a removed host with the same name.
+      const isSuperseded = (earlier: Approval) => {
+        const { name, state } = views.host(earlier, network);
+        return state === "replaced" && isSameName(name, approval.name);
+      };
+      const kept = before.filter((earlier) => !isSuperseded(earlier));
+      const isTrusted = approval.key === deps.self || kept.some(({ key }) => key === approval.key);
+      const changed = await change(network, isTrusted ? kept : [...kept, approval]);
+      return { ...views.host(approval, network), changed, warnings };
+    },
+    "DELETE /v1/discovery/{network}/hosts/{host}": async ({ network, host }) => {
+      const before = served.approvalsOf(network);
+      // Look among the approvals first, because the mesh may have forgotten the host or given its name to another.
+      const named = before.filter(
+        (approval) => approval.key === host || isSameName(views.host(approval, network).name, host),
+      );
+      const keys = named.length > 0 ? named.map(({ key }) => key) : [deps.peerKeyOf(host)];
+      if (keys.includes(deps.self))
+        throw refusal(
+          network,
+          `a host always lists its own containers. To stop that, run weave discovery rm ${network}`,
+        );
+      const kept = before.filter(({ key }) => !keys.includes(key));
+      return { changed: await change(network, kept) };
+    },
+  };
+}
+
+/** @throws NETWORK_INVALID, DISCOVERY_REFUSED */
+function assertServable({ confinement }: Deps, network: string): void {
+  if (!isNetworkName(network)) {
+    const text = `${JSON.stringify(network)} is not a valid name for a network. weave network ls lists the networks`;
+    throw apiError("NETWORK_INVALID", text, { network });
+  }
+  if (!grantsNetwork(confinement(), numberOf(network)))
+    throw refusal(network, `this host may not use the network ${network}. Run weave host confine on an admin`);
+}
+
+/** Binds an approval to the key of the host that a user names. @throws DISCOVERY_REFUSED, PEER_UNKNOWN, PEER_AMBIGUOUS */
+function approvalOf(deps: Deps, host: string, network: string) {
+  const key = deps.peerKeyOf(host);
+  const member = deps.members().hosts.find(({ peer, state }) => peer === key && state !== "ejected");
+  if (member === undefined)
+    throw refusal(network, `cannot approve ${host}: it is not a member. weave host ls lists the members`);
+  const { name, terms } = member;
+  if (!deps.mayUseNetwork(key, numberOf(network)))
+    throw refusal(network, `cannot approve ${name}: it may not use ${network}. Run weave host confine on an admin`);
+  const risk = `${name} is confined, but its labels now configure the programs that read this socket. Root on ${name} can take over any site of your proxy, and make the proxy connect to anything that it reaches, including networks that ${name} may not use. To undo this, run weave discovery revoke ${name} ${network}`;
+  return { approval: { key, name }, warnings: terms.networks === undefined || key === deps.self ? [] : [risk] };
+}

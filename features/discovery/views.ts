@@ -1,0 +1,137 @@
+/** Describes discovery for users: the served networks, their containers, and what needs attention. It shows no label. */
+import type { ApprovedHostView, DiscoveredContainerView, DiscoveryView } from "../../api/discovery.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { Input } from "../../base/input.ts";
+import { abridged, compare } from "../../base/lists.ts";
+import type { DirectoryEntry } from "../containers/directory.ts";
+import { detailsBytesMax, jsonBytesOf, shareLabel } from "../containers/shared-labels.ts";
+import type { FeatureContext } from "../feature.ts";
+import { numberOf } from "../networks/network.ts";
+import type { SharingRows } from "./label-answers.ts";
+import { bytesPerHostMax, type LabelCopies } from "./label-copies.ts";
+import type { LabelFetcher } from "./label-fetcher.ts";
+import type { Selection } from "./selection.ts";
+import type { Approval, ServedNetworks } from "./served-networks.ts";
+
+export interface ViewDeps extends Pick<FeatureContext, "self" | "members" | "mayUseNetwork"> {
+  /** The directory that has a subdirectory for each served network. */
+  readonly socketsDirectory: string;
+  readonly served: ServedNetworks;
+  readonly selection: Selection;
+  readonly ownRows: SharingRows;
+  readonly copies: Pick<LabelCopies, "isFull">;
+  readonly fetcher: Pick<LabelFetcher, "overdue">;
+  readonly reachable: Input<ReadonlySet<PeerKey>>;
+}
+
+const overLimit = `have reached the limit of ${bytesPerHostMax / 1_024 / 1_024} MiB, so further containers are not listed. Remove ${shareLabel} from some`;
+
+export class DiscoveryViews {
+  readonly #deps: ViewDeps;
+
+  constructor(deps: ViewDeps) {
+    this.#deps = deps;
+  }
+
+  all(): readonly DiscoveryView[] {
+    return Array.from(this.#deps.served.get().keys(), (network) => this.network(network));
+  }
+
+  /** @throws DISCOVERY_UNKNOWN */
+  network(network: string): DiscoveryView {
+    const { served, selection, socketsDirectory } = this.#deps;
+    const approved = served.approvalsOf(network).map((approval) => this.host(approval, network));
+    const listing = selection.listings.get().get(network);
+    return {
+      network,
+      exists: listing?.network !== undefined,
+      directory: `${socketsDirectory}/${network}`,
+      listed: listing?.containers.length ?? 0,
+      approved: approved.sort((a, b) => compare(a.name, b.name)),
+    };
+  }
+
+  host({ key, name: approvedAs }: Approval, network: string): ApprovedHostView {
+    const { members, mayUseNetwork, reachable } = this.#deps;
+    const { hosts } = members();
+    const { name = approvedAs, state = "ejected" } = hosts.find(({ peer }) => peer === key) ?? {};
+    if (state === "ejected") {
+      const isTaken = hosts.some((host) => host.state !== "ejected" && host.name.toLowerCase() === name.toLowerCase());
+      return { name, key, state: isTaken ? "replaced" : "removed" };
+    }
+    if (!mayUseNetwork(key, numberOf(network))) return { name, key, state: "confined" };
+    return { name, key, state: reachable.get().has(key) ? "reachable" : "unreachable" };
+  }
+
+  /** Returns the containers of all hosts on a served network, whether they are listed or not. */
+  containers(network: string): readonly DiscoveredContainerView[] {
+    const { self, members, selection } = this.#deps;
+    if (!this.network(network).exists) return [];
+    const hosts = new Set([self, ...members().hosts.map(({ peer }) => peer)]);
+    const views = [...hosts]
+      .flatMap((host) => selection.containersOn(host, network))
+      .map((entry) => {
+        const { id, name = id, hostName: host, addresses } = entry;
+        const state = selection.stateOf(entry, network);
+        return { name, id, host, addresses, state, reason: this.#reasonFor(state, entry, network) };
+      });
+    return views.sort((a, b) => compare(a.host, b.host) || compare(a.name, b.name));
+  }
+
+  #reasonFor(state: DiscoveredContainerView["state"], entry: DirectoryEntry, network: string): string | null {
+    const { hostName: host } = entry;
+    switch (state) {
+      case "listed":
+        if (!this.#deps.reachable.get().has(entry.host)) return `${host} is unreachable`;
+        if (entry.isStopping) return "it is stopping";
+        return entry.isUnhealthy ? "it is unhealthy" : null;
+      case "no-label":
+        return `it does not share its labels. Create it with the label ${shareLabel}=true`;
+      case "not-approved":
+        return `${host} is not approved. If you trust it, run weave discovery approve ${host} ${network}`;
+      case "no-address":
+        return `it has no IPv4 address that ${host} owns. See weave status on ${host}`;
+      case "not-offered":
+        return `it is not running yet, or ${host} cannot share its labels. See weave status on ${host}`;
+      case "not-fetched":
+        return `${host} has not sent its labels yet. If this lasts, see weave status on both hosts`;
+      case "unreachable":
+        return `${host} is unreachable, and has not sent its labels. Start ${host}, or see weave status`;
+      case "over-limit":
+        return `the labels of the containers on ${host} ${overLimit}`;
+    }
+  }
+
+  statusLine(): string | undefined {
+    const textOf = ({ network, exists, listed }: DiscoveryView) =>
+      `${network} (${exists ? `${listed} ${listed === 1 ? "container" : "containers"}` : "no such network yet"})`;
+    return abridged(this.all().map(textOf), 5) || undefined;
+  }
+
+  warnings(): readonly string[] {
+    const { members, selection, copies, fetcher, ownRows } = this.#deps;
+    const nameOf = (key: PeerKey) => members().hosts.find(({ peer }) => peer === key)?.name ?? key;
+    const replaced = this.all().flatMap(({ network, approved }) =>
+      approved
+        .filter(({ state }) => state === "replaced")
+        .map(
+          ({ name }) =>
+            `discovery does not list the containers of ${name} on ${network}, because a host with another key has taken that name. If you trust it, run weave discovery approve ${name} ${network}. Otherwise run weave discovery revoke ${name} ${network}`,
+        ),
+    );
+    const silent = fetcher
+      .overdue()
+      .map(nameOf)
+      .map((name) => `${name} does not send the labels of its containers to discovery. See weave status on ${name}`);
+    const full = [...selection.wanted.get().keys()]
+      .filter((host) => copies.isFull(host))
+      .map((host) => `the labels of the containers on ${nameOf(host)} ${overLimit}`);
+    // The labels' own limit fails the container's start, so only the exposed ports can exceed this one.
+    const oversized = [...ownRows.get().values()].flatMap(([row]) =>
+      row?.shared && jsonBytesOf(row.shared) > detailsBytesMax
+        ? `discovery does not list the container ${row.name}, because its labels and exposed ports exceed ${detailsBytesMax / 1_024} KiB. Expose fewer ports`
+        : [],
+    );
+    return [...replaced, ...silent, ...full, ...oversized];
+  }
+}
