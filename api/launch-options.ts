@@ -149,6 +149,11 @@ const table = {
     default: "on",
     help: "count the connections of containers, and keep a week of them on disk, for weave flows, weave policy and the map: on, or off, which deletes the record",
   },
+  "service-range": {
+    value: "CIDR",
+    default: "247.67.0.0/16",
+    help: "range for the addresses of services (label weave.service); it is used only inside this host's containers, and must not overlap a network that they need",
+  },
   "deferred-starts": {
     value: "HOW",
     default: "on",

@@ -86,6 +86,10 @@ export function cidrContains(cidr: Cidr, address: Ipv4): boolean {
   return address >= start && address < start + cidrSize(cidr.prefixLength);
 }
 
+export function cidrsOverlap(a: Cidr, b: Cidr): boolean {
+  return cidrContains(a, b.address) || cidrContains(b, a.address);
+}
+
 /** Formats an endpoint as `10.0.0.1:6783` or `[fd00::1]:6783`. */
 export function formatEndpoint({ host, port }: Endpoint): string {
   return familyOf(host) === "IPv6" ? `[${host}]:${port}` : `${host}:${port}`;

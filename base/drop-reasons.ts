@@ -14,7 +14,7 @@ export const dropReasons = {
     "it is not for the container or the host that it reached, or is an ICMP error about a packet from another address",
   isolated: "networks are separate",
   not_exposed: "only weave expose and routes connect the mesh with a host and its other networks",
-  no_gateway: "no announced route allows it, or a published port has no container",
+  no_gateway: "no announced route allows it, or a published port or a service has no container",
   private_client:
     "a client of a published port has a private address and needs --masquerade, or has no return route by its interface",
   local_only: "its protocol or address must stay on one host or link",

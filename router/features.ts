@@ -54,6 +54,7 @@ import { policyFeature } from "../features/policy/feature.ts";
 import type { HostPolicy } from "../features/policy/host-policy.ts";
 import { SelectedLabels } from "../features/policy/selected-labels.ts";
 import { publishFeature } from "../features/publish/feature.ts";
+import { Services } from "../features/services/feature.ts";
 import { sourcesFeature } from "../features/sources/feature.ts";
 import { AcceptedRoutes } from "../features/subnet-routes/accepted-routes.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
@@ -90,6 +91,7 @@ export function featuresOf(
   const lateRoutes = late.add<ReturnType<typeof routesFeature>>("the routes");
   const lateFlows = late.add<HostFlows>("the flows");
   const lateAllowlists = late.add<HostAllowlists>("the allowlists");
+  const lateServices = late.add<Services>("the services");
   const lateNodeRole = late.add<NodeRole>("the node role");
 
   // Networks, this host's containers, and the directory of all hosts' containers.
@@ -132,10 +134,24 @@ export function featuresOf(
     queryHooks: {
       screen: () => lateAllowlists.get().screen,
       resolvers: () => lateRoutes.get().resolvers(),
+      services: (port, seen) => lateServices.get().namesFor(port, seen),
       awaitAllowlist: (row) => lateAllowlists.get().rules.awaitFor(row),
       awaitPolicies: (row) => latePolicy.get().resolvedRules.awaitFor(row),
     },
   });
+  const services = new Services(config.serviceRange, {
+    ...context,
+    containers,
+    index: names.server.index,
+    platform: platform.services,
+    networkName: names.networkName,
+    routedNetworks: () =>
+      lateRoutes
+        .get()
+        .elections()
+        .map(({ network }) => network),
+  });
+  lateServices.set(services);
   const policy = policyFeature(
     {
       ...context,
@@ -212,7 +228,7 @@ export function featuresOf(
     {
       overlay,
       names,
-      needsFirstQueries: () => policy.hasDomainNames,
+      needsFirstQueries: (row) => policy.hasDomainNames || services.concerns(row),
       defersStarts: config.defersStarts,
     },
     platform.docker,
@@ -302,6 +318,7 @@ export function featuresOf(
     containers,
     namespaces,
     names,
+    services,
     policy,
     selectedLabels,
     ingress,
@@ -366,6 +383,8 @@ export function featuresOf(
     record,
     // Allowlists can name containers, so they begin after the directory is complete.
     allowlists,
+    // Services need the complete directory too, and DNS needs their addresses.
+    services,
     // DNS answers the queries that were queued during the restart, so the directory must have this host's entries
     // first.
     names,

@@ -16,6 +16,7 @@ import { type NetworksPlatform, realNetworksPlatform } from "../features/network
 import { type PodmanPlatform, realPodmanPlatform } from "../features/podman/platform.ts";
 import { type PolicyPlatform, realPolicyPlatform } from "../features/policy/platform.ts";
 import { type PublishPlatform, realPublishPlatform } from "../features/publish/platform.ts";
+import { realServicesPlatform, type ServicesPlatform } from "../features/services/platform.ts";
 import { realSourcesPlatform, type SourcesPlatform } from "../features/sources/feature.ts";
 import { type RoutesPlatform, realRoutesPlatform } from "../features/subnet-routes/platform.ts";
 import { type KernelWatch, watchKernel } from "../host/kernel/watch.ts";
@@ -39,6 +40,7 @@ export interface Platform {
   readonly policy: PolicyPlatform;
   readonly publish: PublishPlatform;
   readonly routes: RoutesPlatform;
+  readonly services: ServicesPlatform;
   readonly sources: SourcesPlatform;
   /** Starts to collect the kernel's changes for a periodic task. */
   readonly watchKernel: () => KernelWatch;
@@ -64,6 +66,7 @@ export const realPlatform: Platform = {
   policy: realPolicyPlatform,
   publish: realPublishPlatform,
   routes: realRoutesPlatform,
+  services: realServicesPlatform,
   sources: realSourcesPlatform,
   watchKernel,
   bridgeProblem,

@@ -226,6 +226,10 @@ export const modules: Readonly<Record<string, Module>> = {
       "features/subnet-routes",
     ],
   },
+  "features/services": {
+    job: "one address for all replicas of a name, translated inside each client",
+    imports: ["features/containers", "features/dns"],
+  },
   "features/sources": {
     job: "which source addresses can come from the mesh",
     imports: ["features/containers", "features/publish", "features/subnet-routes"],

@@ -110,7 +110,8 @@ export class MeshNames {
   /** The records in the index that reserve approved names, by host and name. */
   #reservations = new Map<string, NameRecord>();
   readonly #clients: Input<Clients>;
-  readonly #networkName = (number: number) =>
+  /** Returns the name of the network with this number. */
+  readonly networkName = (number: number) =>
     number === defaultNetwork ? defaultNetworkName : this.#deps.networks.find(number)?.name;
   #ownAddresses: { readonly readAt: Millis; readonly all: ReadonlySet<string> } | undefined;
   #listening: Listening = { addresses: [], failures: {} };
@@ -136,7 +137,7 @@ export class MeshNames {
       isOfMesh: (address) => this.#ranges.get().some((range) => prefixContains(range, address)),
       onUse: (hosts) => deps.check(hosts),
       clients: () => this.#clients.get(),
-      networkName: this.#networkName,
+      networkName: this.networkName,
     });
     this.routeNames = new RouteNames({
       ...deps,
@@ -213,7 +214,7 @@ export class MeshNames {
         ? directory.of(client.host).filter(({ kind, id }) => kind === "container" && id === client.id)
         : networks.map((networkName) => ({ network: numberOf(networkName) }));
     const sandbox = sandboxOf(this.#clients.get().addresses.get(from) ?? {});
-    return this.server.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.#networkName), sandbox);
+    return this.server.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.networkName), sandbox);
   }
 
   /**
@@ -223,7 +224,7 @@ export class MeshNames {
    */
   replicasOf(name: string, interfaces: readonly Attachment[]): readonly string[] {
     const { domain } = this.#options;
-    const seen = this.server.index.seenFrom(searchOrder(interfaces, this.#networkName));
+    const seen = this.server.index.seenFrom(searchOrder(interfaces, this.networkName));
     const whole = name.includes(".") ? name : `${name}.${domain}`;
     const [found] = (whole.endsWith(`.${domain}`) ? seen.named(whole) : undefined) ?? [];
     return found === undefined ? [] : this.server.index.replicasOf(found).flatMap(({ addresses }) => addresses);
@@ -494,7 +495,7 @@ export class MeshNames {
         { network: number, range: formatCidr(subnet) },
         ...(ipv6Prefix === undefined ? [] : [{ network: number, range: ipv6Of(ipv6Prefix, subnet) }]),
       ]);
-    return clientsOf(rows, subnets, this.#networkName);
+    return clientsOf(rows, subnets, this.networkName);
   }
 
   /** Makes the server listen on the configured addresses, retries those that failed, and logs new failures. */

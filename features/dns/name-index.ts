@@ -141,6 +141,9 @@ export class NameIndex {
   readonly #byAddress = new Ranked(ranksInLevel, healthRank);
   /** For each name, the number of records in its subdomains. Such a name exists even without addresses (RFC 8020). */
   readonly #below = new Map<string, number>();
+  readonly #serviceRecords = new Set<NameRecord>();
+  /** The records that mark their name as a service, including those that a higher level overrides. */
+  readonly serviceRecords: ReadonlySet<NameRecord> = this.#serviceRecords;
   readonly #deps: IndexDeps;
   readonly #revision = new Revision();
   /** Advances when a record is about to be added or deleted. Follow it only through a controller. */
@@ -196,6 +199,12 @@ export class NameIndex {
     return this.#byName.every(keyOf(name, network)).filter((record) => record.level === level);
   }
 
+  /** Returns all records of the highest level that has exactly this name, whatever their state. */
+  winnersOf(name: string, network: number): readonly NameRecord[] {
+    const first = this.#byName.first(keyOf(name, network));
+    return first === undefined ? [] : this.replicasOf(first);
+  }
+
   /**
    * Returns a record of higher precedence that overrides this record's name. Returns undefined if there is none, or if
    * the overriding record has all of this record's addresses anyway.
@@ -224,6 +233,7 @@ export class NameIndex {
     this.#revision.advance();
     const key = keyOf(record.name, record.network);
     this.#byName.add(key, record);
+    if (record.isService) this.#serviceRecords.add(record);
     for (const address of record.addresses) this.#byAddress.add(keyOf(address, record.network), record);
     for (const parent of parentsOf(key)) this.#below.set(parent, (this.#below.get(parent) ?? 0) + 1);
   }
@@ -233,6 +243,7 @@ export class NameIndex {
     this.#revision.advance();
     const key = keyOf(record.name, record.network);
     this.#byName.delete(key, record);
+    this.#serviceRecords.delete(record);
     for (const address of record.addresses) this.#byAddress.delete(keyOf(address, record.network), record);
     for (const parent of parentsOf(key)) {
       const left = (this.#below.get(parent) ?? 0) - 1;

@@ -19,7 +19,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { type Random, shuffled } from "../../base/random.ts";
 import { answerTo, answerWith, authorityOf, type OwnAnswer, withoutDomain, type Zone } from "./answer.ts";
 import type { LocalLookUp } from "./local-names.ts";
-import type { NameIndex } from "./name-index.ts";
+import type { NameIndex, Names } from "./name-index.ts";
 import { isPlainQuery, numberedAs, queriedName, questionEnd } from "./query.ts";
 
 export type Response =
@@ -28,6 +28,15 @@ export type Response =
   | { readonly kind: "forward"; readonly otherwise?: Uint8Array }
   /** The message needs no response. */
   | { readonly kind: "ignore" };
+
+/** Changes the names for the sender of one query. Services use it to put their address in place of the replicas'. */
+export interface NamesOverlay {
+  over(names: Names): Names;
+  /** Whether a look-up has met a name whose records depend on the sender. The response is then not cached. */
+  readonly isUsed: boolean;
+  /** Set by a look-up if the response must wait for this function, and then be built again. */
+  readonly prepare: (() => Promise<void>) | undefined;
+}
 
 const headerLength = 12;
 /** The size limit of a UDP response (RFC 1035), unless the client announces a larger one by EDNS0 (RFC 6891). */
@@ -64,7 +73,7 @@ export class Responder {
    * @param isStream whether the query came by TCP
    * @param networks the networks whose names the client may see
    */
-  respond(query: Buffer, isStream: boolean, networks: readonly number[]): Response {
+  respond(query: Buffer, isStream: boolean, networks: readonly number[], overlay?: NamesOverlay): Response {
     // Ignore messages with the QR bit set: responding to a response could start an endless loop between two servers.
     if (query.length < headerLength || ((query[2] as number) & 0x80) !== 0) return { kind: "ignore" };
     if ((((query[2] as number) >> 3) & 15) !== 0) return refusal(query, codes.notImplemented);
@@ -79,13 +88,14 @@ export class Responder {
     const [question] = packet?.questions ?? [];
     if (packet === undefined || question === undefined) return refusal(query, codes.formatError);
     const hosts = new Set<PeerKey>();
-    const answer = answerTo(question, this.#index.seenFrom(networks, hosts), this.#zone, this.#random);
+    const names = this.#index.seenFrom(networks, hosts);
+    const answer = answerTo(question, overlay?.over(names) ?? names, this.#zone, this.#random);
     this.#onUse(hosts);
     if (answer === undefined) return { kind: "forward" };
     const bytes = this.#encode(packet, question, answer, isStream);
     if (answer.mayBeElsewhere === true) return { kind: "forward", otherwise: bytes };
     const response = { kind: "answer", bytes, isName: answer.isName } as const;
-    if (key !== undefined && answer.answers.length <= 1) this.#keep(key, { response, hosts });
+    if (key !== undefined && answer.answers.length <= 1 && !overlay?.isUsed) this.#keep(key, { response, hosts });
     return response;
   }
 

@@ -9,13 +9,14 @@ import type { Clock } from "../../base/time.ts";
 import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { answerTo, withoutDomain, type Zone } from "./answer.ts";
+import { ClientQuota } from "./client-quota.ts";
 import { type ClientRow, type Clients, networksOf } from "./clients.ts";
 import { LocalNames } from "./local-names.ts";
 import { type IndexDeps, NameIndex } from "./name-index.ts";
 import { isPlainQuery, queriedHostName, queriedName } from "./query.ts";
 import { addressesIn } from "./records.ts";
 import type { ResolvedNames } from "./resolved-names.ts";
-import { failure, noSuchName, Responder } from "./responder.ts";
+import { failure, type NamesOverlay, noSuchName, Responder } from "./responder.ts";
 import type { Asked, DnsTransport, QueryHandler } from "./transport.ts";
 import { isRefusal } from "./upstream.ts";
 
@@ -35,6 +36,8 @@ export interface QueryHooks {
   screen(): QueryScreen;
   /** Returns the DNS servers of Kubernetes clusters, by zone. */
   resolvers(): ReadonlyMap<string, string>;
+  /** Returns the services as a sender sees them. `port` is undefined unless the sender is a container of this host. */
+  services(port: string | undefined, networks: readonly number[]): NamesOverlay | undefined;
   /**
    * A response to a container waits for both, so that their rules can permit its addresses first. Each returns
    * undefined if there is nothing to wait for. If one rejects, the client gets SERVFAIL.
@@ -68,6 +71,8 @@ export interface QueryScreen {
 }
 
 const reportUseEveryMs = 1_000;
+/** The maximum number of queries, of all containers together, that wait for the rules of a service address. */
+const waitingForServicesMax = 1_024;
 
 export class DnsServer {
   readonly counts: QueryCounts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
@@ -78,6 +83,7 @@ export class DnsServer {
   readonly #zone: Zone;
   readonly #deps: Deps;
   readonly #responder: Responder;
+  readonly #waitingForServices = new ClientQuota(waitingForServicesMax);
 
   constructor(zone: Zone, deps: Deps) {
     const { isOfMesh, networkName } = deps;
@@ -110,7 +116,7 @@ export class DnsServer {
     this.#answer(asked).catch(() => this.counts.failed++);
   }
 
-  async #answer(asked: Asked): Promise<void> {
+  async #answer(asked: Asked, hasWaited = false): Promise<void> {
     const { query, isStream, client, send } = asked;
     const { hooks } = this.#deps;
     const isSandbox = this.transport.isServingIn(client);
@@ -119,21 +125,25 @@ export class DnsServer {
     if (isSandbox ? !clients.containers.has(client) : asked.isInSandbox) return;
     const row = isSandbox ? clients.sandboxes.get(client) : clients.addresses.get(client);
     const networks = networksOf(clients, client);
-    let response = this.#responder.respond(query, isStream, networks);
+    const services = hooks.services(row?.hostInterface, networks);
+    let response = this.#responder.respond(query, isStream, networks, services);
     if (response.kind === "ignore") return;
     if (row !== undefined && isPlainQuery(query) && !hooks.screen().permits(row, queriedHostName(query))) {
       this.counts.unknown++;
       return send(noSuchName(query));
     }
     const sandboxId = isSandbox ? client : sandboxOf(row ?? {});
-    if (sandboxId !== undefined && response.kind === "answer") {
+    const prepare = hasWaited ? undefined : services?.prepare;
+    if (sandboxId !== undefined && (response.kind === "answer" || prepare !== undefined)) {
       const lookUp = this.localNames.of(sandboxId);
       // Wait until Docker has reported the container's own networks. If it does not, drop the query: the client
       // retries.
       if (lookUp === undefined)
         return (await this.localNames.areReported(sandboxId)) ? this.transport.admit(asked) : undefined;
-      if (response.isName) response = this.#responder.respondLocally(query, isStream, lookUp) ?? response;
+      if (response.kind === "answer" && response.isName)
+        response = this.#responder.respondLocally(query, isStream, lookUp) ?? response;
     }
+    if (prepare !== undefined) return this.#answerAfter(prepare, asked);
     if (response.kind === "ignore") return;
     if (response.kind === "answer") {
       this.counts[response.isName ? "answered" : "unknown"]++;
@@ -157,6 +167,14 @@ export class DnsServer {
     }
     this.counts[response.otherwise === undefined ? "failed" : "unknown"]++;
     send(response.otherwise ?? forwarded ?? failure(query));
+  }
+
+  /** Answers the query again when `prepare` has finished. Drops it if its sender has too many waiting queries. */
+  async #answerAfter(prepare: () => Promise<void>, asked: Asked): Promise<void> {
+    const leave = this.#waitingForServices.take(asked.client);
+    if (leave === undefined) return;
+    await prepare().finally(leave);
+    return this.#answer(asked, true);
   }
 
   async #deliver({ query, send }: Asked, row: Attachment | undefined, response: Uint8Array): Promise<void> {

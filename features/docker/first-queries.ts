@@ -6,6 +6,7 @@
  *   start.
  * - While a policy has `domainNames`, weave's DNS server starts listening inside the container. Since Docker 28 that
  *   always happens in time (resolvers.ts).
+ * - So it does on a network with services. Docker's resolver would give a replica's own address, which a proxy keeps.
  * - The same goes for a container that is only on `--internal` networks. Since the fix for CVE-2024-29018, which Debian
  *   12 has, Docker's resolver forwards none of its queries, so its first ones would miss the names of other hosts.
  *
@@ -30,7 +31,7 @@ import type { DockerPlatform } from "./platform.ts";
 import type { Paused } from "./start-barrier.ts";
 
 export interface FirstQueriesServer {
-  isNeeded(): boolean;
+  isNeeded(row: EndpointRow): boolean;
   /**
    * Makes the DNS server listen inside the container's namespace. Never rejects. `key` is the container's
    * `Sandbox.key`.
@@ -71,7 +72,7 @@ export class FirstQueries {
     if (this.#held.has(sandbox.key)) return;
     try {
       if (sandbox.isDnsLate) {
-        const needsServer = this.#server !== undefined && (row.isInternal || this.#server.isNeeded());
+        const needsServer = this.#server !== undefined && (row.isInternal || this.#server.isNeeded(row));
         if (this.#overlay.containers.stored.mayHaveAllowlist(row) || needsServer)
           await this.#holdStart(row, sandbox.key, waitingName);
       } else if (this.#overlay.containers.stored.mayHaveAllowlist(row)) await this.#shutNow(row, sandbox.key);

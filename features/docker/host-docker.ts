@@ -12,6 +12,7 @@ import type { Millis } from "../../base/time.ts";
 import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/system/periodic.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -63,7 +64,7 @@ export class HostDocker implements Feature {
 
   /**
    * @param socket the path of the router's API socket
-   * @param parts.needsFirstQueries tells whether firewall rules depend on the DNS server's responses
+   * @param parts.needsFirstQueries tells whether a container's rules or service addresses depend on DNS responses
    * @param parts.defersStarts the option `deferred-starts`
    */
   constructor(
@@ -72,7 +73,7 @@ export class HostDocker implements Feature {
     parts: {
       readonly overlay: Overlay;
       readonly names: MeshNames;
-      readonly needsFirstQueries: () => boolean;
+      readonly needsFirstQueries: (row: EndpointRow) => boolean;
       readonly defersStarts: boolean;
     },
     platform: DockerPlatform,

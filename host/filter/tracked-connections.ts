@@ -38,6 +38,7 @@ const CTA = {
 const CTA_PROTO = { TUPLE: 2, NUM: 1, SRC_PORT: 2, DST_PORT: 3 };
 const CTA_TCP = { INFO: 1, STATE: 1, FLAGS_ORIGINAL: 4, FLAGS_REPLY: 5 };
 const NLA_F_NESTED = 0x8000;
+const IPS_SEEN_REPLY = 2;
 /** The status bits of an established connection: IPS_SEEN_REPLY, IPS_ASSURED and IPS_CONFIRMED. */
 const establishedStatus = 0b1110;
 /** The kernel's default timeouts for established connections. */
@@ -104,7 +105,10 @@ export function forgetUnlabelled(label: number, isMeant: (address: string) => bo
 /** The address and the port that a client asked for, and the address and port that answer after destination NAT. */
 export type Destination = Readonly<
   Record<"protocol" | "port" | "serverPort", number | undefined> & Record<"address" | "server", string | undefined>
->;
+> & {
+  /** Whether the server has sent a packet. */
+  readonly isAnswered?: boolean;
+};
 
 /** Deletes the conntrack entries whose destination satisfies `isMeant`. @throws HOST_NETLINK_REFUSED */
 export function forgetByDestination(isMeant: (destination: Destination) => boolean, netns?: string): Promise<void> {
@@ -119,7 +123,8 @@ export function forgetByDestination(isMeant: (destination: Destination) => boole
       .nested(CTA.TUPLE_REPLY)
       ?.nested(CTA_PROTO.TUPLE)
       ?.number(CTA_PROTO.SRC_PORT);
-    return isMeant({ protocol, port, address, server: sendersOf(connection)[1], serverPort });
+    const isAnswered = ((connection.attributes.number(CTA.STATUS) ?? 0) & IPS_SEEN_REPLY) !== 0;
+    return isMeant({ protocol, port, address, server: sendersOf(connection)[1], serverPort, isAnswered });
   };
   return forget(hasDestination, undefined, netns);
 }

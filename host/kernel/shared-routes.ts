@@ -26,7 +26,7 @@ function isSame(a: Route, b: Route): boolean {
   return a.destination === b.destination && a.device === b.device && a.gateway === b.gateway;
 }
 
-function covers({ device, gateway, protocol, within, only, except = [] }: RouteClaim, route: Present): boolean {
+function covers({ device, gateway, protocol, metric, within, only, except = [] }: RouteClaim, route: Present): boolean {
   const destination = route.destination as Prefix;
   const contains = (network: Prefix) =>
     prefixContains(network, ipOf(destination)) && lengthOf(network) <= lengthOf(destination);
@@ -34,6 +34,7 @@ function covers({ device, gateway, protocol, within, only, except = [] }: RouteC
     route.device === device &&
     route.gateway === gateway &&
     route.protocol === (protocol ?? route.protocol) &&
+    route.metric === (metric ?? route.metric) &&
     (within?.some(contains) ?? true) &&
     (only?.includes(destination) ?? true) &&
     !except.includes(destination)

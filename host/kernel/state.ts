@@ -123,6 +123,7 @@ export interface RouteClaim {
   readonly device: string;
   readonly gateway?: string;
   readonly protocol?: number | undefined;
+  readonly metric?: number;
   /** Selects only routes whose destination lies within one of these networks. */
   readonly within?: readonly Prefix[];
   /** Selects only routes with exactly one of these destinations. */

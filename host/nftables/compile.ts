@@ -156,6 +156,10 @@ class RuleCompiler {
       if (port !== undefined) this.#put({ name: "immediate", dreg: first + 1, data: bytesOf("inet_service", port) });
       const ports = port === undefined ? {} : { protoMin: first + 1 };
       this.#put({ name: "nat", type: destinationNat, family: natFamilyOf(type), addrMin: first, ...ports });
+    } else if ("translateInTurn" in statement) {
+      const map = statement.translateInTurn.map((data, key) => ({ key, data }));
+      this.#load("ipv4_addr", { select: { sequence: map.length }, map });
+      this.#put({ name: "nat", type: destinationNat, family: natFamilyOf("ipv4_addr"), addrMin: first });
     } else if ("translateSource" in statement) {
       const type = addressType[familyOf(statement.translateSource)];
       this.#load(type, statement.translateSource);
@@ -171,6 +175,9 @@ class RuleCompiler {
         this.#put(plain({ counter: dropCounter(statement.reason) }, this.#context.dropCounterName));
       if (statement.refuse === "drop")
         this.#put({ name: "immediate", dreg: verdictRegister, data: { code: verdicts.drop } });
+      // The family `ip` names the ICMP code itself (NFT_REJECT_ICMP_UNREACH, ICMP_PORT_UNREACH).
+      else if (statement.refuse === "port unreachable" && this.#context.family === "ip")
+        this.#put({ name: "reject", type: 0, code: 3 });
       // Reject with "port unreachable" in ICMP or ICMPv6 (NFT_REJECT_ICMPX_UNREACH, NFT_REJECT_ICMPX_PORT_UNREACH).
       else if (statement.refuse === "port unreachable") this.#put({ name: "reject", type: 2, code: 1 });
       // Reject with a TCP reset (NFT_REJECT_TCP_RST).

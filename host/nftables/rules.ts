@@ -101,6 +101,7 @@ export type Statement =
     }
   | { readonly masquerade: { readonly isRandom?: boolean; readonly port?: Source } }
   | { readonly translateTo: string; readonly port?: number | undefined }
+  | { readonly translateInTurn: readonly string[] }
   | { readonly translateSource: string }
   | { readonly takeSource: "ip saddr" | "ct original ip daddr" | "ip6 saddr" | "ct original ip6 daddr" }
   | { readonly forwardTo: number }
@@ -140,7 +141,7 @@ export const dropCounter = (reason: DropReason): string => `dropped_${reason}`;
 export const notrack: Statement = { notrack: true };
 /** Drops and counts a TCP segment as `drop` does, and replies with a TCP reset. */
 export const resetTcp = (reason: DropReason): Statement => ({ refuse: "tcp reset", reason });
-/** Drops and counts a packet as `drop` does, and replies with ICMP "port unreachable". For the family `inet` only. */
+/** Drops and counts a packet as `drop` does, and replies with ICMP "port unreachable". For `inet` and `ip` only. */
 export const refusePort = (reason: DropReason): Statement => ({ refuse: "port unreachable", reason });
 /**
  * `discard` and `answerWithReset` drop a packet without counting it. They are only for packets that weave sends as
@@ -238,6 +239,8 @@ export const masquerade = (how: { readonly isRandom?: boolean; readonly port?: S
 });
 /** Destination NAT to an IPv4 or IPv6 address. Without `port`, the destination port is unchanged. */
 export const translateTo = (address: string, port?: number): Statement => ({ translateTo: address, port });
+/** Destination NAT to each of these IPv4 addresses in turn, one connection each (`dnat to numgen inc`). */
+export const translateInTurn = (addresses: readonly string[]): Statement => ({ translateInTurn: addresses });
 /** Source NAT to an IPv4 or IPv6 address. */
 export const translateSource = (address: string): Statement => ({ translateSource: address });
 /**

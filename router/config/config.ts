@@ -11,7 +11,7 @@ import { clusterDomainPattern } from "../../api/announced-routes.ts";
 import { type ConfigFile, invalidSetting, optionNamed, parseConfigFile, type Setting } from "../../api/config-file.ts";
 import { defaultPort } from "../../api/defaults.ts";
 import { configFile, launchOptions } from "../../api/launch-options.ts";
-import { type Cidr, cidrContains, formatCidr, parseCidr } from "../../base/address.ts";
+import { type Cidr, cidrContains, cidrsOverlap, formatCidr, parseCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import { parseNetwork } from "../../base/ip.ts";
 import type { FastPathChoice } from "../../datapath/kernel/settings.ts";
@@ -181,6 +181,8 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     /** Interfaces and networks whose machines may connect to the default network's containers through this host. */
     exposeFrom: checkOrigins(settings.given("expose-from")),
     dns: checkDns(settings),
+    /** The range from which this host takes the addresses of services. */
+    serviceRange: checkServiceRange(settings.get("service-range")),
     floodFilter: choice(settings.get("flood-filter"), ["nftables", "xdp", "off"]),
     /** Whether the host counts which addresses exchange traffic. */
     countFlows: choice(settings.get("flows"), ["on", "off"]) === "on",
@@ -289,6 +291,21 @@ function checkRange({ value, source }: Setting): Cidr {
   // of a VPN's default route.
   if (range.prefixLength < 8 || range.prefixLength > 29)
     throw invalidSetting(source, `${value} has the wrong size; use a range from /8 to /29`);
+  return range;
+}
+
+/** Ranges whose addresses the kernel treats specially: "this network", loopback, link-local and multicast. */
+const specialRanges = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/4", "255.255.255.255/32"];
+
+function checkServiceRange({ value, source }: Setting): Cidr {
+  const range = parseCidr(value);
+  if (range === undefined)
+    throw invalidSetting(source, `${value} is not a network such as 247.67.0.0/16 (no host bits)`);
+  // The range must be much larger than one host's quota (features/services/addresses.ts).
+  if (range.prefixLength < 8 || range.prefixLength > 20)
+    throw invalidSetting(source, `${value} has the wrong size; use a range from /8 to /20`);
+  const special = specialRanges.find((text) => cidrsOverlap(range, parseCidr(text) as Cidr));
+  if (special !== undefined) throw invalidSetting(source, `${value} overlaps ${special}. Choose a unicast range`);
   return range;
 }
 

@@ -40,6 +40,7 @@ const secrecy: Readonly<Record<keyof RouterConfig, "shown" | "secret">> = {
   ipv6: "shown",
   exposeFrom: "shown",
   dns: "shown",
+  serviceRange: "shown",
   floodFilter: "shown",
   countFlows: "shown",
   defersStarts: "shown",

@@ -9,6 +9,7 @@ export const noPaths = { datapathSocket: "", resolved: "" };
 export const noHooks: QueryHooks = {
   screen: () => ({ permits: () => true, mayForward: () => true, isUnattributable: () => false }),
   resolvers: () => new Map(),
+  services: () => undefined,
   awaitAllowlist: () => undefined,
   awaitPolicies: () => undefined,
 };

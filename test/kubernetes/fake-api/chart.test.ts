@@ -70,6 +70,7 @@ test("all options of a launch can be values, but for those that the pods decide"
   const decided = [
     ...names,
     "deferred-starts", // the pod has no access to Docker
+    "service-range", // pods get no service addresses
     "join",
     "offer-services",
     "open",

@@ -98,6 +98,13 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
       hasIpv6Address: async () => false,
     },
     routes: routesPlatform(site, router),
+    services: {
+      forgetFlows: () => inKernel(() => {}),
+      hasTable: ({ name }, netns) => inKernel(() => machine.veths.namespaceAt(netns)?.tables.has(name) ?? false),
+      servesDns: async () => false,
+      routesOverlapping: none,
+      unixMs,
+    },
     sources: { outsideAddresses: () => inKernel(() => ({ addresses: [], networks: [] })) },
     watchKernel,
     bridgeProblem: async () => undefined,

@@ -1,0 +1,194 @@
+/** Service addresses: one address for all replicas of a name, translated inside each client (README.md). */
+import { type Cidr, cidrsOverlap, formatCidr } from "../../base/address.ts";
+import type { Controller } from "../../base/controller.ts";
+import { derived, type Input, Revision, Variable } from "../../base/input.ts";
+import { shuffled } from "../../base/random.ts";
+import type { Millis } from "../../base/time.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import type { Task } from "../../host/system/periodic.ts";
+import type { Containers } from "../containers/containers.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
+import { type NameIndex, replicaStateOf } from "../dns/name-index.ts";
+import type { NamesOverlay } from "../dns/responder.ts";
+import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
+import { keyOf, ServiceAddresses } from "./addresses.ts";
+import { ServiceClients } from "./clients.ts";
+import type { ServicesPlatform } from "./platform.ts";
+import { ServiceNames, type ServiceNamesDeps } from "./service-names.ts";
+import { declaredIn, ServiceTable, tableOf } from "./service-table.ts";
+import { canTranslate, Translation } from "./translation.ts";
+
+interface ServicesDeps extends FeatureContext {
+  readonly endpoints: EndpointsView<EndpointRow>;
+  readonly containers: Containers;
+  readonly index: NameIndex;
+  readonly platform: ServicesPlatform;
+  readonly networkName: (network: number) => string | undefined;
+  /** Returns the networks of the mesh's subnet routes. */
+  routedNetworks(): readonly Cidr[];
+}
+
+const remedy = "Choose another range with weave set service-range=CIDR";
+const checkEveryMs: Millis = 3_000;
+const expireEveryMs: Millis = 600_000;
+
+export class Services implements Feature {
+  readonly name = "Services";
+  readonly warningKind = "names";
+  readonly tasks: readonly Task[] = [
+    { everyMs: checkEveryMs, run: () => this.#check() },
+    { everyMs: expireEveryMs, run: async () => this.#expire() },
+  ];
+  /** The range from which this host takes service addresses. */
+  readonly block: Cidr;
+  readonly #table = new Variable(new ServiceTable([]));
+  /** All services that this host knows. Clients' rules follow it in the background, within the barrier. */
+  readonly table: Input<ServiceTable> = this.#table;
+  readonly #deps: ServicesDeps;
+  readonly #addresses: ServiceAddresses;
+  readonly #translation: Translation;
+  readonly #clients: ServiceClients;
+  readonly #namesDeps: ServiceNamesDeps;
+  readonly #expiries = new Revision();
+  readonly #controllers: readonly Controller[];
+  /** The host's routes that overlap the block, as text. They are read only while there are services. */
+  #overlappingRoutes: readonly string[] = [];
+
+  constructor(block: Cidr, deps: ServicesDeps) {
+    this.block = block;
+    this.#deps = deps;
+    this.#addresses = new ServiceAddresses(deps.store, block);
+    this.#translation = new Translation(block, deps);
+    const stored = Array.from(this.#addresses.all.values(), ({ address }) => address);
+    this.#clients = new ServiceClients(this.#translation, stored, deps);
+    this.#namesDeps = {
+      self: deps.self,
+      clients: this.#clients,
+      networkName: deps.networkName,
+      isOfConfinedHost: (service) =>
+        !deps.mayUseNetwork(this.#addresses.all.get(keyOf(service))?.host ?? deps.self, defaultNetwork),
+    };
+    // A joining host learns the mesh's range together with the owners of addresses.
+    const rangeProblem = derived({ owners: deps.revisions.owners }, () => this.#rangeProblem());
+    const hasServices = derived({ table: this.#table }, ({ table }) => table.all.length > 0);
+    this.#controllers = [
+      deps.controllers.add({
+        name: "the addresses of services",
+        warningKind: this.warningKind,
+        inputs: { names: deps.index.revision, rangeProblem, expiries: this.#expiries },
+        apply: (values) => this.#update(values.rangeProblem),
+      }),
+      deps.controllers.add({
+        name: "the check of the service range against the host's routes",
+        warningKind: this.warningKind,
+        inputs: { hasServices, routes: deps.kernel.changes(({ host }) => host) },
+        apply: async (values) => {
+          const routes = values.hasServices ? await deps.platform.routesOverlapping(block) : [];
+          this.#overlappingRoutes = routes.map(({ destination, device }) => `${destination} on ${device}`);
+        },
+      }),
+    ];
+  }
+
+  /** The directory must be complete by now. Otherwise the clients would lose replicas for a moment. */
+  async begin(): Promise<void> {
+    for (const controller of this.#controllers) await controller.start();
+  }
+
+  /** Whether this interface's container is to get service addresses because of it: its network has services. */
+  concerns(row: EndpointRow): boolean {
+    return canTranslate(row) && this.#table.get().on(row.network).length > 0;
+  }
+
+  /** Whether the rules for this service address are in force in the container that has this port. */
+  isTranslated(port: string, address: string): boolean {
+    return this.#translation.isInForce(port, address);
+  }
+
+  /** Returns the services as the sender of a DNS query sees them, or undefined if there are none. */
+  namesFor(port: string | undefined, networks: readonly number[]): NamesOverlay | undefined {
+    const table = this.#table.get();
+    return table.all.length === 0 ? undefined : new ServiceNames(table, port, networks, this.#namesDeps);
+  }
+
+  warnings(): readonly string[] {
+    const { all } = this.#table.get();
+    if (all.length === 0) return [];
+    const refused = Map.groupBy(
+      all.filter(({ problem }) => problem !== undefined),
+      ({ problem }) => problem,
+    );
+    const withoutAddress = Array.from(refused, ([problem, [first, ...others]]) => {
+      const more = others.length === 0 ? "" : ` and ${others.length} more`;
+      return `clients of the service ${first?.name}${more} get the replicas' own addresses, because ${problem}`;
+    });
+    const routed = this.#deps
+      .routedNetworks()
+      .filter((network) => network.prefixLength > 1 && cidrsOverlap(this.block, network));
+    const overlaps = [
+      ...this.#overlappingRoutes.map((route) => `this host's network ${route}`),
+      ...routed.map((network) => `the route ${formatCidr(network)}`),
+    ].map(
+      (other) =>
+        `${this.#overlapText(other)}. Clients of services cannot reach the addresses that are in both. ${remedy}`,
+    );
+    return [...withoutAddress, ...overlaps, ...this.#translation.warnings()];
+  }
+
+  /** @throws STORE_FULL, after it has updated the services that have an address already */
+  #update(rangeProblem: string | undefined): void {
+    const { index, platform } = this.#deps;
+    const declared = declaredIn(index);
+    if (rangeProblem !== undefined) {
+      this.#publish(tableOf(index, declared, new Map(), () => rangeProblem));
+      return;
+    }
+    let refusals: ReadonlyMap<string, string> | undefined;
+    try {
+      refusals = this.#addresses.update(declared, platform.unixMs(), ({ address }) => this.#clients.isHeld(address));
+    } finally {
+      const problemOf = (key: string) => refusals?.get(key) ?? "this host cannot store the address. Free disk space";
+      this.#publish(tableOf(index, declared, this.#addresses.all, problemOf));
+    }
+  }
+
+  #publish(table: ServiceTable): void {
+    if (table.all.length === 0 && this.#table.get().all.length === 0) return;
+    this.#table.set(table);
+    this.#translation.follow(table);
+  }
+
+  /**
+   * Asks for a liveness check of the hosts to which local clients send new connections, and restores rules that clients
+   * have removed. DNS queries cannot trigger these, because a client such as nginx asks only once.
+   */
+  async #check(): Promise<void> {
+    const table = this.#table.get();
+    if (table.all.length === 0) return;
+    const clients = this.#deps.endpoints.all().filter((row) => row.inside && this.concerns(row));
+    const services = [...new Set(clients.map(({ network }) => network))].flatMap((network) => table.on(network));
+    const replicas = services.flatMap((service) =>
+      service.replicas.filter((replica) => replicaStateOf(replica) === "ready"),
+    );
+    const hosts = new Set(replicas.map(({ host }) => host).filter((host) => host !== this.#deps.self));
+    if (hosts.size > 0) this.#deps.check(shuffled(this.#deps.random, [...hosts]));
+    await this.#translation.repair(clients);
+  }
+
+  #expire(): void {
+    this.#clients.prune();
+    if (this.#table.get().all.some(({ isRetired, problem }) => isRetired || problem)) this.#expiries.advance();
+  }
+
+  /** The rules would reject the containers' own traffic if the block overlapped the mesh's range. */
+  #rangeProblem(): string | undefined {
+    const { range } = this.#deps.settings();
+    return cidrsOverlap(this.block, range)
+      ? `${this.#overlapText(`the mesh's range ${formatCidr(range)}`)}. ${remedy}`
+      : undefined;
+  }
+
+  #overlapText(other: string): string {
+    return `the service range ${formatCidr(this.block)} overlaps ${other}`;
+  }
+}

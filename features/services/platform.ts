@@ -1,0 +1,31 @@
+/** The operations that services need from the machine, in addition to the writes into containers' namespaces. */
+import type { Cidr } from "../../base/address.ts";
+import { listSockets } from "../../host/containers/container-sockets.ts";
+import { dnsPort } from "../../host/filter/dns-ports.ts";
+import { type Destination, forgetByDestination, ipProtocols } from "../../host/filter/tracked-connections.ts";
+import { hasTable } from "../../host/nftables/listing.ts";
+import type { Table } from "../../host/nftables/transaction.ts";
+import { type OverlappingRoute, routesOverlapping } from "../../host/underlay/route.ts";
+
+export interface ServicesPlatform {
+  /** Deletes the conntrack entries that `isMeant` selects in the network namespace at this path. */
+  forgetFlows(isMeant: (flow: Destination) => boolean, netns: string): Promise<void>;
+  hasTable(table: Table, netns: string): Promise<boolean>;
+  /** Whether a program in the network namespace receives DNS queries from outside the namespace. */
+  servesDns(netns: string): Promise<boolean>;
+  /** Returns the host's routes and addresses that overlap a range. */
+  routesOverlapping(range: Cidr): Promise<readonly OverlappingRoute[]>;
+  unixMs(): number;
+}
+
+export const realServicesPlatform: ServicesPlatform = {
+  forgetFlows: forgetByDestination,
+  hasTable,
+  async servesDns(netns) {
+    const isLoopback = (address: string) => address.startsWith("127.") || address === "::1";
+    const sockets = await listSockets(netns, ipProtocols.UDP);
+    return sockets.some(({ local }) => local.port === dnsPort && !isLoopback(local.address));
+  },
+  routesOverlapping,
+  unixMs: () => Date.now(),
+};
