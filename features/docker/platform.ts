@@ -7,7 +7,7 @@ import { gateDevice } from "../../host/filter/gate.ts";
 import { forgetByDestination, forgetConnections } from "../../host/filter/tracked-connections.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
-import { getLink, type Link } from "../../host/netlink/link.ts";
+import { getLink, type Link, linkReader } from "../../host/netlink/link.ts";
 import { resolveNeighbours } from "../../host/netlink/neighbour.ts";
 import { listRoutes, localTable, mainTable, ownProtocol } from "../../host/netlink/route.ts";
 import { listChains } from "../../host/nftables/listing.ts";
@@ -82,12 +82,15 @@ export const realDockerPlatform: DockerPlatform = {
     forgetConnections,
     forgetByDestination,
     async addressingIn(netns) {
-      const [addresses, main, local] = await Promise.all([
-        listAddresses(undefined, netns),
-        listRoutes({ family: "IPv4", table: mainTable }, netns),
-        listRoutes({ family: "IPv4", table: localTable, protocol: ownProtocol }, netns),
+      const readLinks = linkReader(netns);
+      const [addresses, all] = await Promise.all([
+        listAddresses(undefined, netns, readLinks),
+        listRoutes({ family: "IPv4" }, netns, readLinks),
       ]);
-      return { addresses, routes: [...main, ...local] };
+      const routes = all.filter(
+        ({ table, protocol }) => table === mainTable || (table === localTable && protocol === ownProtocol),
+      );
+      return { addresses, routes };
     },
     chainNames: async () => (await listChains()).map(({ name }) => name),
     isEgressBridgeUnisolated,

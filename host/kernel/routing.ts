@@ -7,9 +7,9 @@ import { familyOf, ipFamilies } from "../../base/ip.ts";
 import { pushAll } from "../../base/lists.ts";
 import { KeptSysctls, readSysctl } from "../devices/sysctl.ts";
 import { type Address, addAddresses, listAddresses } from "../netlink/address.ts";
-import { getLink } from "../netlink/link.ts";
+import { getLink, type LinkReader, linkReader } from "../netlink/link.ts";
 import { type MacEntry, replaceMacEntries } from "../netlink/neighbour.ts";
-import { listRoutes, mainTable, ownProtocol, replaceRoutes } from "../netlink/route.ts";
+import { listRoutes, mainTable, ownProtocol, type RouteSelection, replaceRoutes } from "../netlink/route.ts";
 import { addRoutingRules, listRoutingRules } from "../netlink/routing-rule.ts";
 import { deleteListed } from "../netlink/rtnetlink.ts";
 import { addressChanges } from "./addresses.ts";
@@ -87,17 +87,18 @@ export class Routing {
 
   async #write(wanted: RoutingState): Promise<RoutingOutcome> {
     const netns = this.#netns;
+    const readLinks = linkReader(netns);
     const numbers = [...this.#numbers];
     await this.#writeSysctls(wanted.sysctls ?? {});
-    const addresses = await this.#addressChanges(wanted);
+    const addresses = await this.#addressChanges(wanted, readLinks);
     const newAddresses = await this.#onUsableDevices(addresses.missing);
-    await addAddresses(newAddresses, netns);
+    await addAddresses(newAddresses, netns, readLinks);
     await this.#writeMacEntries(wanted.macEntries ?? []);
-    const routes = routeChanges(await this.#presentRoutes(wanted), wanted.routes ?? [], numbers);
-    const shared = await this.#sharedRouteChanges(wanted);
+    const routes = routeChanges(await this.#presentRoutes(wanted, readLinks), wanted.routes ?? [], numbers);
+    const shared = await this.#sharedRouteChanges(wanted, readLinks);
     const newRoutes = await this.#onUsableDevices([...routes.missing, ...shared.missing], { mustBeUp: true });
     // A route that the kernel refuses must not keep the rules or stale routes from changing.
-    const refusal = await replaceRoutes(newRoutes, netns).catch((error: Error) => error);
+    const refusal = await replaceRoutes(newRoutes, netns, readLinks).catch((error: Error) => error);
     const ruleTables = [...this.#ruleTables];
     const hasRules = ruleTables.length > 0 || wanted.routingRules !== undefined;
     const rules = ruleChanges(
@@ -122,10 +123,11 @@ export class Routing {
         await this.#sysctls.write({ [name]: value });
   }
 
-  async #addressChanges({ addresses: wanted = [], claims }: RoutingState) {
+  async #addressChanges({ addresses: wanted = [], claims }: RoutingState, readLinks: LinkReader) {
     const former = [...this.#former, ...(claims?.addresses ?? [])];
     this.#former = [...new Set([...former, ...wanted])];
-    const present = this.#former.length + this.#labels.size === 0 ? [] : await listAddresses(undefined, this.#netns);
+    const present =
+      this.#former.length + this.#labels.size === 0 ? [] : await listAddresses(undefined, this.#netns, readLinks);
     return addressChanges(present, wanted, { former, labels: [...this.#labels] });
   }
 
@@ -141,28 +143,31 @@ export class Routing {
   }
 
   /** Lists the routes in the owner's tables. In a table that it has not claimed, only weave's own routes are listed. */
-  async #presentRoutes({ routes = [], claims }: RoutingState) {
+  async #presentRoutes({ routes = [], claims }: RoutingState, readLinks: LinkReader) {
+    const list = (selection: RouteSelection) => listRoutes(selection, this.#netns, readLinks);
     const tables = new Set([...this.#numbers, ...routes.map(({ table }) => table)]);
     const selections = [...tables].map((table) => ({
       table,
       ...(!this.#numbers.has(table) && { protocol: ownProtocol }),
     }));
-    const lists = selections.map((selection) => listRoutes({ family: "IPv4", ...selection }, this.#netns));
+    const lists = selections.map((selection) => list({ family: "IPv4", ...selection }));
     if (claims?.includesIpv6)
       pushAll(
         lists,
-        selections.map((selection) => listRoutes({ family: "IPv6", ...selection }, this.#netns)),
+        selections.map((selection) => list({ family: "IPv6", ...selection })),
       );
     else if (routes.some(({ destination }) => familyOf(destination) === "IPv6"))
-      lists.push(listRoutes({ family: "IPv6", protocol: ownProtocol }, this.#netns));
+      lists.push(list({ family: "IPv6", protocol: ownProtocol }));
     return (await Promise.all(lists)).flat();
   }
 
-  async #sharedRouteChanges({ sharedRoutes }: RoutingState) {
+  async #sharedRouteChanges({ sharedRoutes }: RoutingState, readLinks: LinkReader) {
     if (sharedRoutes === undefined) return { missing: [], stale: [] };
     const hasIpv6 = sharedRoutes.routes.some(({ destination }) => familyOf(destination) === "IPv6");
     const families = hasIpv6 ? ipFamilies : (["IPv4"] as const);
-    const lists = await Promise.all(families.map((family) => listRoutes({ family, table: mainTable }, this.#netns)));
+    const lists = await Promise.all(
+      families.map((family) => listRoutes({ family, table: mainTable }, this.#netns, readLinks)),
+    );
     return sharedRouteChanges(lists.flat(), sharedRoutes);
   }
 

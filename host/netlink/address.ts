@@ -1,7 +1,7 @@
 /** The IP addresses of interfaces. */
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
 import { familyOf, ipOf, lengthOf, type Prefix } from "../../base/ip.ts";
-import { indexesOf, namesOf } from "./link.ts";
+import { indexesOf, type LinkReader, linkReader, namesOf } from "./link.ts";
 import {
   AF_INET,
   AF_INET6,
@@ -50,13 +50,18 @@ interface ListedAddress extends Address, Listed {
 }
 
 /** Lists the addresses of one interface, or of all. Empty if `device` does not exist. @throws HOST_NETLINK_REFUSED */
-export async function listAddresses(device?: string, netns?: string): Promise<readonly ListedAddress[]> {
-  const index = device === undefined ? 0 : (await indexesOf([device], netns))(device);
+export async function listAddresses(
+  device?: string,
+  netns?: string,
+  readLinks = linkReader(netns),
+): Promise<readonly ListedAddress[]> {
+  const index = device === undefined ? 0 : (await indexesOf([device], netns, readLinks))(device);
   const header = struct(ifaddrmsgBytes, [], { 4: index });
   const messages = await dump({ what: "list addresses", type: RTM.GETADDR, header, tolerated: ["ENODEV"] }, netns);
   const names = await namesOf(
     messages.map(({ body }) => body.readUInt32LE(4)),
     netns,
+    readLinks,
   );
   return messages.flatMap((message) => {
     const [family, length, flags = 0, scope] = message.body;
@@ -88,10 +93,15 @@ export async function ipv4Addresses(device: string, netns?: string): Promise<rea
  * address detection, so it is usable at once.
  * @throws HOST_NETLINK_REFUSED
  */
-export async function addAddresses(addresses: readonly Address[], netns?: string): Promise<void> {
+export async function addAddresses(
+  addresses: readonly Address[],
+  netns?: string,
+  readLinks?: LinkReader,
+): Promise<void> {
   const indexOf = await indexesOf(
     addresses.flatMap(({ device, original }) => [device, original?.device]),
     netns,
+    readLinks,
   );
   const add = (address: Address) => additionOf(address, indexOf(address.device));
   const remove = (address: Address): Request => ({

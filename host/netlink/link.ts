@@ -115,9 +115,26 @@ export async function listLinks(kind?: string, netns?: string): Promise<readonly
   return links.filter((link) => link.kind === (kind ?? link.kind));
 }
 
+/** Returns the links of a network namespace, by index. */
+export type LinkReader = () => Promise<ReadonlyMap<number, LinkSummary>>;
+
+/**
+ * Returns a reader for a short series of requests. It dumps the links of another namespace only once, and so misses
+ * later changes. The process's own links come from their copy, which is always current.
+ */
+export function linkReader(netns?: string): LinkReader {
+  if (netns === undefined) return () => linkSummaries();
+  let dumped: ReturnType<LinkReader> | undefined;
+  return () => (dumped ??= linkSummaries(netns));
+}
+
 /** Maps interface indexes to names. Indexes of links that do not exist are left out. */
-export async function namesOf(indexes: readonly number[], netns?: string): Promise<ReadonlyMap<number, string>> {
-  const links = indexes.some((index) => index > 0) ? await linkSummaries(netns) : undefined;
+export async function namesOf(
+  indexes: readonly number[],
+  netns?: string,
+  readLinks = linkReader(netns),
+): Promise<ReadonlyMap<number, string>> {
+  const links = indexes.some((index) => index > 0) ? await readLinks() : undefined;
   return new Map(indexes.flatMap((index) => links?.get(index) ?? []).map(({ index, name }) => [index, name]));
 }
 
@@ -128,11 +145,12 @@ const missingIndex = 0x7fff_ffff;
 export async function indexesOf(
   names: readonly (string | undefined)[],
   netns?: string,
+  readLinks = linkReader(netns),
 ): Promise<(name: string) => number> {
   const wanted = new Set(names.filter((name) => name !== undefined));
   const indexes = new Map<string, number>();
   if (wanted.size > 0)
-    for (const { name, index } of (await linkSummaries(netns)).values()) if (wanted.has(name)) indexes.set(name, index);
+    for (const { name, index } of (await readLinks()).values()) if (wanted.has(name)) indexes.set(name, index);
   return (name) => indexes.get(name) ?? missingIndex;
 }
 

@@ -1,6 +1,6 @@
 /** The routes of all routing tables. */
 import type { IpFamily } from "../../base/ip.ts";
-import { indexesOf, namesOf } from "./link.ts";
+import { indexesOf, type LinkReader, namesOf } from "./link.ts";
 import type { Message } from "./message.ts";
 import {
   AF_INET,
@@ -99,6 +99,7 @@ export interface RouteSelection {
 export async function listRoutes(
   { family, table, protocol = 0, deviceIndex, prefixLength }: RouteSelection,
   netns?: string,
+  readLinks?: LinkReader,
 ): Promise<readonly ListedRoute[]> {
   const wanted = family === "IPv4" ? AF_INET : AF_INET6;
   const question: Request = {
@@ -116,7 +117,7 @@ export async function listRoutes(
   const messages = (await dump(question, netns)).filter(
     ({ body: [own, length] }) => own === wanted && length === (prefixLength ?? length),
   );
-  return routesIn(messages, netns);
+  return routesIn(messages, netns, readLinks);
 }
 
 /** The route that a packet to this address would take; undefined if there is none. @throws HOST_NETLINK_REFUSED */
@@ -155,10 +156,11 @@ export async function routeOf(
 }
 
 /** Adds routes. Each replaces a route with the same table, destination and metric. @throws HOST_NETLINK_REFUSED */
-export async function replaceRoutes(routes: readonly Route[], netns?: string): Promise<void> {
+export async function replaceRoutes(routes: readonly Route[], netns?: string, readLinks?: LinkReader): Promise<void> {
   const indexOf = await indexesOf(
     routes.map(({ device }) => device),
     netns,
+    readLinks,
   );
   await send(
     routes.map((route) => replacement(route, route.device === undefined ? undefined : indexOf(route.device))),
@@ -197,10 +199,15 @@ function replacement(route: Route, deviceIndex: number | undefined): Request {
   };
 }
 
-async function routesIn(messages: readonly Message[], netns: string | undefined): Promise<readonly ListedRoute[]> {
+async function routesIn(
+  messages: readonly Message[],
+  netns: string | undefined,
+  readLinks?: LinkReader,
+): Promise<readonly ListedRoute[]> {
   const names = await namesOf(
     messages.flatMap(nextHopsIn).map(({ index }) => index),
     netns,
+    readLinks,
   );
   return messages.map((message) => {
     const [family, length, , , shortTable = 0, protocol = 0, , type] = message.body;

@@ -29,6 +29,10 @@ beforeAll(async () => {
 });
 
 test("one more container starts no program, and makes the router compare none of the host's routes", async () => {
+  // The first container changed the host's own network: Docker's bridge came up, and got an IPv6 address a second or
+  // two later. Some controllers react to that only after a pause, which the barrier skips.
+  await soon(() => lab.sh("h1", "ip -6 address show dev docker_gwbridge -tentative")).toContain("fe80::");
+  await lab.settled();
   const count = async () => {
     const trace = lab.start(
       "h1",
@@ -41,6 +45,7 @@ test("one more container starts no program, and makes the router compare none of
     await soon(() => lab.known("h2", "counted")).not.toBe("");
     await lab.sh("h1", "docker rm -f counted");
     await soon(() => lab.known("h2", "counted")).toBe("");
+    await lab.settled("h1");
     await trace.stop("SIGINT");
     // RTM_GETLINK, RTM_GETADDR, RTM_GETROUTE and RTM_GETRULE, with NLM_F_DUMP.
     const dump = /nlmsg_type=0x(12|16|1a|22)\b[^{]*nlmsg_flags=0x(301|1\|0x300)/g;
@@ -53,8 +58,8 @@ test("one more container starts no program, and makes the router compare none of
   const [first, second] = [await count(), await count()];
   expect(Math.min(first.programs, second.programs)).toBe(0);
   expect(Math.min(first.dumpsOfHost, second.dumpsOfHost)).toBe(0);
-  // There are 37, in the container's own namespace. A comparison of the host's state would add about 20.
-  expect(Math.min(first.dumps, second.dumps)).toSatisfy((dumps: number) => dumps > 0 && dumps <= 46);
+  // There are 27, all in the container's own namespace. A visit that races with Docker is repeated, and adds a few.
+  expect(Math.min(first.dumps, second.dumps)).toSatisfy((dumps: number) => dumps > 0 && dumps <= 35);
 });
 
 test("a network's subnet, range, MTU and IPv6; Docker's next container creates it again in the mesh", async () => {
