@@ -1,34 +1,19 @@
 /** The notice about a container whose address has changed, with the real allocator. */
 import { expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
-import type { IpamRequest } from "../../ipam-crdt/ipam-types.ts";
-import { addressIn, allocated, started } from "../../ipam-crdt/testing/started-world.ts";
-import { MemoryDisk } from "../../ipam-crdt/testing/world.ts";
 import { reportedForMs } from "./address-changes.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
-import { EndpointTable } from "./endpoint-table.ts";
-import { StoredContainers } from "./stored-containers.ts";
-import { inSandbox, rowFilesInMemory, rowOf } from "./testing/memory-mesh.ts";
+import { leasingHost } from "./testing/leasing-host.ts";
+import { inSandbox, rowOf } from "./testing/memory-mesh.ts";
 
 const labelled = { namespace: "shop", labels: { app: "web" } };
 const host = { networkName: (number: number) => (number === 0 ? "weave" : "back"), defersStarts: true };
 
 /** A host on which Docker's container `web` has run with the address `first`, and has stopped. */
 async function afterWeb() {
-  const world = started(1);
-  const time = { ms: 0 };
-  const table = new EndpointTable(rowFilesInMemory());
-  const deps = {
-    store: new MemoryDisk(),
-    ipam: () => world.node(0).ipam?.status(),
-    request: async (body: IpamRequest) => world.request(world.node(0), body),
-    clock: { now: () => time.ms },
-    unixMs: () => time.ms,
-    isSelected: (key: string) => key === "app",
-  };
-  const launch = () => new StoredContainers(deps as never, table);
+  const { time, table, launch, allocate } = leasingHost((key) => key === "app");
   const stored = launch();
-  const [first = "", second = ""] = ["a", "b"].map((id) => addressIn(allocated(world, 0, id)).replace(/\/.*/, ""));
+  const [first, second] = [allocate("a"), allocate("b")];
   const stop = () => table.remove(table.all().map(({ hostInterface }) => hostInterface));
   async function run(id: string, address: string, more: Partial<EndpointRow> = {}) {
     const row = rowOf(id, address, { name: "web", labelled, ...inSandbox(id), ...more });

@@ -1,31 +1,13 @@
 /** Stored containers and their leases, with the real allocator, when containers are removed and addresses are reused. */
 import { expect, test } from "vitest";
-import { formatIpv4 } from "../../base/address.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
-import type { IpamRequest } from "../../ipam-crdt/ipam-types.ts";
-import { addressIn, allocated, started } from "../../ipam-crdt/testing/started-world.ts";
-import { MemoryDisk } from "../../ipam-crdt/testing/world.ts";
-import { EndpointTable } from "./endpoint-table.ts";
-import { keptAfterBootMs, keptAfterRemovalMs, StoredContainers } from "./stored-containers.ts";
-import { closedPort, rowFilesInMemory, rowOf } from "./testing/memory-mesh.ts";
+import { keptAfterBootMs, keptAfterRemovalMs } from "./stored-containers.ts";
+import { leasingHost } from "./testing/leasing-host.ts";
+import { closedPort, rowOf } from "./testing/memory-mesh.ts";
 
 function host() {
-  const world = started(1);
-  const time = { ms: 0, bootedAtMs: 0 };
-  const table = new EndpointTable(rowFilesInMemory());
-  const deps = {
-    store: new MemoryDisk(),
-    ipam: () => world.node(0).ipam?.status(),
-    request: async (body: IpamRequest) => world.request(world.node(0), body),
-    clock: { now: () => time.ms },
-    unixMs: () => time.ms,
-    uptimeMs: () => time.ms - time.bootedAtMs,
-    isSelected: () => true,
-  };
-  const launch = () => new StoredContainers(deps as never, table);
-  const address = addressIn(allocated(world, 0, "any", undefined, 3_000)).replace(/\/.*/, "");
-  const leased = () => [...(deps.ipam()?.leases.keys() ?? [])].map(formatIpv4);
-  return { time, table, launch, address, leased };
+  const host = leasingHost();
+  return { ...host, address: host.allocate("any") };
 }
 
 test("a container that returns gets a whole hour after its second removal, and a repeated removal adds no time", async () => {
