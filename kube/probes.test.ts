@@ -30,6 +30,15 @@ test.each([true, false])("a probe wakes the agent only if the router is not read
   expect(agent.hostChanged).toHaveBeenCalledTimes(ok ? 0 : 1);
 });
 
+test("containers of Docker that wait for their start do not fail the probe, and hide no other failure", async () => {
+  const checks = [{ name: "starts", ok: false, detail: "Docker is starting" }];
+  const router = { call: async () => ({ ready: false, checks }) } as unknown as WeaveClient;
+  const ask = await serve({ ready: () => whyNoPackets(router, undefined), live: async () => {} });
+  expect(await ask("/ready")).toBe(200);
+  checks.push({ name: "datapath", ok: false, detail: "no datapath" });
+  expect([await ask("/ready"), await whyNoPackets(router, undefined)]).toEqual([503, "no datapath"]);
+});
+
 test("a router that does not answer fails both probes", async () => {
   const down = () => Promise.reject(new Error("no router"));
   const ask = await serve({ ready: down, live: down });

@@ -125,6 +125,22 @@ test("the agent contradicts the controller only after it has worked for 10 secon
   expect(ownNode()).toContain("WeaveWorks");
 });
 
+test.each([
+  ["starts", true],
+  ["datapath", false],
+])("while the router's check %s fails, the node's network counts as working: %s", async (name, works) => {
+  const status = await options.router.call("GET /v1/status");
+  const checks = [{ name, ok: false, detail: "it fails" }];
+  const router = { call: async () => ({ ...status, checks }) } as unknown as WeaveClient;
+  const [nodes, clock] = [new Nodes(), { now: 0 }];
+  nodes.replace([{ metadata: { name: "n1" } }]);
+  const network = new HostNetwork({ ...options, router, nodes, now: () => clock.now }, options.folders);
+  await network.reconcileServices();
+  for (clock.now of [0, 60_000]) await network.reconcile();
+  await network.tell();
+  expect(ownNode()).toMatch(works ? /WeaveWorks/ : /WeaveDown.*it fails/);
+});
+
 test("a failure that repeats is logged once", async () => {
   refuse("/api/v1/nodes", 503);
   await startAgent(options, ending.signal);
