@@ -228,6 +228,25 @@ describe("faults during the deferred starts", () => {
     await lab.sh("h1", "docker rm last");
   });
 
+  test("a missing bind mount costs only its own container, and the next boot still defers", { timeout }, async () => {
+    const before = await addresses();
+    const source = await lab.file("unplugged", "");
+    await run("mounting", `--restart always --network weave --mount type=bind,src=${source},dst=/data busybox`);
+    await rm(source);
+    for (const _boot of [1, 2]) {
+      await cutPower();
+      await boot({ release });
+      await patiently(() => lab.warnings("h1")).toMatch(/container mounting did not start|does not let weave start/);
+      expect(await lab.warnings("h1")).toMatch(/container mounting did not start .*unplugged.*docker start mounting/);
+      await expectAllBack(before);
+      expect(await addresses()).toEqual(before);
+    }
+    await lab.file("unplugged", "");
+    await lab.sh("h1", "docker start mounting");
+    await patiently(() => lab.warnings("h1")).not.toContain("did not start");
+    await lab.sh("h1", "docker rm -f mounting");
+  });
+
   test("stopping Docker logs no warning, even during the deferred starts", { timeout }, async () => {
     const before = await addresses();
     const warnings = () => lab.sh("h1", "grep -h ' warn ' /var/log/weave/* || true");
