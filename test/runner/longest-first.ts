@@ -22,6 +22,7 @@ const long = [
   "test/lab/runtimes/runtimes",
   "test/lab/kubernetes/kubernetes",
   "test/lab/runtimes/docker-networks",
+  "test/lab/runtimes/one-address",
   "test/lab/runtimes/compose",
   "test/lab/routing/publish",
   "test/lab/policy/policy-docker",
@@ -39,6 +40,10 @@ const long = [
   "test/lab/dns/dns",
   "test/lab/addressing/networks",
   "test/lab/connectivity/bad-links",
+  "test/lab/runtimes/cni",
+  "test/lab/security/forged-sources",
+  "test/lab/routing/routes",
+  "test/lab/routing/lan",
   "test/lab/commands/tutorial",
   "test/lab/commands/lab-without-root",
 
