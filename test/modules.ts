@@ -150,7 +150,6 @@ export const modules: Readonly<Record<string, Module>> = {
       "platform.ts": [],
       "resolved-rules.ts": [],
       "handlers.ts": [],
-      "held-sockets.ts": ["node:fs"],
       "sandbox.ts": ["node:dgram", "node:fs", "node:net"],
       "server.ts": [],
       "socket-transport.ts": ["node:net", "node:timers/promises"],

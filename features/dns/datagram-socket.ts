@@ -9,7 +9,7 @@
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { familyOf } from "../../base/ip.ts";
 import { loadAddon } from "../../host/addon.ts";
-import type { HeldSockets } from "./held-sockets.ts";
+import type { HeldSockets } from "../held-sockets.ts";
 
 export interface DatagramHandlers {
   message(datagram: Buffer, from: RemoteInfo): void;

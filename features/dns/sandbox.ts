@@ -27,8 +27,8 @@ import {
   translateTo,
   update,
 } from "../../host/nftables/rules.ts";
+import type { HeldSockets } from "../held-sockets.ts";
 import { datagramSocketOn } from "./datagram-socket.ts";
-import type { HeldSockets } from "./held-sockets.ts";
 
 /** The source address of the queries that the router forwards to Docker's resolver. The rules do not divert these. */
 const forwarder = "127.0.67.83";

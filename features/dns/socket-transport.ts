@@ -10,10 +10,10 @@ import { dnsPort, dockersResolver, serverPorts } from "../../host/filter/dns-por
 import type { TableSpec } from "../../host/kernel/state.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
 import { oneAtATime } from "../../host/serialize.ts";
+import { HeldSockets } from "../held-sockets.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
 import { FairQueue } from "./fair-queue.ts";
-import { HeldSockets } from "./held-sockets.ts";
 import { isPlainQuery } from "./query.ts";
 import { heartbeatEveryMs, Sandbox, sendHeartbeat } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";

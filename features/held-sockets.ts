@@ -5,13 +5,13 @@
  * returned descriptor is.
  */
 import { close } from "node:fs";
-import { ignoreError } from "../../base/ignored-errors.ts";
-import { parseIp } from "../../base/ip.ts";
-import type { Millis } from "../../base/time.ts";
-import { connectToHolder, type HolderConnection } from "../../datapath/process-client.ts";
-import { loadAddon } from "../../host/addon.ts";
-import { describeErrno } from "../../host/netlink/socket.ts";
-import { type NetnsIdentity, ownNetnsIdentity } from "../../host/netns.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
+import { parseIp } from "../base/ip.ts";
+import type { Millis } from "../base/time.ts";
+import { connectToHolder, type HolderConnection } from "../datapath/process-client.ts";
+import { loadAddon } from "../host/addon.ts";
+import { describeErrno } from "../host/netlink/socket.ts";
+import { type NetnsIdentity, ownNetnsIdentity } from "../host/netns.ts";
 
 /** The kind of a held socket. `nftables` is a netlink socket that owns an nftables table. */
 type Kind = "udp" | "tcp" | "nftables";
