@@ -21,6 +21,8 @@ export interface RunPaths {
   readonly resolved: string;
   /** The directory of the discovery sockets, each at `NETWORK/docker.sock`. Containers mount its subdirectories. */
   readonly discovery: string;
+  /** The directory in which those sockets are bound. No container mounts it. */
+  readonly discoveryBindings: string;
   /** The file with the key that authenticates the browser sessions of the web map. */
   readonly mapKey: string;
   /** The token of `weave join`, until the router has read it. */
@@ -52,6 +54,7 @@ export function runPaths(environment: Readonly<Record<string, string | undefined
     values: `${directory}/values`,
     resolved: `${directory}/resolved`,
     discovery: `${directory}/discovery`,
+    discoveryBindings: `${directory}/discovery-bindings`,
     mapKey: `${directory}/map.key`,
     token: `${directory}/token`,
     routerPid: `${directory}/router.pid`,

@@ -1,8 +1,8 @@
 /**
- * The DNS server's sockets, of which the datapath process holds copies (features/dns/README.md#dns-during-a-restart).
- * The copies stay open while the router restarts, so queries wait in them until the next router takes them over. The
- * datapath process parses hostile packets and is not trusted, so the router asks the kernel what kind of socket each
- * returned descriptor is.
+ * The sockets of the DNS server and of discovery, of which the datapath process holds copies
+ * (features/dns/README.md#dns-during-a-restart). The copies stay open while the router restarts, so queries and
+ * connections wait in them until the next router takes them over. The datapath process parses hostile packets and is
+ * not trusted, so the router asks the kernel what kind of socket each returned descriptor is.
  */
 import { close } from "node:fs";
 import { ignoreError } from "../base/ignored-errors.ts";
@@ -14,13 +14,16 @@ import { describeErrno } from "../host/netlink/socket.ts";
 import { type NetnsIdentity, ownNetnsIdentity } from "../host/netns.ts";
 
 /** The kind of a held socket. `nftables` is a netlink socket that owns an nftables table. */
-type Kind = "udp" | "tcp" | "nftables";
+type Kind = "udp" | "tcp" | "unix" | "nftables";
 
 /**
  * How long the previous router's sockets are kept for the server to take. Sockets that remain after this time belong
  * to containers that are gone, or to former settings.
  */
 const inheritedMsMax: Millis = 5_000;
+
+/** The instances that have not ended, by the path of the datapath process's socket. */
+const instances = new Map<string, HeldSockets>();
 
 export class HeldSockets {
   readonly #path: string;
@@ -32,10 +35,17 @@ export class HeldSockets {
   #isScheduled = false;
 
   /**
-   * Fetches the previous router's sockets at once, because the launch may replace the datapath process.
+   * Returns the instance that all features share, because each list that the datapath process receives replaces the
+   * last one. The first call fetches the previous router's sockets, since the launch may replace that process.
    * @param path the unix socket of the datapath process
    */
-  constructor(path: string) {
+  static at(path: string): HeldSockets {
+    const held = instances.get(path) ?? new HeldSockets(path);
+    instances.set(path, held);
+    return held;
+  }
+
+  private constructor(path: string) {
     this.#path = path;
     const holder = connectToHolder(path);
     for (const descriptor of holder?.fetch() ?? [])
@@ -55,6 +65,7 @@ export class HeldSockets {
   /** Stops updating the datapath process, so that it keeps its copies when the server closes the sockets next. */
   end(): void {
     this.#state = "ended";
+    instances.delete(this.#path);
     this.#holder?.close();
     this.#holder = undefined;
   }
@@ -62,7 +73,7 @@ export class HeldSockets {
   /**
    * Returns the descriptor of a matching socket of the previous router, or undefined if there is none. The caller must
    * pass the descriptor to `add`.
-   * @param place the socket's address, optionally followed by its port
+   * @param place the socket's address, optionally followed by its port; for a unix socket, its file name
    */
   take(netns: NetnsIdentity, kind: Kind, ...place: readonly (string | number)[]): number | undefined {
     const wanted = [netns, kind, ...place].map(String);

@@ -35,6 +35,11 @@ interface Addon {
     peer: string,
     peerPort: number,
   ): number;
+  /**
+   * Opens a listening unix stream socket. Unlike a socket that Node opens, it accepts no connection yet, and its file
+   * stays when it is closed. Returns a descriptor, or a negative errno.
+   */
+  listenAtPath(path: string): number;
   /** Opens an unconnected TCP socket that is bound to an interface. Returns its descriptor, or a negative errno. */
   openOnDevice(isIpv6: boolean, device: number): number;
   /** Sets SO_REUSEADDR. */
@@ -42,8 +47,9 @@ interface Addon {
   /** Sends an empty UDP datagram without blocking. Errors are ignored. */
   sendEmpty(socket: number, address: string, port: number): void;
   /**
-   * Describes a descriptor: `NAMESPACE udp ADDRESS PORT`, `NAMESPACE tcp ADDRESS PORT` for a listener, or
-   * `NAMESPACE nftables` for a netfilter netlink socket. Returns an empty string for any other descriptor.
+   * Describes a descriptor: `NAMESPACE udp ADDRESS PORT`, `NAMESPACE tcp ADDRESS PORT` or `NAMESPACE unix FILE` for a
+   * listener, or `NAMESPACE nftables` for a netfilter netlink socket. `FILE` has no directory. Returns an empty string
+   * for any other descriptor.
    */
   describeSocket(descriptor: number): string;
   /**

@@ -33,6 +33,7 @@ import { RefusedSenders } from "../features/containers/refused-senders.ts";
 import { StoredContainers } from "../features/containers/stored-containers.ts";
 import { StoredNames } from "../features/containers/stored-names.ts";
 import { Discovery } from "../features/discovery/feature.ts";
+import { discoverySocketFeature } from "../features/discovery/socket/feature.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { HostDocker } from "../features/docker/host-docker.ts";
@@ -399,6 +400,7 @@ export function featuresOf(
     intrudersFeature(context),
     publish,
     discovery,
+    discoverySocketFeature(context, discovery.listings, paths, platform.discoverySocket),
     docker,
     new HostMulticast({ ...context, networks, platform: platform.multicast }),
     refusedSenders,

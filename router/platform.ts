@@ -6,6 +6,7 @@
 import { type CniPlatform, realCniPlatform } from "../cni/platform.ts";
 import { type AllowlistsPlatform, realAllowlistsPlatform } from "../features/allowlists/platform.ts";
 import { type ContainersPlatform, realContainersPlatform } from "../features/containers/platform.ts";
+import { type DiscoverySocketPlatform, realDiscoverySocketPlatform } from "../features/discovery/socket/platform.ts";
 import { type DnsPlatform, realDnsPlatform } from "../features/dns/platform.ts";
 import { type DockerPlatform, realDockerPlatform } from "../features/docker/platform.ts";
 import { type FlowsPlatform, realFlowsPlatform } from "../features/flows/platform.ts";
@@ -28,6 +29,7 @@ export interface Platform {
   readonly allowlists: AllowlistsPlatform;
   readonly cni: CniPlatform;
   readonly containers: ContainersPlatform;
+  readonly discoverySocket: DiscoverySocketPlatform;
   readonly dns: DnsPlatform;
   readonly docker: DockerPlatform;
   readonly flows: FlowsPlatform;
@@ -54,6 +56,7 @@ export const realPlatform: Platform = {
   allowlists: realAllowlistsPlatform,
   cni: realCniPlatform,
   containers: realContainersPlatform,
+  discoverySocket: realDiscoverySocketPlatform,
   dns: realDnsPlatform,
   docker: realDockerPlatform,
   flows: realFlowsPlatform,

@@ -42,7 +42,7 @@ export class SocketTransport implements DnsTransport {
 
   /** @param datapathSocket the path of the unix socket of the datapath process, which holds copies of the sockets */
   constructor(datapathSocket: string, handler: QueryHandler) {
-    this.#held = new HeldSockets(datapathSocket);
+    this.#held = HeldSockets.at(datapathSocket);
     this.#handler = handler;
   }
 

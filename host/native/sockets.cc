@@ -1,13 +1,15 @@
-// Sockets that Node cannot open: those of the DNS server, as descriptors that can be passed to another process
-// (features/dns/held-sockets.ts), and those that are bound to an interface.
+// Sockets that Node cannot open: those of the DNS server and of discovery, as descriptors that can be passed to another
+// process (features/held-sockets.ts), and those that are bound to an interface.
 #include <arpa/inet.h>
 #include <linux/netlink.h>
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 
 #include <cerrno>
+#include <cstring>
 
 #include "addon.h"
 
@@ -74,6 +76,19 @@ napi_value openSocket(napi_env env, napi_callback_info info) {
   return integer(env, isOpen ? descriptor : closeWith(descriptor, errno));
 }
 
+// listenAtPath(path): a listening unix stream socket that does not block, or a negative errno.
+napi_value listenAtPath(napi_env env, napi_callback_info info) {
+  const std::string path = textArgument<0>(env, info);
+  sockaddr_un own = {};
+  own.sun_family = AF_UNIX;
+  if (path.size() >= sizeof own.sun_path) return integer(env, -ENAMETOOLONG);
+  path.copy(own.sun_path, path.size());
+  const int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (descriptor < 0) return integer(env, -errno);
+  const bool isOpen = bind(descriptor, reinterpret_cast<const sockaddr *>(&own), sizeof own) == 0 && listen(descriptor, SOMAXCONN) == 0;
+  return integer(env, isOpen ? descriptor : closeWith(descriptor, errno));
+}
+
 // openOnDevice(whether it is IPv6; interface index): a TCP socket that is not connected and does not block, or a
 // negative errno.
 napi_value openOnDevice(napi_env env, napi_callback_info info) {
@@ -106,10 +121,21 @@ std::string namespaceOf(int socket) {
   return std::to_string(file.st_dev) + ":" + std::to_string(file.st_ino);
 }
 
+// Returns the last component of the path to which a unix socket was bound.
+std::string fileNameOf(int socket) {
+  sockaddr_un own = {};
+  socklen_t length = sizeof own;
+  getsockname(socket, reinterpret_cast<sockaddr *>(&own), &length);
+  const std::string path(own.sun_path, strnlen(own.sun_path, sizeof own.sun_path));
+  return path.substr(path.rfind('/') + 1);
+}
+
 std::string description(int socket) {
   const int family = optionOf(socket, SO_DOMAIN);
   const int protocol = optionOf(socket, SO_PROTOCOL);
   if (family == AF_NETLINK && protocol == NETLINK_NETFILTER) return namespaceOf(socket) + " nftables";
+  if (family == AF_UNIX && optionOf(socket, SO_TYPE) == SOCK_STREAM && optionOf(socket, SO_ACCEPTCONN) == 1)
+    return namespaceOf(socket) + " unix " + fileNameOf(socket);
   const bool isListener = protocol == IPPROTO_TCP && optionOf(socket, SO_ACCEPTCONN) == 1;
   if ((family != AF_INET && family != AF_INET6) || (!isListener && protocol != IPPROTO_UDP)) return "";
   Address own = {};
@@ -120,7 +146,8 @@ std::string description(int socket) {
   return namespaceOf(socket) + (isListener ? " tcp " : " udp ") + text + " " + std::to_string(ntohs(own.v4.sin_port));
 }
 
-// describeSocket(descriptor): "NAMESPACE udp|tcp ADDRESS PORT", "NAMESPACE nftables", or "" for all other descriptors.
+// describeSocket(descriptor): "NAMESPACE udp|tcp ADDRESS PORT", "NAMESPACE unix FILE", "NAMESPACE nftables", or ""
+// for all other descriptors.
 napi_value describeSocket(napi_env env, napi_callback_info info) {
   napi_value text = nullptr;
   napi_create_string_utf8(env, description(argument<0>(env, info)).c_str(), NAPI_AUTO_LENGTH, &text);
@@ -131,6 +158,7 @@ napi_value describeSocket(napi_env env, napi_callback_info info) {
 
 void defineSockets(napi_env env, napi_value exports) {
   define(env, exports, "openSocket", openSocket);
+  define(env, exports, "listenAtPath", listenAtPath);
   define(env, exports, "openOnDevice", openOnDevice);
   define(env, exports, "sharePort", sharePort);
   define(env, exports, "sendEmpty", sendEmpty);

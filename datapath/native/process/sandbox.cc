@@ -99,6 +99,7 @@ std::vector<sock_filter> filter(int routeSocket) {
   program.push_back({BPF_JMP | BPF_JEQ | BPF_K, 0, 1, __NR_clone3});
   program.push_back(answer(SECCOMP_RET_ERRNO | ENOSYS));
   allowWhen(&program, __NR_setsockopt, 2, ~0U, {IP_MTU_DISCOVER, IPV6_MTU_DISCOVER, IPV6_MTU});
+  allowWhen(&program, __NR_getsockopt, 2, ~0U, {SO_DOMAIN});
   for (unsigned number : {__NR_connect, __NR_getsockname})
     allowWhen(&program, number, 0, ~0U, {static_cast<unsigned>(routeSocket)});
   // abort() needs tgkill, to send a signal to this process.

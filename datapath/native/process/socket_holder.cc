@@ -20,6 +20,13 @@ constexpr std::chrono::seconds fetchTimeMax{1};
 // the router keeps enough free descriptors for its own work, whatever the datapath process sends.
 constexpr size_t socketsMax = 16'384;
 
+bool isUnixSocket(int socket) {
+  int family = AF_UNSPEC;
+  socklen_t length = sizeof family;
+  getsockopt(socket, SOL_SOCKET, SO_DOMAIN, &family, &length);
+  return family == AF_UNIX;
+}
+
 }  // namespace
 
 std::vector<int> fetchSockets(int connection) {
@@ -66,7 +73,10 @@ void SocketHolder::serve(const pollfd *ready) {
   }
   if (!releaseAt_ || Clock::now() < *releaseAt_) return;
   releaseAt_.reset();
-  closeAll(&held_);
+  // Discovery's unix sockets stay open, because a proxy may drop all its sites when a connection is refused.
+  const auto firstExpired = std::partition(held_.begin(), held_.end(), isUnixSocket);
+  std::for_each(firstExpired, held_.end(), close);
+  held_.erase(firstExpired, held_.end());
 }
 
 void SocketHolder::receive() {

@@ -1,5 +1,6 @@
-// Keeps the DNS server's sockets open while the router restarts, so that the kernel queues DNS queries meanwhile
-// (features/dns/README.md#dns-during-a-restart). The datapath process never reads or writes these sockets.
+// Keeps the sockets of the DNS server and of discovery open while the router restarts, so that the kernel queues
+// queries and connections meanwhile (features/dns/README.md#dns-during-a-restart). The datapath process never reads or
+// writes these sockets.
 //
 // The router connects to a unix socket of type SOCK_SEQPACKET that only root may open. A message is one byte, with file
 // descriptors attached. The message `fetch` asks for the held sockets. A list of sockets travels in either direction as
@@ -21,7 +22,7 @@ std::vector<int> fetchSockets(int connection);
 // failed; the connection is then unusable.
 bool depositSockets(int connection, const std::vector<int> &sockets);
 
-// Holds the router's DNS sockets. It runs in the main thread of the datapath process.
+// Holds the router's sockets. It runs in the main thread of the datapath process.
 class SocketHolder {
  public:
   // Listens at `path`, and replaces any file there. Throws std::exception if it cannot listen.
@@ -40,7 +41,7 @@ class SocketHolder {
   const int listener_;
   int router_ = -1;
   std::vector<int> held_, arriving_;
-  // When the held sockets are closed. It is set when a router disconnects, and cleared only when a router deposits new
+  // When the held DNS sockets are closed. It is set when a router disconnects, and cleared only when a router deposits new
   // sockets, so a router that fails at each start does not extend the time.
   std::optional<std::chrono::steady_clock::time_point> releaseAt_;
 };

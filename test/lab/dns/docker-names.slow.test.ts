@@ -207,6 +207,32 @@ test("without the router a container finds other names, and with it the mesh's a
   expect(await warnings("h2")).not.toContain("advised");
 });
 
+test("Docker's client finds another host's container through the discovery socket, even while the router restarts", async () => {
+  const socket = "/run/weave/discovery/back/docker.sock";
+  const discovered = (words: string) => sh("h1", `docker -H unix://${socket} ${words}`);
+  await sh("h1", "weave discovery add back; weave discovery approve h2 back");
+  const events = lab.start("h1", dockerClient, "-H", `unix://${socket}`, "events", "--since=1", "--filter=event=start");
+  const address = await start(
+    "h2",
+    "site",
+    "back",
+    "--label=weave.share-labels=true --label=rule=a/b --env=KEY=secret",
+  );
+  await events.printed("name=site@h2");
+  const inspection = await discovered("inspect site@h2");
+  expect(JSON.parse(inspection)[0].NetworkSettings.Networks.back.IPAddress).toBe(address);
+  expect(inspection).not.toContain("secret");
+  await expect(discovered("stop site@h2")).rejects.toThrow("read-only");
+
+  await labKill(lab.name, "h1", "router");
+  const curl = lab.start("h1", "sh", "-c", `exec curl -sv --unix-socket ${socket} http://docker/containers/json 2>&1`);
+  await curl.printed("GET /containers/json");
+  await labStart(lab.name, "h1");
+  await curl.printed('"/site@h2"');
+  expect(await discovered(`ps --format '{{.Names}} {{.Label "rule"}}'`)).toBe("site@h2 a/b");
+  await sh("h1", "weave discovery rm back");
+});
+
 test("only the router's socket can answer from the server's port in a container, and it closes with the container", async () => {
   const pid = await sh("h1", "docker inspect -f {{.State.Pid}} client-h1");
   const holder = lab.start("h1", "nsenter", "-n", "-t", pid, "sh", "-c", "echo $$; exec sleep 1000");
