@@ -31,9 +31,10 @@ if [ ! -d "$root" ]; then
       sh test/unpack-debian.sh $version "$work/root" prometheus
       ;;
     caddy)
-      GOFLAGS='' GOGC=400 CGO_ENABLED=0 GOBIN=$work go install -trimpath -gcflags=all=-dwarf=false -ldflags '-s -w' \
-        "github.com/lucaslorentz/caddy-docker-proxy/v2@$version"
-      install -D "$work/caddy-docker-proxy" "$work/root/usr/bin/caddy"
+      module=github.com/lucaslorentz/caddy-docker-proxy/v2@$version
+      export GOFLAGS=-buildvcs=false GOGC=400 CGO_ENABLED=0
+      go mod download "$module"
+      go -C "$(go list -m -f '{{.Dir}}' "$module")" build -trimpath -gcflags=all=-dwarf=false -ldflags '-s -w' -o "$work/root/usr/bin/caddy"
       ;;
   esac
   cd "$work/root"
