@@ -34,6 +34,35 @@ export const MapContainerView = v.object({
   bytesOut: v.nullable(integer),
 });
 
+export type WorkloadView = Json<typeof WorkloadView>;
+export const WorkloadView = v.object({
+  kind: v.picklist(["compose", "kubernetes"]),
+  project: about(v.string(), "The Compose project, or the pod's namespace."),
+  service: about(
+    v.string(),
+    "The Compose service, or the pod's name without the suffix that differs between replicas.",
+  ),
+});
+const workload = v.optional(about(WorkloadView, "Present for a pod, and for a container of a Compose project."));
+
+export type ProtectionView = Json<typeof ProtectionView>;
+const ProtectionView = v.object({
+  state: about(
+    v.picklist(["protected", "partial", "unprotected", "unknown"]),
+    "How policies restrict incoming connections. unprotected: every container on its networks may connect to every TCP and UDP port; partial: an unrelated container may connect to every port of a protocol, or the container is also on `ownNetworks`; unknown: its host is down or not ready, or this host lacks its labels or its cluster's policies.",
+  ),
+  ingress: about(texts, "The policies that select the container for incoming connections, as in `weave policy ls`."),
+  egress: about(texts, "The policies that select the container for outgoing connections."),
+  openPorts: about(
+    texts,
+    "The ports to which an unrelated container may connect, such as `tcp/80`, `udp/5000-5010` or `tcp/all`.",
+  ),
+  ownNetworks: about(texts, "The container's networks that belong to Docker or podman, where policies do not apply."),
+});
+
+export type MappedContainerView = Json<typeof MappedContainerView>;
+const MappedContainerView = v.object({ ...MapContainerView.entries, workload, protection: ProtectionView });
+
 /** The fields that all lists of hosts have. */
 export const ListedHostView = v.object({
   id: v.string(),
@@ -85,7 +114,7 @@ export const MapHostView = v.object({
     "Milliseconds since the host last described itself. Null if it never did; then `version` and the fields after `containers` are empty.",
   ),
   version: v.nullable(v.string()),
-  containers: about(v.array(MapContainerView), "As the host last published them, also if it is away."),
+  containers: about(v.array(MappedContainerView), "As the host last published them, also if it is away."),
   cutOff: about(
     v.array(v.object({ address: v.string(), reason: v.string() })),
     "The host drops all packets of the containers with these addresses.",
@@ -223,7 +252,12 @@ export type FlowRecordsView = Json<typeof FlowRecordsView>;
 export const FlowRecordsView = v.object({ hosts: about(v.array(FlowRecordView), "This host's record comes first.") });
 
 export type MapFlowView = Json<typeof MapFlowView>;
-const MapFlowView = v.omit(FlowView, ["packetsOut", "packetsIn", "firstMs", "answered"]);
+const MapFlowEndView = v.object({ ...FlowEndView.entries, workload });
+const MapFlowView = v.object({
+  ...v.omit(FlowView, ["packetsOut", "packetsIn", "firstMs", "answered"]).entries,
+  from: about(MapFlowEndView, "The end that started the flow, as far as the router knows."),
+  to: MapFlowEndView,
+});
 
 export type MapView = Json<typeof MapView>;
 export const MapView = v.object({
@@ -232,6 +266,6 @@ export const MapView = v.object({
   hosts: v.array(MapHostView),
   flows: about(
     v.array(MapFlowView),
-    "Flows of the last hour, up to 64 for each host: the refused flows and the busiest ones. A flow with the protocol `any` sums up the flows with an end outside the mesh for which there was no room. Other hosts report their flows only to an admin.",
+    "Flows of the last hour, up to 64 for each host: the refused flows and the busiest ones. Each pair of services gets one flow before any pair gets a second. A flow with the protocol `any` sums up the flows with an end outside the mesh for which there was no room. Other hosts report their flows only to an admin.",
   ),
 });

@@ -4196,7 +4196,62 @@ components:
         version: {anyOf: [{type: string}, {type: "null"}]}
         containers:
           type: array
-          items: {$ref: "#/components/schemas/MapContainerView"}
+          items:
+            type: object
+            properties:
+              id: {type: string}
+              name: {anyOf: [{type: string}, {type: "null"}]}
+              addresses: {type: array, items: {type: string}}
+              networks: {type: array, items: {type: string}, description: The names of its networks.}
+              names: {type: array, items: {type: string}, description: The container's names in the mesh's DNS.}
+              health:
+                enum: [ok, unhealthy, cut-off, address-lost, unknown]
+                type: string
+                description: "unhealthy: its health check fails or has not passed yet; cut-off: its host drops its packets;
+                  address-lost: another host owns one of its addresses; unknown: its host is down."
+              bytesIn:
+                anyOf: [{type: integer}, {type: "null"}]
+                description: Bytes that the container has received on the mesh since it was attached. Null if its host did not report
+                  them.
+              bytesOut: {anyOf: [{type: integer}, {type: "null"}]}
+              workload:
+                type: object
+                properties:
+                  kind: {enum: [compose, kubernetes], type: string}
+                  project: {type: string, description: "The Compose project, or the pod's namespace."}
+                  service:
+                    type: string
+                    description: The Compose service, or the pod's name without the suffix that differs between replicas.
+                required: [kind, project, service]
+                description: Present for a pod, and for a container of a Compose project.
+              protection:
+                type: object
+                properties:
+                  state:
+                    enum: [protected, partial, unprotected, unknown]
+                    type: string
+                    description: "How policies restrict incoming connections. unprotected: every container on its networks may connect to
+                      every TCP and UDP port; partial: an unrelated container may connect to every port of a protocol,
+                      or the container is also on `ownNetworks`; unknown: its host is down or not ready, or this host
+                      lacks its labels or its cluster's policies."
+                  ingress:
+                    type: array
+                    items: {type: string}
+                    description: The policies that select the container for incoming connections, as in `weave policy ls`.
+                  egress:
+                    type: array
+                    items: {type: string}
+                    description: The policies that select the container for outgoing connections.
+                  openPorts:
+                    type: array
+                    items: {type: string}
+                    description: The ports to which an unrelated container may connect, such as `tcp/80`, `udp/5000-5010` or `tcp/all`.
+                  ownNetworks:
+                    type: array
+                    items: {type: string}
+                    description: The container's networks that belong to Docker or podman, where policies do not apply.
+                required: [state, ingress, egress, openPorts, ownNetworks]
+            required: [id, name, addresses, networks, names, health, bytesIn, bytesOut, protection]
           description: As the host last published them, also if it is away.
         cutOff:
           type: array
@@ -4342,9 +4397,77 @@ components:
                         port: {type: integer}
                       required: [name, protocol, port]
                     description: The named ports of a pod.
+                  workload:
+                    type: object
+                    properties:
+                      kind: {enum: [compose, kubernetes], type: string}
+                      project: {type: string, description: "The Compose project, or the pod's namespace."}
+                      service:
+                        type: string
+                        description: The Compose service, or the pod's name without the suffix that differs between replicas.
+                    required: [kind, project, service]
+                    description: Present for a pod, and for a container of a Compose project.
                 required: [type, address, name, host]
                 description: The end that started the flow, as far as the router knows.
-              to: {$ref: "#/components/schemas/FlowEndView"}
+              to:
+                type: object
+                properties:
+                  type:
+                    enum: [container, host, route, name, internet]
+                    type: string
+                    description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                      address without a name; name: an outside address that the client got for a DNS name, or a name
+                      that it was refused; internet: a public address without a name, or all visitors of a published
+                      port."
+                  address:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                      published port, and for a refused name.
+                  name:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The name of the container or host when the flow began, or the DNS name.
+                  host:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The id of the host, or of the container's host.
+                  ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                  namespace:
+                    type: string
+                    description: This and the following fields describe a container as policies saw it when the flow began. They are absent
+                      if policies could not select it, and on the map.
+                  labels:
+                    type: object
+                    additionalProperties: {type: string}
+                    description: The container's labels, including `weave.host` or `weave.cluster`.
+                  resolvers:
+                    type: array
+                    items: {type: string}
+                    description: The container's DNS servers, which policies always let it query.
+                  cluster: {type: string, description: The cluster of a pod.}
+                  namespaceLabels:
+                    type: object
+                    additionalProperties: {type: string}
+                    description: The labels of a pod's namespace.
+                  ports:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        protocol: {enum: [TCP, UDP, SCTP], type: string}
+                        port: {type: integer}
+                      required: [name, protocol, port]
+                    description: The named ports of a pod.
+                  workload:
+                    type: object
+                    properties:
+                      kind: {enum: [compose, kubernetes], type: string}
+                      project: {type: string, description: "The Compose project, or the pod's namespace."}
+                      service:
+                        type: string
+                        description: The Compose service, or the pod's name without the suffix that differs between replicas.
+                    required: [kind, project, service]
+                    description: Present for a pod, and for a container of a Compose project.
+                required: [type, address, name, host]
               protocol:
                 type: string
                 description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
@@ -4364,9 +4487,9 @@ components:
                 items: {type: string}
                 description: The policies that allowed or denied it, as in `weave policy ls`.
             required: [from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict, policies]
-          description: "Flows of the last hour, up to 64 for each host: the refused flows and the busiest ones. A flow with the
-            protocol `any` sums up the flows with an end outside the mesh for which there was no room. Other hosts
-            report their flows only to an admin."
+          description: "Flows of the last hour, up to 64 for each host: the refused flows and the busiest ones. Each pair of
+            services gets one flow before any pair gets a second. A flow with the protocol `any` sums up the flows with
+            an end outside the mesh for which there was no room. Other hosts report their flows only to an admin."
       required: [self, time, hosts, flows]
     NameApprovalRequest:
       type: object
@@ -5495,3 +5618,12 @@ components:
           required: [min, max]
           description: The versions of the control protocol that the router speaks.
       required: [version, protocol]
+    WorkloadView:
+      type: object
+      properties:
+        kind: {enum: [compose, kubernetes], type: string}
+        project: {type: string, description: "The Compose project, or the pod's namespace."}
+        service:
+          type: string
+          description: The Compose service, or the pod's name without the suffix that differs between replicas.
+      required: [kind, project, service]

@@ -225,6 +225,8 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
     feed: (input) => drive.feed(input),
     now: () => context.clock.now(),
     overview: features.overview,
+    directory: features.directory,
+    protections: () => features.policy.protections(),
     facts: async () => ({
       fastPath: (await parts.path.kernelPath.counters()) ?? null,
       ...(await status().then(({ router: { warnings, warningCounts } }) => ({ warnings, warningCounts }))),

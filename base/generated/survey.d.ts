@@ -448,6 +448,7 @@ export namespace weave_survey {
         name?: (string|null);
         host?: (string|null);
         type: string;
+        workload?: (weave_survey.Workload.$Properties|null);
         static encode(message: weave_survey.FlowEnd.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.FlowEnd & weave_survey.FlowEnd.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -459,9 +460,34 @@ export namespace weave_survey {
             name?: (string|null);
             host?: (string|null);
             type?: (string|null);
+            workload?: (weave_survey.Workload.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.FlowEnd.$Properties;
+    }
+
+    interface IWorkload extends weave_survey.Workload.$Properties {
+    }
+
+    class Workload {
+        constructor(properties?: weave_survey.Workload.$Properties);
+        $unknowns?: Uint8Array[];
+        kind: string;
+        project: string;
+        service: string;
+        static encode(message: weave_survey.Workload.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Workload & weave_survey.Workload.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Workload {
+        interface $Properties {
+            kind?: (string|null);
+            project?: (string|null);
+            service?: (string|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.Workload.$Properties;
     }
 
     interface ICutOff extends weave_survey.CutOff.$Properties {

@@ -32,7 +32,7 @@ import { ClusterDomain } from "./cluster-domain.ts";
 import { ConnectionCheck } from "./connection-check.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { DomainRules } from "./domain-rules.ts";
-import { type Judge, judgeOf } from "./judge.ts";
+import { type Judge, judgeOf, snapshotOf } from "./judge.ts";
 import { MemberAddresses } from "./member-addresses.ts";
 import { MeshDomain } from "./mesh-domain.ts";
 import type { PodTag } from "./objects/objects.ts";
@@ -47,6 +47,7 @@ import {
   policyStatusView,
   policyVerdictView,
 } from "./policy-view.ts";
+import { protectionFinder } from "./protection.ts";
 import { type DomainPolicies, keysTestedBy } from "./selected-labels.ts";
 import type { Service } from "./verdict.ts";
 import { readViewpoints, type Viewpoints } from "./viewpoint.ts";
@@ -336,6 +337,12 @@ export class HostPolicy {
   openings(from: string, to: string): PolicyOpeningsView {
     const { objects, ends, host } = this.#connectionMeant(from, to);
     return this.#withLabelNote({ ...this.state(), ...policyOpeningsView(objects, ends, host) });
+  }
+
+  /** Returns a function that tells how the current policies protect the container with an address, on any host. */
+  protections(): ReturnType<typeof protectionFinder> {
+    const snapshots = { kubernetes: snapshotOf(this.#cluster.objects), mesh: snapshotOf(this.#mesh.objects) };
+    return protectionFinder(snapshots, this.#viewpoints(this.#deps.endpoints.all()));
   }
 
   close(): void {

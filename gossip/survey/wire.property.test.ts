@@ -25,6 +25,7 @@ const anEnd = fc.record({
   address: fc.option(fc.ipV6()),
   name: fc.option(aText),
   host: fc.option(aText),
+  workload: fc.constantFrom(undefined, { kind: "compose", project: "shop", service: "web" } as const),
 });
 const aFlow = fc.record({
   from: anEnd,

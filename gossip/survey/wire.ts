@@ -14,7 +14,7 @@
  */
 import * as v from "valibot";
 import { RecordVersionView } from "../../api/barrier.ts";
-import { FlowEndView } from "../../api/mesh-map.ts";
+import { FlowEndView, WorkloadView } from "../../api/mesh-map.ts";
 import { decodeSafely } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
 import { isIp } from "../../base/ip.ts";
@@ -141,11 +141,13 @@ const text = v.pipe(v.string(), v.maxLength(textLengthMax));
 /** A finite number that is not negative. A double on the wire can be infinite or NaN, which JSON cannot represent. */
 const quantity = numberIn(0, Number.MAX_VALUE);
 const byteCount = v.pipe(quantity, v.transform(Math.round));
+const workload = v.object({ kind: WorkloadView.entries.kind, project: printableUpTo(63), service: printableUpTo(253) });
 const flowEnd = v.object({
   type: v.fallback(FlowEndView.entries.type, "route"),
   address: v.nullable(text),
   name: v.nullable(text),
   host: v.nullable(text),
+  workload: v.fallback(v.optional(workload), undefined),
 });
 const flow = v.object({
   from: flowEnd,

@@ -36,6 +36,16 @@ test("a container with many refused names does not hide the refused name of anot
   expect(foldedFlows([...flood, refusedName], 64)).toContainEqual(refusedName);
 });
 
+test("the replicas of two busy services do not hide the connection between two quiet ones", () => {
+  const replica = (service: string, at: number) => ({
+    ...container(`shop-${service}-${at}`),
+    labels: { "com.docker.compose.project": "shop", "com.docker.compose.service": service },
+  });
+  const busy = many(100, (at) => flow("", replica("api", at % 10), 9_000, { from: replica("web", at) }));
+  const folded = foldedFlows([...busy, flow("", replica("db", 1), 1, { from: replica("api", 1) })], 64);
+  expect(folded.at(-1)?.to.workload).toEqual({ kind: "compose", project: "shop", service: "db" });
+});
+
 test("the map gets no labels", () => {
   const labelled = flow("web", { ...container("db"), namespace: "shop", labels: { app: "db" } }, 1);
   expect(foldedFlows([labelled], 64)).toEqual([flow("web", container("db"), 1)]);

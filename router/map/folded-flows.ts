@@ -4,6 +4,7 @@
  */
 import type { FlowEndView, MapFlowView } from "../../api/mesh-map.ts";
 import { listed } from "../../features/flows/flow-view.ts";
+import { workloadOf } from "./workload.ts";
 
 /**
  * Whether the end of a flow is a single name or address outside the mesh. An end that stands for many addresses, such
@@ -20,12 +21,16 @@ function isOutside({ type, name, address }: FlowEndView): boolean {
  * @param flows must be sorted with the busiest first
  */
 export function foldedFlows(flows: readonly MapFlowView[], limit: number): readonly MapFlowView[] {
-  return chosen(flows, limit).map((flow) => ({ ...flow, from: drawn(flow.from), to: drawn(flow.to) }));
+  return chosen(
+    flows.map((flow) => ({ ...flow, from: drawn(flow.from), to: drawn(flow.to) })),
+    limit,
+  );
 }
 
 /** Returns the end of a flow without the fields that only policies need, which can take kilobytes. */
-function drawn({ type, address, name, host, ended }: FlowEndView): FlowEndView {
-  return { type, address, name, host, ...(ended && { ended }) };
+function drawn({ type, address, name, host, ended, labels }: FlowEndView): MapFlowView["from"] {
+  const workload = type === "container" ? workloadOf(name ?? "", labels) : undefined;
+  return { type, address, name, host, ...(ended && { ended }), ...(workload && { workload }) };
 }
 
 function chosen(flows: readonly MapFlowView[], limit: number): readonly MapFlowView[] {
@@ -38,25 +43,37 @@ function chosen(flows: readonly MapFlowView[], limit: number): readonly MapFlowV
   // high.
   const isRefusedName = ({ protocol }: MapFlowView) => protocol === "dns";
   const { names = [], rest = [] } = Object.groupBy(outside, (flow) => (isRefusedName(flow) ? "names" : "rest"));
-  const ranked = [...inTurns(names), ...rest];
+  const ranked = [...inTurns(names, ({ from }) => from.name), ...rest];
   const { denied = [], passed = [] } = Object.groupBy(ranked, ({ verdict }) =>
     verdict === "denied" ? verdict : "passed",
   );
   const kept = listed([...passed, ...denied], room);
   const others = [...inside, ...sumsOf(outside.filter((flow) => !kept.includes(flow)))].toSorted(busiestFirst);
-  return [...kept, ...listed(others, limit - kept.length)].toSorted(busiestFirst);
+  return [...kept, ...listed(pairsInTurns(others), limit - kept.length)].toSorted(busiestFirst);
 }
 
-/** Orders the flows round-robin by client, so that a client with many flows does not hide the flows of others. */
-function inTurns(flows: readonly MapFlowView[]): readonly MapFlowView[] {
-  return [...Map.groupBy(flows, ({ from }) => from.name).values()]
-    .flatMap((ofClient) => ofClient.map((flow, turn) => ({ flow, turn })))
+/**
+ * Orders the flows so that each pair of services has one before any pair has a second. Otherwise the flows between the
+ * replicas of two busy services would take all places.
+ */
+export function pairsInTurns(flows: readonly MapFlowView[]): readonly MapFlowView[] {
+  const serviceAt = ({ workload, host, name, address }: MapFlowView["from"]) =>
+    workload ? [workload.kind, workload.project, workload.service] : [host, name ?? address];
+  return inTurns(flows, ({ from, to, protocol, port, verdict }) =>
+    JSON.stringify([serviceAt(from), serviceAt(to), protocol, port, verdict]),
+  );
+}
+
+/** Orders the flows round-robin by a key, so that a key with many flows does not hide the flows of others. */
+function inTurns(flows: readonly MapFlowView[], keyOf: (flow: MapFlowView) => unknown): readonly MapFlowView[] {
+  return [...Map.groupBy(flows, keyOf).values()]
+    .flatMap((ofKey) => ofKey.map((flow, turn) => ({ flow, turn })))
     .toSorted((a, b) => a.turn - b.turn)
     .map(({ flow }) => flow);
 }
 
 function sumsOf(flows: readonly MapFlowView[]): readonly MapFlowView[] {
-  const unnamed = (end: FlowEndView): FlowEndView =>
+  const unnamed = (end: MapFlowView["from"]): MapFlowView["from"] =>
     isOutside(end) ? { type: end.type === "route" ? "route" : "internet", name: null, address: null, host: null } : end;
   const sums = new Map<string, MapFlowView>();
   for (const flow of flows) {

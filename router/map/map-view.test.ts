@@ -106,6 +106,8 @@ test("the map has all hosts, what they said and how old that is, with containers
     ]),
     // The topology has forgotten the last host.
     overview: { hosts: () => hosts, containers: () => [db] },
+    directory: { of: () => [] },
+    protectionAt: () => ({ state: "protected", ingress: ["shop/db"], egress: [], openPorts: [], ownNetworks: [] }),
   });
   expect(map).toMatchObject({ self: idOf("1"), time: 10_000 });
   // The last flow of h2's report is between two addresses of h3.
@@ -121,4 +123,8 @@ test("the map has all hosts, what they said and how old that is, with containers
   expect(map.hosts[1]).toMatchObject({
     containers: [db],
   });
+  // Two hosts have never said that they enforce their policies.
+  expect(map.hosts.map(({ containers }) => containers[0]?.protection.state).join()).toBe(
+    "protected,protected,unknown,unknown,protected",
+  );
 });

@@ -1,17 +1,20 @@
 /**
  * The whole mesh as this router sees it: its own topology and directory, and the latest descriptions from the other
- * hosts (`gossip/survey/`). This file does no I/O. Cost: O(hosts + descriptions).
+ * hosts (`gossip/survey/`). This file does no I/O. Cost: O(hosts + descriptions + containers × policies).
  */
 
-import type { MapFlowView, MapHostView, MapView } from "../../api/mesh-map.ts";
+import type { MapFlowView, MapHostView, MappedContainerView, MapView, ProtectionView } from "../../api/mesh-map.ts";
 import { formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
+import type { DirectoryView } from "../../features/containers/directory.ts";
 import { listed } from "../../features/flows/flow-view.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
-import type { Overview } from "../status/overview.ts";
+import type { Overview, OverviewHost } from "../status/overview.ts";
 import type { RouterStatus } from "../status/router-status.ts";
+import { pairsInTurns } from "./folded-flows.ts";
+import { workloadOf } from "./workload.ts";
 
 export interface MapFacts {
   /** The wall-clock time, in milliseconds since 1970. */
@@ -22,6 +25,9 @@ export interface MapFacts {
   readonly own: Description | undefined;
   readonly descriptions: SurveyStatus["descriptions"];
   readonly overview: Pick<Overview, "hosts" | "containers">;
+  readonly directory: Pick<DirectoryView, "of">;
+  /** Returns how the policies that this host knows protect the container with an address. */
+  protectionAt(address: string): ProtectionView;
 }
 
 /** A host's id, with that host's description of itself. */
@@ -54,7 +60,7 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
       underlay: peer?.underlay ? formatEndpoint(peer.underlay) : null,
       describedMs: said ? Math.max(0, Math.round(now - said.at)) : null,
       version,
-      containers: overview.containers(host, said?.description),
+      containers: containersOf(host, said?.description, facts),
       cutOff,
       paths,
       published,
@@ -70,6 +76,26 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
     hosts: hosts.toSorted(inOrder),
     flows: flowsIn(reports, status),
   };
+}
+
+function containersOf(
+  host: OverviewHost,
+  said: Description | undefined,
+  facts: MapFacts,
+): readonly MappedContainerView[] {
+  const entries = Map.groupBy(
+    facts.directory.of(host.key).filter(({ kind }) => kind === "container"),
+    ({ id }) => id,
+  );
+  return facts.overview.containers(host, said).map((container) => {
+    // The directory has only the addresses that the host owns, so a host cannot claim another container's protection.
+    const entry = entries.get(container.id)?.find(({ addresses }) => addresses.length > 0);
+    const workload = workloadOf(container.name ?? "", entry?.labelled?.labels);
+    const protection = facts.protectionAt(entry?.addresses[0] ?? "");
+    // A host that is not ready may have failed to enforce the policies, and one that is down may have older ones.
+    const isCertain = host.downSince === null && (said?.ready === true || protection.state === "unprotected");
+    return { ...container, workload, protection: isCertain ? protection : { ...protection, state: "unknown" } };
+  });
 }
 
 /**
@@ -97,7 +123,8 @@ function flowsIn(reports: readonly Report[], status: RouterStatus): readonly Map
     ].join();
     if (!flows.has(key) && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, flow);
   }
-  return listed([...flows.values()], listedMax);
+  const kept = new Set(listed(pairsInTurns([...flows.values()]), listedMax));
+  return [...flows.values()].filter((flow) => kept.has(flow));
 }
 
 const nothingSaid = {

@@ -16,13 +16,15 @@ export interface MapParts {
   now(): Millis;
   facts(): Promise<SelfFacts>;
   readonly overview: MapFacts["overview"];
+  readonly directory: MapFacts["directory"];
+  protections(): MapFacts["protectionAt"];
 }
 
 /** How long this host's own description is cached, because several pages and commands may ask at the same time. */
 const freshMs: Millis = 200;
 
 export function meshMap(parts: MapParts) {
-  const { overview } = parts;
+  const { overview, directory } = parts;
   const self = new SelfDescription();
   const describeSelf = async (): Promise<Description> => {
     const facts = await parts.facts();
@@ -36,7 +38,8 @@ export function meshMap(parts: MapParts) {
       parts.feed({ kind: "look" });
       const own = await describeRecently();
       const { descriptions } = parts.survey();
-      return mapView(parts.status(), { time: Date.now(), now: parts.now(), own, descriptions, overview });
+      const facts = { own, descriptions, overview, directory, protectionAt: parts.protections() };
+      return mapView(parts.status(), { time: Date.now(), now: parts.now(), ...facts });
     },
     /** Describes this host for other hosts that ask. It bypasses the cache, which may lack the latest change. */
     async describe(): Promise<void> {

@@ -2,11 +2,11 @@
 import type { RouteView } from "../../api/announced-routes.ts";
 import type { MembersView } from "../../api/members.ts";
 import type {
-  MapContainerView,
   MapFlowView,
   MapHostView,
   MapPathView,
   MapPortView,
+  MappedContainerView,
   MapView,
 } from "../../api/mesh-map.ts";
 
@@ -106,7 +106,7 @@ function hostOf(number: number, numbers: readonly number[]): MapHostView {
   };
 }
 
-function containerOf(host: number, at: number): MapContainerView {
+function containerOf(host: number, at: number): MappedContainerView {
   const name = host === 4 && at === 1 ? longName : (services[(3 * host + at) % services.length] ?? "");
   return {
     id: `${host}c${at}`.padStart(64, "a"),
@@ -117,6 +117,7 @@ function containerOf(host: number, at: number): MapContainerView {
     health: host === 3 ? "unknown" : host === 1 && at === 2 ? "unhealthy" : "ok",
     bytesIn: 10 ** (4 + ((host + at) % 5)),
     bytesOut: 23_000,
+    protection: { state: "protected", ingress: ["shop/web"], egress: [], openPorts: [], ownNetworks: [] },
   };
 }
 
