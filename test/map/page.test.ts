@@ -3,17 +3,19 @@ import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBrowser, type Visit, type VisitOptions, visit } from "./browser.ts";
 import { exampleMesh, longName, visitorFlows } from "./example-mesh.ts";
+import { exampleProjects, markup } from "./example-projects.ts";
 import { type ServedMesh, serveMesh } from "./served-mesh.ts";
 
 let browser: Browser;
 let served: ServedMesh;
 let size = 4;
 let visitors = 0;
+let projects = 0;
 
 beforeAll(async () => {
   browser = await openBrowser();
   served = serveMesh(() => {
-    const { map, ...rest } = exampleMesh(size);
+    const { map, ...rest } = projects > 0 ? exampleProjects(projects) : exampleMesh(size);
     return { ...rest, map: { ...map, flows: [...visitorFlows(visitors), ...map.flows] } };
   });
 });
@@ -23,10 +25,10 @@ afterAll(async () => {
 });
 
 async function looking(
-  options: VisitOptions & { hosts?: number },
+  options: VisitOptions & { hosts?: number; projects?: number },
   look: (visited: Visit) => Promise<void>,
 ): Promise<void> {
-  [size, visitors] = [options.hosts ?? 4, 0];
+  [size, visitors, projects] = [options.hosts ?? 4, 0, options.projects ?? 0];
   const visited = await visit(browser, await served.link(), options);
   await inGraph(visited.page, "vps this host").waitFor();
   await look(visited);
@@ -136,6 +138,34 @@ test.each([
     expect(await accessibility(), "with a host's details").toEqual([]);
   }),
 );
+
+test("the view by project folds replicas and jobs, unfolds them by keyboard, and survives a reload", () =>
+  looking({ projects: 2, isPhone: true, width: 390, height: 800 }, async ({ page, accessibility }) => {
+    await page.getByRole("link", { name: "Projects" }).press("Enter");
+    const inShop = (name: string) => page.getByRole("group", { name: "shop" }).getByRole("link", { name });
+    await inShop("cache unprotected").waitFor();
+    await inShop(":5432 refused").waitFor();
+    await inShop("12 finished").press("Enter");
+    await inShop(markup).waitFor();
+    await inShop("api ×4").press("Enter");
+    await inShop("shop-api-2 office, unhealthy").press("Enter");
+    await page.reload();
+    await inShop("shop-api-1").waitFor();
+    await panelOf(page).getByLabel("Policies").getByText("shop/api").waitFor();
+    expect(await accessibility()).toEqual([]);
+    expect(await page.evaluate("document.documentElement.scrollWidth <= innerWidth")).toBe(true);
+    await inGraph(page, "blog/worker to shop/db, refused, tcp/5432").press("Enter");
+    await panelOf(page).getByText("4 containers").waitFor();
+  }));
+
+test("with 300 containers, arrows between projects appear on demand, except refused ones", () =>
+  looking({ projects: 20, dark: true }, async ({ page }) => {
+    await page.getByRole("link", { name: "Projects" }).click();
+    const between = () => page.locator("svg > g:not(.inner) title").allTextContents();
+    await expect.poll(between, { timeout: 100_000 }).toEqual(["blog/worker to shop/db, refused, tcp/5432"]);
+    await page.locator("[data-id='compose:wiki/api']").focus();
+    await expect.poll(between, { timeout: 100_000 }).toContain("wiki/api to shop/api, tcp/3000");
+  }));
 
 test("a hidden page sends no requests", () =>
   looking({}, async ({ page }) => {

@@ -19,6 +19,8 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "kube/controller/admissions.ts intrudersMax",
     "kube/host-network.ts meshAddressesMax",
     "router/map/page/fold.ts rowsMax",
+    "router/map/page/project-card.tsx portsMax",
+    "router/map/page/summary.tsx unprotectedMax",
     "router/map/page/summary.tsx warningsMax",
     "router/metrics/peer-metrics.ts peersMax",
     "router/status/duplicate-warnings.ts namedMax",

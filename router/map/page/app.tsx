@@ -1,12 +1,13 @@
-/** The page's frame: the search, the connection to the router, the graph with its legend, and the side panel. */
-import { useEffect, useRef } from "preact/hooks";
+/** The page's frame: the choice of view, the search, the connection to the router, the graph with its legend, and the side panel. */
+import { useEffect, useMemo, useRef } from "preact/hooks";
 import { Panel } from "./details.tsx";
 import { count, formatTime } from "./format.ts";
 import { Graph } from "./graph.tsx";
 import { mesh, standing } from "./live.ts";
 import type { Mesh } from "./mesh.ts";
 import { isDown, tones, toneTexts } from "./paths.ts";
-import { linkTo, search } from "./place.ts";
+import { linkTo, search, selected, view } from "./place.ts";
+import { byProject } from "./projects.ts";
 
 export function App() {
   const self = mesh.value?.cards[0]?.name;
@@ -14,32 +15,52 @@ export function App() {
     // Name the host in the title, because the maps of several hosts may be open at once.
     if (self !== undefined) document.title = `${self} – weave map`;
   }, [self]);
+  const shown = useMemo(
+    () => (mesh.value && view.value === "projects" ? byProject(mesh.value) : mesh.value),
+    [mesh.value, view.value],
+  );
   return (
     <>
       <header>
         <h1>weave</h1>
+        {mesh.value && <Views mesh={mesh.value} />}
         {mesh.value && <Totals mesh={mesh.value} />}
-        {mesh.value && <Legend mesh={mesh.value} />}
+        {shown && <Legend mesh={shown} />}
         <Search />
       </header>
       <Notice />
-      {mesh.value && <Graph mesh={mesh.value} />}
-      {mesh.value && <Panel mesh={mesh.value} />}
+      {shown && <Graph mesh={shown} />}
+      {shown && mesh.value && <Panel shown={shown} byHost={mesh.value} />}
     </>
   );
 }
 
-function Totals({ mesh: { view } }: { readonly mesh: Mesh }) {
-  const down = view.hosts.filter(isDown).length;
-  const containers = view.hosts.flatMap((host) => host.containers).length;
+/** The switch between the two views. A selected container stays selected, because both views have it. */
+function Views({ mesh: { cards } }: { readonly mesh: Mesh }) {
+  const kept = cards.some(({ services }) => services.some(({ id, container }) => container && id === selected.value));
   return (
-    <p>{`${count(view.hosts.length, "host")}${down > 0 ? ` (${down} down)` : ""}, ${count(containers, "container")}`}</p>
+    <nav aria-label="View">
+      {(["hosts", "projects"] as const).map((name) => (
+        <a key={name} href={linkTo(kept ? selected.value : "", name)} aria-current={name === view.value && "page"}>
+          {name === "hosts" ? "Hosts" : "Projects"}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+function Totals({ mesh }: { readonly mesh: Mesh }) {
+  const { hosts } = mesh.view;
+  const down = hosts.filter(isDown).length;
+  const containers = hosts.flatMap((host) => host.containers).length;
+  return (
+    <p>{`${count(hosts.length, "host")}${down > 0 ? ` (${down} down)` : ""}, ${count(containers, "container")}`}</p>
   );
 }
 
 /** Explains the colours of the wires that the graph currently shows. */
 function Legend({ mesh: { links } }: { readonly mesh: Mesh }) {
-  const texts = { ...toneTexts, idle: "other", refused: "refused" };
+  const texts = { ...toneTexts, idle: view.value === "projects" ? "allowed" : "other", refused: "refused" };
   return (
     <ul aria-label="Legend">
       {[...tones.toReversed().filter((tone) => tone !== "idle"), "refused" as const, "idle" as const]

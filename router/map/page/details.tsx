@@ -3,15 +3,27 @@
  * it.
  */
 import type { MapFlowView } from "../../../api/mesh-map.ts";
-import { formatAge, formatBytes, formatPort, formatShare, formatTime, withShortIds } from "./format.ts";
+import { Facts, Ids } from "./facts.tsx";
+import { count, formatAge, formatBytes, formatPort, formatShare, formatTime, withShortIds } from "./format.ts";
 import { rowOf } from "./host-card.tsx";
 import { type Card, faultOf, type Link, type Mesh, type Port, type Service, touches } from "./mesh.ts";
 import type { Path } from "./paths.ts";
 import { linkTo, selected } from "./place.ts";
+import { AboutProject, AboutReplicas, Protections } from "./project-details.tsx";
 import { Links, List, Summary } from "./summary.tsx";
 
-export function Panel({ mesh }: { readonly mesh: Mesh }) {
+interface Props {
+  /** The mesh as the current view groups it. */
+  readonly shown: Mesh;
+  readonly byHost: Mesh;
+}
+
+export function Panel({ shown, byHost }: Props) {
   const isSelected = ({ id }: { readonly id: string }) => id === selected.value;
+  const hasSelection = ({ cards, links }: Mesh) =>
+    [...cards, ...cards.flatMap(({ services }) => services), ...links].some(isSelected);
+  // Single containers and hosts are described in the same way in both views.
+  const mesh = hasSelection(shown) ? shown : byHost;
   const card = mesh.cards.find(isSelected);
   const service = mesh.cards.flatMap(({ services }) => services).find(isSelected);
   const link = mesh.links.find(isSelected);
@@ -19,7 +31,7 @@ export function Panel({ mesh }: { readonly mesh: Mesh }) {
   return (
     <aside key={selected.value} aria-label="Details">
       {title === undefined ? (
-        <Summary mesh={mesh} />
+        <Summary mesh={shown} byHost={byHost} />
       ) : (
         <h2>
           {title}
@@ -28,9 +40,10 @@ export function Panel({ mesh }: { readonly mesh: Mesh }) {
           </a>
         </h2>
       )}
-      {card && <AboutCard card={card} mesh={mesh} />}
+      {card?.kind && <AboutProject card={card} mesh={mesh} />}
+      {card && !card.kind && <AboutCard card={card} mesh={mesh} />}
       {service && <AboutService service={service} mesh={mesh} />}
-      {link && <AboutLink link={link} />}
+      {link && (mesh === byHost ? <AboutLink link={link} /> : <AboutFoldedLink link={link} />)}
     </aside>
   );
 }
@@ -73,13 +86,22 @@ function AboutCard({ card: { id, host, services, paths }, mesh }: { readonly car
 }
 
 function AboutService({ service, mesh }: { readonly service: Service; readonly mesh: Mesh }) {
-  const { id, card, container, hasEnded, role } = service;
+  const { id, card, container, hasEnded, role, members } = service;
   const { bytesIn = null, bytesOut = null } = container ?? {};
+  const links = <Links links={mesh.links.filter((link) => touches(link, id))} />;
+  if (members !== undefined)
+    return (
+      <AboutReplicas row={service}>
+        <Ports ports={mesh.ports.filter((port) => port.service && members.includes(port.service))} />
+        {links}
+      </AboutReplicas>
+    );
   return (
     <>
       <Facts
         facts={{
           Host: card.host?.name,
+          Project: service.workload?.project,
           Health: hasEnded ? "ended" : (faultOf(service) ?? container?.health),
           Networks: container?.networks.join(", "),
           Names: container?.names.join("\n"),
@@ -87,10 +109,11 @@ function AboutService({ service, mesh }: { readonly service: Service; readonly m
           Traffic: bytesIn === null ? null : `${formatBytes(bytesIn)} in, ${formatBytes(bytesOut ?? 0)} out`,
         }}
       />
+      <Protections containers={container ? [service] : []} />
       <Ports
         ports={mesh.ports.filter((port) => port.service === service || (role === "ports" && port.card === card))}
       />
-      <Links links={mesh.links.filter((link) => touches(link, id))} />
+      {links}
       {container && <Ids facts={{ Id: container.id }} />}
     </>
   );
@@ -119,9 +142,30 @@ function Ports({ ports }: { readonly ports: readonly Port[] }) {
 function AboutLink({ link: { from, flows, path } }: { readonly link: Link }) {
   return (
     <>
-      {flows.map(aboutFlow)}
+      {flows.map((flow) => aboutFlow(flow))}
       {flows.length === 0 && <p>No visitor in the last hour.</p>}
       <List title={`Path from ${from.card.name}`}>{path ? [aboutPath(path)] : []}</List>
+    </>
+  );
+}
+
+/** Describes a link between two rows of the view by project, with one section for each port and verdict. */
+function AboutFoldedLink({ link: { flows } }: { readonly link: Link }) {
+  const alike = Map.groupBy(flows, (flow) => [formatPort(flow), flow.verdict, flow.policies].join());
+  return (
+    <>
+      {Array.from(alike.values(), (some) => {
+        const distinct = (end: "from" | "to") => {
+          const { size } = new Set(some.map((flow) => `${flow[end].host} ${flow[end].name}`));
+          const { name, address } = (some[0] as MapFlowView)[end];
+          return size > 1 ? count(size, "container") : (name ?? address);
+        };
+        const total = (field: "bytesOut" | "bytesIn") => some.reduce((bytes, flow) => bytes + flow[field], 0);
+        const latest = some.reduce((best, flow) => (flow.lastMs < best.lastMs ? flow : best));
+        const sum = { ...latest, bytesOut: total("bytesOut"), bytesIn: total("bytesIn") };
+        return aboutFlow(sum, { From: distinct("from"), To: distinct("to") });
+      })}
+      {flows.length === 0 && <p>No visitor in the last hour.</p>}
     </>
   );
 }
@@ -144,7 +188,8 @@ function Verdict({ flow: { from, to, protocol, verdict, policies } }: { readonly
   );
 }
 
-function aboutFlow(flow: MapFlowView) {
+/** `ends` replaces the addresses of the flow's two ends. */
+function aboutFlow(flow: MapFlowView, ends?: Readonly<Record<"From" | "To", string | null>>) {
   const { from, to, protocol, bytesOut, bytesIn, lastMs } = flow;
   return (
     <section>
@@ -154,6 +199,7 @@ function aboutFlow(flow: MapFlowView) {
           Port: protocol === "dns" ? null : formatPort(flow),
           From: from.address,
           To: from.type === "internet" ? to.name : to.address,
+          ...ends,
           Traffic: protocol === "dns" ? null : `${formatBytes(bytesOut)} sent, ${formatBytes(bytesIn)} answered`,
           Last: `${formatAge(lastMs)} ago`,
         }}
@@ -176,30 +222,6 @@ function aboutPath({ peer, reporter, tone, text, why, endpoint, interface: devic
           Loss: loss === null ? null : formatShare(loss),
         }}
       />
-    </details>
-  );
-}
-
-interface FactsProps {
-  /** The values to list, by their label. A label without a value is left out. */
-  readonly facts: Readonly<Record<string, string | null | undefined>>;
-}
-
-function Facts({ facts }: FactsProps) {
-  return (
-    <dl>
-      {Object.entries(facts).map(
-        ([name, value]) => value && [<dt key={name}>{name}</dt>, <dd key={value}>{value}</dd>],
-      )}
-    </dl>
-  );
-}
-
-function Ids({ facts }: FactsProps) {
-  return (
-    <details class="ids">
-      <summary>Ids and keys</summary>
-      <Facts facts={facts} />
     </details>
   );
 }

@@ -24,6 +24,12 @@ export function formatPort({ protocol, port }: MapFlowView): string {
   return port === null ? protocol : `${protocol}/${port}`;
 }
 
+/** Formats the distinct ports of some flows, and names at most two of them: `tcp/80, udp/53 +2`. */
+export function formatPorts(flows: readonly MapFlowView[]): string {
+  const [first, second, ...rest] = [...new Set(flows.map(formatPort))].sort();
+  return [first, second].filter(Boolean).join(", ") + (rest.length > 0 ? ` +${rest.length}` : "");
+}
+
 /** Formats the ports of a host for a row, and names at most `most` of them: `80, 443, 53/udp +2`. */
 export function formatHostPorts(ports: readonly MapPortView[], most: number): string {
   const texts = [...new Set(ports.map(({ hostPorts }) => hostPorts.replace("/tcp", "")))];

@@ -1,17 +1,17 @@
 /** The drawing: a card for each host, and a wire for each link between two services. */
-import { useEffect, useMemo } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { foldedOf } from "./fold.ts";
 import { type Face, facesOf, HostCard } from "./host-card.tsx";
 import { type Box, gridFor, orderFor, place, type Route, routesOf, type Size, type Wire } from "./layout.ts";
-import { isAbout, type Link, type Mesh, type Service, touches } from "./mesh.ts";
-import { linkTo, search, selected } from "./place.ts";
+import { foundIn, type Mesh, type Service, touches } from "./mesh.ts";
+import { search, selected, useScrollToSelection, view } from "./place.ts";
+import { ProjectDrawing } from "./project-graph.tsx";
 import { useRoom } from "./room.ts";
-
-/** A link that had no packet for this long is drawn pale. */
-const recentMs = 300_000;
+import { Line } from "./wire.tsx";
 
 export function Graph({ mesh }: { readonly mesh: Mesh }) {
   const { frame, room } = useRoom();
+  const Drawing = view.value === "projects" ? ProjectDrawing : HostDrawing;
   return (
     <main ref={frame} aria-label="Graph">
       {room.value && <Drawing mesh={mesh} room={room.value} />}
@@ -19,11 +19,9 @@ export function Graph({ mesh }: { readonly mesh: Mesh }) {
   );
 }
 
-function Drawing({ mesh, room }: { readonly mesh: Mesh; readonly room: Size }) {
+function HostDrawing({ mesh, room }: { readonly mesh: Mesh; readonly room: Size }) {
   const { cards, ports } = mesh;
-  const found = search.value
-    ? cards.flatMap(({ services }) => services).filter((service) => isAbout(service, search.value))
-    : [];
+  const found = foundIn(cards, search.value);
   const { links, rows } = foldedOf(mesh, selected.value, found);
   const selectedIds = selected.value ? [selected.value] : [];
   const focus = search.value ? found.map(({ id }) => id) : selectedIds;
@@ -54,13 +52,7 @@ function Drawing({ mesh, room }: { readonly mesh: Mesh; readonly room: Size }) {
   const order = useMemo(() => orderFor(sizes, wires, grid), [cards.length, grid.columns, talking]);
   const { boxes, height } = place(sizes, order, grid);
   const routes = routesOf(boxes, wires, grid.width);
-  useEffect(() => {
-    if (!selected.value) return;
-    const row =
-      document.querySelector(`[data-id="${CSS.escape(selected.value)}"]`) ??
-      document.querySelector("[data-marked=true]");
-    row?.scrollIntoView({ block: "nearest" });
-  }, [selected.value]);
+  useScrollToSelection();
 
   return (
     <div class="drawing" style={{ zoom: `${grid.scale}`, height: `${Math.floor(height)}px` }}>
@@ -84,30 +76,4 @@ function endAt(faces: readonly Face[], service: Service, offset: number): Wire[n
   const card = faces.findIndex((face) => face.card === service.card);
   const { y = 0, height = 0 } = faces[card]?.rows.find(({ id }) => id === service.id) ?? {};
   return { card, y: y + height / 2 + 1 + offset };
-}
-
-function Line({ link, route, isFaded }: { readonly link: Link; readonly route: Route; readonly isFaded: boolean }) {
-  const { id, from, to, tone, bytes, flows } = link;
-  const isOld = flows.every(({ lastMs }) => lastMs > recentMs);
-  // The line's width grows with the logarithm of the traffic, from 10 kB to 10 GB.
-  const width = 1.4 + Math.min(6, Math.max(0, Math.log10(bytes) - 4)) / 3;
-  return (
-    <a
-      href={linkTo([from, to].find(({ role }) => role === "folded")?.card.id ?? id)}
-      class={`wire ${tone}`}
-      data-faded={isFaded}
-      data-old={isOld}
-    >
-      <title>{`${from.name} to ${to.name}${tone === "refused" ? ", refused" : ""}`}</title>
-      <path d={route.path} class="reach" />
-      <path d={route.path} class="stroke" stroke-width={width} />
-      <path d={route.arrow} class="arrow" />
-      {tone === "refused" && (
-        <g transform={`translate(${route.mark.x} ${route.mark.y})`}>
-          <circle r="8" />
-          <path d="M-3-3L3 3M-3 3L3-3" class="cross" />
-        </g>
-      )}
-    </a>
-  );
 }

@@ -112,7 +112,7 @@ function listOf({ id, services }: Card, { isWanted, ports }: Drawn): readonly Ro
   return rows.length > 0 ? rows : [{ id, name: "no containers", remark: "", kind: "quiet" }];
 }
 
-function outsideRowOf(service: Service, links: readonly Link[]): Row {
+export function outsideRowOf(service: Service, links: readonly Link[]): Row {
   const { id, name, role, card } = service;
   const own = links.filter(({ from, to }) => from === service || to === service);
   const passed = own.filter(({ tone }) => tone !== "refused");
@@ -189,6 +189,6 @@ export function HostCard({ face: { card, rows }, box: { x, y, width, height }, m
   );
 }
 
-function inPixels(lengths: Readonly<Record<string, number>>): Record<string, string> {
+export function inPixels(lengths: Readonly<Record<string, number>>): Record<string, string> {
   return Object.fromEntries(Object.entries(lengths).map(([name, value]) => [name, `${value}px`]));
 }

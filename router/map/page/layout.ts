@@ -70,7 +70,7 @@ export function gridFor({ width, heights }: Cards, room: Size): Grid {
 }
 
 /** Distributes the items round-robin over the columns, from the right, so that the first column has the fewest. */
-function dealt<Item>(items: readonly Item[], columns: number): readonly (readonly Item[])[] {
+export function dealt<Item>(items: readonly Item[], columns: number): readonly (readonly Item[])[] {
   return Array.from({ length: columns }, (_, column) =>
     items.filter((_, at) => columns - 1 - (at % columns) === column),
   );
@@ -93,8 +93,7 @@ export function place({ width, heights }: Cards, order: readonly number[], grid:
   const { columns } = grid;
   const heightsIn = (cards: readonly number[]) => cards.map((card) => heights[card] ?? 0);
   const height = Math.max(grid.height, heightOf(heightsIn(order), columns));
-  const across = clamp((grid.width - 2 * margin.width - columns * width) / Math.max(1, columns - 1), gap.across);
-  const left = (grid.width - columns * (width + across) + across) / 2;
+  const { across, left } = spacingOf(width, grid);
   const boxes: Box[] = [];
   for (const [column, stack] of dealt(order, columns).entries()) {
     const free = height - sum(heightsIn(stack));
@@ -108,10 +107,40 @@ export function place({ width, heights }: Cards, order: readonly number[], grid:
   return { boxes, height };
 }
 
-/** Swaps cards as long as that makes the wires shorter, and the columns not much higher. */
-export function orderFor(cards: Cards, wires: readonly Wire[], grid: Grid): readonly number[] {
+/**
+ * Places each stack of card indices in a column, from the top. Unlike with `place`, a card that grows moves only the
+ * cards below it.
+ */
+export function placeFromTop({ width, heights }: Cards, stacks: readonly (readonly number[])[], grid: Grid) {
+  const { across, left } = spacingOf(width, grid);
+  const boxes: Box[] = [];
+  let height = grid.height;
+  for (const [column, stack] of stacks.entries()) {
+    let y = margin.height;
+    for (const card of stack) {
+      boxes[card] = { column, x: left + column * (width + across), y, width, height: heights[card] ?? 0 };
+      y += (heights[card] ?? 0) + gap.down[0];
+    }
+    height = Math.max(height, y - gap.down[0] + margin.height);
+  }
+  return { boxes, height };
+}
+
+/** Returns the gap between two columns of cards of this width, and the left edge of the first column. */
+function spacingOf(width: number, { columns, width: whole }: Grid) {
+  const across = clamp((whole - 2 * margin.width - columns * width) / Math.max(1, columns - 1), gap.across);
+  return { across, left: (whole - columns * (width + across) + across) / 2 };
+}
+
+/** Swaps cards as long as that makes the wires shorter, and the columns not much higher, if `placing` places them. */
+export function orderFor(
+  cards: Cards,
+  wires: readonly Wire[],
+  grid: Grid,
+  placing = (order: readonly number[]) => place(cards, order, grid),
+): readonly number[] {
   const costOf = (order: readonly number[]) => {
-    const { boxes, height } = place(cards, order, grid);
+    const { boxes, height } = placing(order);
     const lengths = wires.map(([from, to]) => {
       const start = boxes[from.card] as Box;
       const end = boxes[to.card] as Box;
@@ -246,7 +275,7 @@ function loopsOf(boxes: readonly Box[], wires: readonly Wire[], drawingWidth: nu
 }
 
 /** Returns a U-shaped route: from `start` on a card's edge out to a lane, along it to `turn`, and back to the edge. */
-function loop(start: Point, turn: Point): Route {
+export function loop(start: Point, turn: Point): Route {
   const side = Math.sign(turn.x - start.x);
   const down = Math.sign(turn.y - start.y);
   const radius = Math.min(lanes.radius, Math.abs(turn.y - start.y) / 2);

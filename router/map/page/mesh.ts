@@ -2,39 +2,45 @@
 import type { RouteView } from "../../../api/announced-routes.ts";
 import type { MembersView } from "../../../api/members.ts";
 import type {
-  FlowEndView,
-  MapContainerView,
   MapFlowView,
   MapHostView,
   MapPortView,
+  MappedContainerView,
   MapView,
+  WorkloadView,
 } from "../../../api/mesh-map.ts";
 import { inOrder, type Path, pathsOf, type Tone } from "./paths.ts";
 
-/** A host, the internet, or all other networks outside the mesh. */
+/** A host, a project, the internet, or all other networks outside the mesh. */
 export interface Card {
   readonly id: string;
   readonly name: string;
   readonly host?: MapHostView;
+  /** The kind of a card that only the view by project has (`projects.ts`). */
+  readonly kind?: WorkloadView["kind"] | "standalone" | "hosts" | undefined;
   readonly paths: readonly Path[];
   readonly routes: readonly RouteView[];
   readonly services: Service[];
 }
 
-/** A container, or another end of a flow. */
+/** A container, another end of a flow, or a row that stands for several of them. */
 export interface Service {
   readonly id: string;
   readonly name: string;
   readonly card: Card;
-  readonly container?: MapContainerView;
+  readonly container?: MappedContainerView;
+  readonly workload?: WorkloadView | undefined;
+  /** In the view by project, the containers that a row stands for, and the row's name without that of its project. */
+  readonly members?: readonly Service[];
+  readonly label?: string;
   /** True if the service was a container that has since ended. */
   readonly hasEnded?: boolean;
   /**
    * Marks a special row. `ports` stands for the published ports of a host, and `visitors` for their clients. `name` is
    * a DNS name. `others` stands for the outside addresses that a router has summed up, and `folded` for the services
-   * that the graph hides (`fold.ts`).
+   * that the graph hides (`fold.ts`). `host` stands for a host's own programs.
    */
-  readonly role?: "ports" | "visitors" | "name" | "others" | "folded";
+  readonly role?: "ports" | "visitors" | "name" | "others" | "folded" | "host";
 }
 
 /** A published port with the container that it leads to. */
@@ -70,8 +76,12 @@ export interface Mesh extends Answers {
   readonly cards: readonly Card[];
   /** All links, the busiest first. */
   readonly links: readonly Link[];
+  /** The links from each client straight to its server, without a stop at a published port. They have no ids. */
+  readonly connections: readonly Link[];
   readonly ports: readonly Port[];
 }
+
+type FlowEnd = MapFlowView["from"];
 
 export function meshOf(answers: Answers): Mesh {
   const { hosts, flows, self } = answers.view;
@@ -83,7 +93,7 @@ export function meshOf(answers: Answers): Mesh {
   const nearby = outsideCard("nearby", "Other networks");
   const ports = portsOf(cards);
   const visitors = () => serviceNamed(internet, "visitors", { role: "visitors" });
-  const serviceOf = (end: FlowEndView, isClient: boolean): Service => {
+  const serviceOf = (end: FlowEnd, isClient: boolean): Service => {
     const { type, name, address } = end;
     const known = serviceOnHost(cards, end);
     if (known !== undefined) return known;
@@ -93,17 +103,20 @@ export function meshOf(answers: Answers): Mesh {
     return address === null ? serviceNamed(card, "other addresses", { role: "others" }) : serviceNamed(card, address);
   };
   // A published port has its links even without traffic, so that the layout does not change when clients connect.
-  const published = ports.filter(isOpenToVisitors).flatMap((port) => linksThrough(port, visitors(), []));
+  const open = ports.filter(isOpenToVisitors);
+  const published = open.flatMap((port) => linksThrough(port, visitors(), []));
+  const connections = open.flatMap(({ service }) => (service ? linkOf(visitors(), service, []) : []));
   const used = flows.flatMap((flow) => {
     const from = serviceOf(flow.from, true);
     const to = serviceOf(flow.to, false);
+    connections.push(linkOf(from, to, [flow]));
     const port = from.role === "visitors" ? portFor(flow, to, ports) : undefined;
     return port === undefined ? linkOf(from, to, [flow]) : linksThrough(port, from, [flow]);
   });
   const all = [...cards, ...[internet, nearby].filter(({ services }) => services.length > 0)];
   // The order of flows changes with their traffic, and rows must not move.
   for (const { services } of all) services.sort((a, b) => rankOf(a) - rankOf(b) || inOrder(a, b));
-  return { ...answers, cards: all, links: joined([...published, ...used]), ports };
+  return { ...answers, cards: all, links: joined([...published, ...used]), connections, ports };
 }
 
 function outsideCard(id: string, name: string): Card {
@@ -120,7 +133,7 @@ function cardOf(host: MapHostView, paths: readonly Path[], allRoutes: readonly R
   const card: Card = { id: host.id, name: host.name, host, paths, routes, services: [] };
   for (const container of host.containers) {
     const name = container.name ?? container.names[0]?.split(".")[0] ?? container.id.slice(0, 12);
-    card.services.push({ id: `${host.id}/${container.id}`, name, card, container });
+    card.services.push({ id: `${host.id}/${container.id}`, name, card, container, workload: container.workload });
   }
   return card;
 }
@@ -140,15 +153,17 @@ function serviceNamed(card: Card, name: string, more: Partial<Service> = {}): Se
  * Returns the service for the end of a flow, or undefined if the end is neither a container nor a host. A container is
  * matched by name if possible, because another container may have its address by now.
  */
-function serviceOnHost(cards: readonly Card[], { type, host, address, name, ended }: FlowEndView): Service | undefined {
+function serviceOnHost(cards: readonly Card[], end: FlowEnd): Service | undefined {
+  const { type, host, address, name, ended, workload } = end;
   const card = cards.find(({ id }) => id === host);
   if (card === undefined) return undefined;
   if (name === null) return card.services.find(({ container }) => container?.addresses.includes(address ?? ""));
-  if (type === "host") return serviceNamed(card, "the host itself");
+  if (type === "host") return serviceNamed(card, "the host itself", { role: "host" });
+  // The flows of another cluster's pod name it `NAME@CLUSTER`.
   const running = card.services.find(
-    ({ name: own, container }) => container && (own === name || container.id === name),
+    ({ name: own, container }) => container && (own === name.split("@")[0] || container.id === name),
   );
-  return running ?? serviceNamed(card, name, { hasEnded: ended === true });
+  return running ?? serviceNamed(card, name, { hasEnded: ended === true, workload });
 }
 
 function portsOf(cards: readonly Card[]): readonly Port[] {
@@ -216,8 +231,14 @@ export function touches({ id: own, from, to }: Link, id: string): boolean {
   return [own, from.id, to.id, from.card.id, to.card.id].includes(id);
 }
 
-/** Whether `words` are part of a name or an address of the service or its host, in any case. */
-export function isAbout({ name, card, container }: Service, words: string): boolean {
+/** Returns the services that a search finds. An empty search finds none. */
+export function foundIn(cards: readonly Card[], words: string): readonly Service[] {
+  return words ? cards.flatMap(({ services }) => services).filter((service) => isAbout(service, words)) : [];
+}
+
+/** Whether `words` are part of a name or an address of the service, its card or one of its members, in any case. */
+function isAbout({ name, card, container, members = [] }: Service, words: string): boolean {
+  if (members.some((member) => isAbout(member, words))) return true;
   const { addresses = [], names = [], networks = [] } = container ?? {};
   const texts = [name, card.name, ...addresses, ...names, ...networks];
   return texts.some((text) => text.toLowerCase().includes(words.trim().toLowerCase()));

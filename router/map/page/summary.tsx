@@ -1,28 +1,34 @@
 /** The side panel without a selection: what needs attention, and the refused and the busiest connections. */
 import type { ComponentChildren } from "preact";
-import { count, formatBytes, formatPort, formatTime, withShortIds } from "./format.ts";
-import { type Card, faultOf, isAbout, type Link, type Mesh } from "./mesh.ts";
+import { count, formatBytes, formatPorts, formatTime, withShortIds } from "./format.ts";
+import { type Card, faultOf, foundIn, type Link, type Mesh } from "./mesh.ts";
 import { linkTo, search } from "./place.ts";
+import { isCrowded, unprotectedIn } from "./projects.ts";
 
 const listedMax = 8;
 /** The maximum number of published ports that a host reports. It must match the limit of `MapHostView.published`. */
 const publishedMax = 64;
 /** The number of warnings that are shown at first. More would push the connections out of sight. */
 const warningsMax = 3;
+const unprotectedMax = 5;
 
-export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Mesh }) {
+/** `mesh` is grouped as in the current view. Hosts that are down and warnings always come from `byHost`. */
+export function Summary({ mesh, byHost }: { readonly mesh: Mesh; readonly byHost: Mesh }) {
+  const { links, members } = mesh;
+  const { cards } = byHost;
   const down = cards.flatMap(({ host }) => (host?.downSince && !host.ephemeral ? host : []));
   const warnings = cards.flatMap(problemsOf).map(([id, text]) => (
     <a key={text} href={linkTo(id)} class="warning">
       {withShortIds(text)}
     </a>
   ));
-  const found = search.value
-    ? cards.flatMap(({ services }) => services).filter((service) => isAbout(service, search.value))
-    : [];
+  const found = foundIn(mesh.cards, search.value);
   return (
     <>
       <h2>Overview</h2>
+      {mesh !== byHost && isCrowded(mesh) && (
+        <p>Point at a project or a service to see its arrows to other projects.</p>
+      )}
       <List title="Found">
         {found.map(({ id, name, card }) => (
           <a key={id} href={linkTo(id)} class="row">
@@ -45,9 +51,34 @@ export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Me
           {warnings.slice(warningsMax)}
         </details>
       )}
+      <Unprotected cards={mesh.cards} />
       <Links links={links} most={listedMax} />
       {links.every(({ flows }) => flows.length === 0) && <p>No connections in the last hour.</p>}
       {!members.admin && <p>These are the connections of this host. The map of an admin shows those of all hosts.</p>}
+    </>
+  );
+}
+
+/** Lists the projects that have unprotected containers, those with the most first. */
+function Unprotected({ cards }: { readonly cards: readonly Card[] }) {
+  const entries = cards
+    .map(({ id, name, services }) => ({ id, name, total: unprotectedIn(services).length }))
+    .filter(({ total }) => total > 0)
+    .toSorted((a, b) => b.total - a.total)
+    .map(({ id, name, total }) => (
+      <a key={id} href={linkTo(id)} class="row unprotected">
+        <span>{name}</span> <small>{count(total, "container")}</small>
+      </a>
+    ));
+  return (
+    <>
+      <List title="No policy protects">{entries.slice(0, unprotectedMax)}</List>
+      {entries.length > unprotectedMax && (
+        <details class="more">
+          <summary>{entries.length - unprotectedMax} more</summary>
+          {entries.slice(unprotectedMax)}
+        </details>
+      )}
     </>
   );
 }
@@ -84,6 +115,8 @@ export function Links({ links, most }: { readonly links: readonly Link[]; readon
   const used = links.filter(({ flows }) => flows.length > 0);
   const { refused = [], passed = [] } = Object.groupBy(used, ({ tone }) => (tone === "refused" ? tone : "passed"));
   const shown = passed.slice(0, most);
+  // The list of the busiest connections shows their traffic, and all other lists show their ports.
+  const entryOf = (link: Link) => linkEntry(link, most !== undefined && link.tone !== "refused");
   return (
     <>
       <List title="Refused">{refused.slice(0, most).map(entryOf)}</List>
@@ -100,13 +133,13 @@ export function Links({ links, most }: { readonly links: readonly Link[]; readon
   );
 }
 
-function entryOf({ id, from, to, flows, tone, bytes }: Link) {
+function linkEntry({ id, from, to, flows, tone, bytes }: Link, showsTraffic: boolean) {
   return (
     <a key={id} href={linkTo(id)} class={`row path ${tone}`}>
       <span>
         <bdi>{from.name} →</bdi> <bdi>{to.name}</bdi>
       </span>{" "}
-      <small>{tone === "refused" && flows[0] ? formatPort(flows[0]) : formatBytes(bytes)}</small>
+      <small>{showsTraffic ? formatBytes(bytes) : formatPorts(flows)}</small>
     </a>
   );
 }

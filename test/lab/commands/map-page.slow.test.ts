@@ -82,6 +82,19 @@ test("a connection between two other hosts that a policy refuses shows, and a cl
   await page.keyboard.press("Escape");
 });
 
+test("a container is marked as unprotected exactly while an unrelated one can reach it", async () => {
+  const canPing = async () => (await lab.exec("h2c1", "ping", "-c1", "-w1", lab.address("h3c1"))).status === 0;
+  await page.getByRole("link", { name: "Projects" }).click();
+  await inGraph(/^h3c1 h3 /).waitFor();
+  const policy = networkPolicy("default/all", { podSelector: {}, ingress: [{ from: [{ namespaceSelector: {} }] }] });
+  await lab.client("h1").call("POST /v1/policy/objects", { manifests: [policy] });
+  await lab.settled();
+  expect(await canPing()).toBe(true);
+  await inGraph(/^h3c1 unprotected/).press("Enter");
+  await shows("Policies", "default/all");
+  await page.getByRole("link", { name: "Hosts" }).click();
+});
+
 test("a cut shows as a way over the third host, until it is healed", async () => {
   await lab.lab("cut", "h1", "h2");
   await shows("Graph", "via h3");
