@@ -54,3 +54,15 @@ test("two projects whose long names differ only at the end have different namesp
   expect(namespaceOf("")).toBe("x".repeat(63));
   expect(namespaceOf("-test")).not.toBe(namespaceOf("-production"));
 });
+
+test("weave.share-labels is true or false, and the labels that it shares must fit their limit", () => {
+  const sharing = { "weave.share-labels": "true" };
+  expect(settingsOf(sharing).sharesLabels).toBe(true);
+  expect(settingsOf({ "weave.share-labels": "false" }).sharesLabels).toBeUndefined();
+  expect(settingsOf({}, sharing).sharesLabels).toBeUndefined();
+  for (const value of ["", "yes", "1", "True"])
+    expect(() => settingsOf({ "weave.share-labels": value })).toThrow("Use true or false");
+  const ofImage = { large: "x".repeat(65_536) };
+  expect(() => settingsOf(sharing, { ...sharing, ...ofImage })).toThrow("65 KiB of labels, and the limit");
+  expect(() => settingsOf({}, ofImage)).not.toThrow();
+});

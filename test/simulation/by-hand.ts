@@ -24,8 +24,8 @@ function launchesOf(hosts: Hosts): readonly LaunchOptions[] {
 }
 
 /** No host runs yet. */
-export function worldOf(hosts: Hosts, seed = 1): World {
-  return new World({ seed, crypto: standInCrypto, launches: launchesOf(hosts) });
+export function worldOf(hosts: Hosts, seed = 1, crypto = standInCrypto): World {
+  return new World({ seed, crypto, launches: launchesOf(hosts) });
 }
 
 /** All hosts were launched `ms` ago. */

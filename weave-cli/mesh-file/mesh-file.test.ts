@@ -172,6 +172,51 @@ describe("a grant", () => {
   });
 });
 
+describe("discovery", () => {
+  const file = (key = "") => `hosts: { vps: { ${key && `key: ${key}`} }, home: { discovery: { weave: { approve: [vps] } } } }`;
+  const serving = (...approved: string[]) => ({ own: { ...nothing, discovery: [{ network: "weave", approved }] } });
+  const approval = "approval of vps for discovery on weave";
+
+  test("approves a host by its key, and only if that key is accepted", () => {
+    expect(plan(file())).toMatchObject({
+      lines: ["add discovery on weave"],
+      waiting: [{ text: expect.stringContaining("weave apply --accept vps") }],
+    });
+    expect(plan(file(vps)).steps.map(({ call }) => call.request)).toEqual([
+      { network: "weave" },
+      { network: "weave", host: vps },
+    ]);
+    expect(plan(file(), serving(vps))).toMatchObject({ steps: [], waiting: [] });
+  });
+
+  test("does not pass a removed host's approval on to its namesake", () => {
+    expect(plan(file(gone), serving(gone)).lines).toEqual([`remove ${approval}`]);
+    expect(plan(file(vps), serving(gone)).lines).toEqual([`remove ${approval}`, `add ${approval}`]);
+    const { text, leftOut } = exportOf({ ...mesh, ...serving(gone), others: new Map([[vps, nothing]]) });
+    expect([parse(text).hosts.home.discovery, leftOut]).toEqual([{ weave: {} }, [expect.stringContaining("removed")]]);
+  });
+
+  test("revokes an approval that the file lacks, and stops serving only with --prune", () => {
+    expect(plan("hosts: { home: { discovery: { weave: {} } } }", serving(vps)).lines).toEqual([`remove ${approval}`]);
+    expect(plan("hosts: { home: {} }", serving(vps)).lines).toEqual([]);
+    expect(plan("hosts: { home: {} }", serving(vps), true).lines).toContain("remove discovery on weave");
+  });
+
+  test("is exported as it is, even for a network that does not exist yet", () => {
+    const own = { ...nothing, discovery: [...serving(vps).own.discovery, { network: "later", approved: [] }] };
+    const present = { own, others: new Map([[vps, nothing]]) };
+    const { text } = exportOf({ ...mesh, ...present });
+    expect(parse(text).hosts.home.discovery).toEqual({ later: {}, weave: { approve: ["vps"] } });
+    expect(plan(text, present, true)).toMatchObject({ steps: [], waiting: [] });
+  });
+
+  test("refuses a host that the file lacks, or confines elsewhere", () => {
+    const home = "home: { discovery: { shared: { approve: [vps] } } }";
+    expect(() => plan(`hosts: { ${home} }`)).toThrow("hosts.home.discovery.shared.approve[0]: the file has no host vps");
+    expect(() => plan(`hosts: { ${home}, vps: { confinement: [weave] } }`)).toThrow("the confinement of vps lacks");
+  });
+});
+
 test("--prune leaves a confinement, a runtime's network, and a host that the file does not name", () => {
   const grants = [{ kind: "route", host: vps, id: "default", names: [], by: home }] as const;
   expect(plan("hosts: {}", { grants }, true).lines).toEqual(["remove network shared"]);

@@ -35,7 +35,8 @@ export function drawRuntimeScenario(seed: number): Scenario {
   const mayHaveAllowlist = ({ runtime }: Command) => runtime === "podman" || (runtime === "docker" && seed % 2 === 0);
   const labelled = commands.map(([afterMs, command]) => {
     const hasAllowlist = command.kind === "run" && mayHaveAllowlist(command) && randomBelow(random, 3) === 0;
-    const more = command.kind === "run" && { version: String(afterMs), ...(hasAllowlist && { hasAllowlist }) };
+    const shared = command.runtime !== "cni" && afterMs % 2 === 0 ? { token: `secret-${afterMs}` } : undefined;
+    const more = command.kind === "run" && { version: String(afterMs), shared, ...(hasAllowlist && { hasAllowlist }) };
     return [afterMs, { ...command, ...more }] as const;
   });
   return runtimeScenario(seed, [...labelled, ...faults]);

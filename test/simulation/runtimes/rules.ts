@@ -11,7 +11,7 @@ import type { Machine } from "../features/machine.ts";
 import { domain, type FeatureRouter } from "../features/router.ts";
 import { hasSettled } from "../features/rules.ts";
 import type { Veth } from "../features/veths.ts";
-import type { ModelContainer } from "./runtime.ts";
+import { labelsOf, type ModelContainer } from "./runtime.ts";
 import { allowedName, networkNames, routedNetwork } from "./work.ts";
 
 /** Whether the port's frames get as far as the policies. */
@@ -107,6 +107,7 @@ export function* brokenAtRest(
     yield* wrongAllowlist(machine, container, containers);
     if (!container.name.startsWith("cni")) yield* wrongNames(machine, container, reader);
   }
+  yield* wrongListings(machine, containers, reader);
   yield* hasSettled({ router });
   yield* leaks(machine, containers, router, reader);
 }
@@ -181,6 +182,28 @@ function* wrongNames(machine: Machine, container: ModelContainer, reader: Featur
       if (entry?.id !== id || entry.labelled?.labels["app"] !== app || Boolean(entry.isUnhealthy) === isHealthy)
         yield `another host has the wrong labels or health of ${name}`;
   }
+}
+
+/** Another host lists a running container exactly if it has opted in, with all its labels. It gets no secret by gossip. */
+function* wrongListings(
+  machine: Machine,
+  containers: readonly ModelContainer[],
+  reader: FeatureRouter,
+): Iterable<string> {
+  for (const network of networkNames) {
+    const expected = containers.flatMap((container) => {
+      const { id, shared, startedAt } = container;
+      const veths = shared ? vethsOf(machine, container).filter((veth) => veth.network === numberOf(network)) : [];
+      return veths.map(({ address }) => JSON.stringify([id, address, startedAt, labelsOf(container)]));
+    });
+    const listed = (reader.features.discovery.listings.get().get(network)?.containers ?? []).map(
+      ({ id, addresses, startedAt, labels }) => JSON.stringify([id, addresses[0], startedAt, labels]),
+    );
+    if (listed.toSorted().join() !== expected.toSorted().join())
+      yield `discovery lists [${listed.join()}] on ${network}, and not [${expected.join()}]`;
+  }
+  for (const { name, labelled } of reader.features.directory.all())
+    if (labelled?.labels["token"] !== undefined) yield `the directory has a secret label of ${name}`;
 }
 
 function* leaks(

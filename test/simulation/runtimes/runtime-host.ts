@@ -61,6 +61,8 @@ export class RuntimeHost {
     world.time.schedule(2_000, () => {
       site.use({ kind: "create-network", host: 0, network: networkNames[1] });
       site.use({ kind: "apply-policy", host: 0, policy: "db", to: "db", from: "nobody" });
+      const approval = { key: site.host.identity.key, name: site.host.name };
+      for (const network of networkNames) this.#reader.router?.features.discovery.served.set(network, [approval]);
     });
     world.time.afterEach = () => {
       runPromises();

@@ -20,6 +20,8 @@ export interface ModelContainer extends Settings {
   netns: Netns | undefined;
   /** Defined while its first process runs. */
   pid: number | undefined;
+  /** The virtual time of its last start. */
+  startedAt?: Millis;
   isHealthy: boolean;
 }
 
@@ -123,6 +125,7 @@ export abstract class Runtime {
       throw error;
     }
     container.pid = 2 + randomBelow(this.random, 2 ** 22);
+    container.startedAt = Math.floor(this.site.world.time.now);
     container.netns.paths.push(netnsOfProcess(container.pid));
     this.announce(container, "start");
   }
@@ -287,12 +290,13 @@ export abstract class Runtime {
       const container = find();
       if (container === undefined) return undefined;
       const Health = container.hasHealthCheck ? { Status: container.isHealthy ? "healthy" : "unhealthy" } : undefined;
+      const StartedAt = new Date(container.startedAt ?? 0).toISOString();
       const Networks = Object.fromEntries(container.networks.map((name) => [name, membershipOf(container, name)]));
       return {
         Id: id,
         Name: container.name,
         Image: "image",
-        State: { Running: container.pid !== undefined, Pid: container.pid ?? 0, Health },
+        State: { Running: container.pid !== undefined, Pid: container.pid ?? 0, StartedAt, Health },
         Config: { Labels: labelsOf(container) },
         HostConfig: { Privileged: container.isPrivileged },
         NetworkSettings: { Networks },
@@ -318,10 +322,11 @@ export abstract class Runtime {
   }
 }
 
-export function labelsOf({ app, version, hasRoute, hasAllowlist }: Settings): Readonly<Record<string, string>> {
+export function labelsOf({ app, version, hasRoute, hasAllowlist, shared }: Settings): Readonly<Record<string, string>> {
   return {
     app,
     ...(version && { version }),
+    ...(shared && { ...shared, "weave.share-labels": "true" }),
     ...(hasRoute && { "weave.route": routedNetwork }),
     ...(hasAllowlist && { "weave.egress": `${routedNetwork},${allowedName}` }),
   };

@@ -19,6 +19,8 @@ export interface Settings {
   readonly app: string;
   /** The value of the label `version`, which no policy selects. */
   readonly version?: string | undefined;
+  /** Labels for a proxy. With them the container also has `weave.share-labels=true`. */
+  readonly shared?: Readonly<Record<string, string>> | undefined;
   readonly networks: readonly string[];
   readonly hasRoute: boolean;
   readonly hasHealthCheck: boolean;
