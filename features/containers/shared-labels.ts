@@ -69,6 +69,10 @@ export function optsIn(own: Labels, all: Labels): boolean {
   );
 }
 
+export function unsharedWarning(name: string): string {
+  return `the container ${name} has the label ${shareLabel}, which has no effect, because the container has no interface of its own on a network with the driver weave. Connect it to one, or move its labels to the container or pod whose network it uses`;
+}
+
 /** The keys that conventionally name a workload. The map and suggested policies need them. */
 const namingKeys: ReadonlySet<string> = new Set([composeProject, composeService, "app", "app.kubernetes.io/name"]);
 

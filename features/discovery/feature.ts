@@ -1,5 +1,6 @@
 /** Discovery: lists the containers of trusted hosts, with their labels, for proxies and monitors (README.md). */
 import type { Controller } from "../../base/controller.ts";
+import { derived } from "../../base/input.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
@@ -9,7 +10,6 @@ import { answerLabelQuestions, sharingRowsOf } from "./label-answers.ts";
 import { LabelCopies } from "./label-copies.ts";
 import { LabelFetcher } from "./label-fetcher.ts";
 import type { Listings } from "./listing.ts";
-import { ReachableHosts } from "./reachable-hosts.ts";
 import { Selection } from "./selection.ts";
 import { ServedNetworks } from "./served-networks.ts";
 import { DiscoveryViews } from "./views.ts";
@@ -31,7 +31,6 @@ export class Discovery implements Feature {
   readonly served: ServedNetworks;
   readonly listings: Listings;
   readonly #selection: Selection;
-  readonly #reachable: ReachableHosts;
   readonly #fetcher: LabelFetcher;
   readonly #views: DiscoveryViews;
   readonly #copying: Controller;
@@ -41,8 +40,9 @@ export class Discovery implements Feature {
     const ownRows = sharingRowsOf(deps.table);
     const copies = new LabelCopies(deps.store);
     const fetcher = new LabelFetcher(deps, copies);
-    this.#reachable = new ReachableHosts(deps);
-    const parts = { ...deps, served, ownRows, copies, fetcher, reachable: this.#reachable.hosts };
+    // The mesh keeps a host present while its router or this one restarts, so a restart drops no backend.
+    const reachable = derived({ present: deps.revisions.present }, () => new Set([deps.self, ...deps.present()]));
+    const parts = { ...deps, served, ownRows, copies, fetcher, reachable };
     const selection = new Selection(parts);
     const views = new DiscoveryViews({ ...parts, selection });
     this.served = served;
@@ -59,14 +59,13 @@ export class Discovery implements Feature {
     this.#copying = deps.controllers.add({
       name: "the stored labels of other hosts' containers",
       warningKind: this.warningKind,
-      inputs: { wanted: selection.wanted, copies: copies.revision, reachable: this.#reachable.hosts },
-      apply: ({ wanted }) => {
+      inputs: { wanted: selection.wanted, copies: copies.revision, reachable },
+      apply: ({ wanted, reachable: hosts }) => {
         try {
           copies.keepOnly(wanted);
-          this.#reachable.store(wanted.keys());
         } finally {
           // A failing disk must not keep new containers from being listed.
-          fetcher.follow(wanted, deps.present());
+          fetcher.follow(wanted, hosts);
         }
       },
     });
@@ -74,14 +73,12 @@ export class Discovery implements Feature {
 
   /** It must be called when the directory has this host's own entries. */
   async begin(): Promise<void> {
-    this.#reachable.begin();
     await this.#copying.start();
     this.#selection.isKnown.set(true);
   }
 
   close(): void {
     this.#fetcher.close();
-    this.#reachable.close();
   }
 
   statusLine(): string | undefined {

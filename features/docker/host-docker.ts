@@ -13,7 +13,9 @@ import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts"
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
+import { idOf } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
+import { shareLabel, unsharedWarning } from "../containers/shared-labels.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { DockerAdapter } from "./adapter.ts";
@@ -166,7 +168,18 @@ export class HostDocker implements Feature {
       this.#overlay.deferredStarts.warnings(),
       this.#network.problem ?? [],
       this.#dns?.resolvers.warnings() ?? [],
+      this.#unsharedWarnings(),
     ].flat();
+  }
+
+  /** Warns of running containers that share their labels, but are on none of the mesh's networks. O(containers). */
+  #unsharedWarnings(): readonly string[] {
+    const { adapter, endpoints } = this.#overlay;
+    const attached = new Set(endpoints.all().map(idOf));
+    return [...adapter.containers.values()].flatMap(({ id, name, isRunning, labels, networks, ownMemberships }) => {
+      const isOnWeave = networks.length > ownMemberships.length || attached.has(id);
+      return isRunning && labels[shareLabel] === "true" && !isOnWeave ? unsharedWarning(name) : [];
+    });
   }
 
   /** Removes weave's networks from Docker, for `weave reset`. Call it while the API still answers Docker's calls. */

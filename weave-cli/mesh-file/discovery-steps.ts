@@ -55,8 +55,13 @@ function approvalSteps(planning: HostPlanning, network: string, approved: readon
     if (!identity.isAccepted) return waits(null, `an admin accepts ${other}: weave apply --accept ${other}. ${again}`);
     if (usableNetworks(identity.member)?.includes(network) === false)
       return waits(null, `${other} may use the network ${network}. ${again}`);
+    const risk = identity.member.networks === null ? "" : ", which lets this confined host configure the proxy";
     return [
-      add(path, setting, call("PUT /v1/discovery/{network}/hosts/{host}", { network, host: identity.member.key })),
+      add(
+        path,
+        setting + risk,
+        call("PUT /v1/discovery/{network}/hosts/{host}", { network, host: identity.member.key }),
+      ),
     ];
   });
   return [...revoked, ...added];

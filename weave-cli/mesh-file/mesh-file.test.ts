@@ -173,7 +173,8 @@ describe("a grant", () => {
 });
 
 describe("discovery", () => {
-  const file = (key = "") => `hosts: { vps: { ${key && `key: ${key}`} }, home: { discovery: { weave: { approve: [vps] } } } }`;
+  const file = (key = "") =>
+    `hosts: { vps: { ${key && `key: ${key}`} }, home: { discovery: { weave: { approve: [vps] } } } }`;
   const serving = (...approved: string[]) => ({ own: { ...nothing, discovery: [{ network: "weave", approved }] } });
   const approval = "approval of vps for discovery on weave";
 
@@ -191,7 +192,10 @@ describe("discovery", () => {
 
   test("does not pass a removed host's approval on to its namesake", () => {
     expect(plan(file(gone), serving(gone)).lines).toEqual([`remove ${approval}`]);
-    expect(plan(file(vps), serving(gone)).lines).toEqual([`remove ${approval}`, `add ${approval}`]);
+    expect(plan(file(vps), serving(gone)).lines).toEqual([
+      `remove ${approval}`,
+      `add ${approval}, which lets this confined host configure the proxy`,
+    ]);
     const { text, leftOut } = exportOf({ ...mesh, ...serving(gone), others: new Map([[vps, nothing]]) });
     expect([parse(text).hosts.home.discovery, leftOut]).toEqual([{ weave: {} }, [expect.stringContaining("removed")]]);
   });
@@ -212,7 +216,9 @@ describe("discovery", () => {
 
   test("refuses a host that the file lacks, or confines elsewhere", () => {
     const home = "home: { discovery: { shared: { approve: [vps] } } }";
-    expect(() => plan(`hosts: { ${home} }`)).toThrow("hosts.home.discovery.shared.approve[0]: the file has no host vps");
+    expect(() => plan(`hosts: { ${home} }`)).toThrow(
+      "hosts.home.discovery.shared.approve[0]: the file has no host vps",
+    );
     expect(() => plan(`hosts: { ${home}, vps: { confinement: [weave] } }`)).toThrow("the confinement of vps lacks");
   });
 });

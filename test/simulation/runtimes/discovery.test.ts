@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import { utf8Encode } from "../../../base/bytes.ts";
 import type { Crypto } from "../../../crypto/crypto.ts";
 import { realCrypto } from "../../../crypto/primitives.ts";
-import { launchGraceMs } from "../../../features/discovery/reachable-hosts.ts";
 import { labelQuestionsPerSecondMax } from "../../../gossip/survey/label-messages.ts";
 import { confinedNetwork } from "../confinements.ts";
 import { inOwnTask } from "../promises.ts";
@@ -32,7 +31,8 @@ function story(play: (hosts: Hosts, mesh: DiscoveryMesh) => void, crypto?: Crypt
 }
 
 const idOf = ({ docker }: DiscoveryHost, name: string) => docker.containers.get(name)?.id as string;
-const stateOf = (proxy: DiscoveryHost, name: string) => proxy.show().containers.find((view) => view.name === name)?.state;
+const stateOf = (proxy: DiscoveryHost, name: string) =>
+  proxy.show().containers.find((view) => view.name === name)?.state;
 
 /** Makes the host send what `rewrite` returns in place of each page of labels, or nothing. */
 function tamperWithAnswers({ router }: DiscoveryHost, rewrite: (page: readonly object[]) => unknown): void {
@@ -168,7 +168,9 @@ test(
     tamperWithAnswers(other, (page) => [
       stolen,
       null,
-      ...page.map((details) => (JSON.stringify(details).includes("spoil") ? { ...details, labels: { a: 1 } } : details)),
+      ...page.map((details) =>
+        JSON.stringify(details).includes("spoil") ? { ...details, labels: { a: 1 } } : details,
+      ),
     ]);
     other.run("good", labels);
     other.run("bad", { spoil: "true" });
@@ -178,7 +180,9 @@ test(
     expect(proxy.listed()).toContain(web);
     expect(proxy.listed().find(({ name }) => name === "good")?.addresses).toHaveLength(1);
     expect(proxy.stores("forged")).toBe(false);
-    expect(proxy.router.features.discovery.warnings()).toEqual([expect.stringContaining("h3 does not send the labels")]);
+    expect(proxy.router.features.discovery.warnings()).toEqual([
+      expect.stringContaining("h3 does not send the labels"),
+    ]);
   }),
 );
 
@@ -206,7 +210,7 @@ test(
 test(
   "the listing stays as it is while routers restart, and is back at once after a reboot without the other hosts",
   story(([proxy, home, relay], { world, runChecking }) => {
-    // A router restores its own links at its launch, so only a host behind a relay is absent at first.
+    // The labels must also pass a relay, and the listing must survive its restart.
     world.cut(0, 1);
     world.cut(1, 0);
     world.run(40_000);
@@ -222,7 +226,7 @@ test(
       site.host.kill();
       runChecking(2_000, isUnchanged);
       site.host.start();
-      runChecking(launchGraceMs + 2_000, isUnchanged);
+      runChecking(8_000, isUnchanged);
     }
     home.docker.endEvents();
     runChecking(3_000, isUnchanged);
@@ -235,7 +239,7 @@ test(
     for (const { site } of [home, relay]) site.host.powerCut(false);
     reboot();
     expect(proxy.listed()).toEqual(before);
-    world.run(launchGraceMs);
+    world.run(10_000);
     const unreachable = before.map((container) => ({ ...container, isReachable: false }));
     expect(proxy.listed()).toEqual(unreachable);
     reboot();
