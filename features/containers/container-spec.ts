@@ -19,6 +19,8 @@ export interface ContainerSpec extends Reported {
   readonly netns: string | undefined;
   /** Whether the container passes its health check. True if it has no health check. */
   readonly isHealthy: boolean;
+  /** Whether the container has been asked to exit, and has not done so yet. Absent until it has been inspected. */
+  readonly isStopping?: boolean;
   /** See `InspectedContainer.isThrowAway`. Absent until the container has been inspected. */
   readonly isThrowAway?: boolean;
   /** Present if the container has the label `weave.share-labels=true` and has been inspected. */
@@ -91,8 +93,8 @@ export interface RuntimeAdapter {
   /** Whether runtime-follower.ts should currently be subscribed to the runtime's events. */
   needsEvents(): boolean;
   /**
-   * Calls `changed` with the id of each container whose spec may have changed. Returns undefined if the runtime does
-   * not answer.
+   * Calls `changed` with the id of each container whose spec may have changed, and `stopping` if the only change is
+   * that `isStopping` has become true. Returns undefined if the runtime does not answer.
    */
-  subscribe(changed: (id: string) => void): Promise<Subscription | undefined>;
+  subscribe(changed: (id: string) => void, stopping: (id: string) => void): Promise<Subscription | undefined>;
 }

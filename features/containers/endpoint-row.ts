@@ -29,7 +29,7 @@ const FactsSchema = v.object({
   labelled: v.optional(LabelledSchema),
   /** The container's health check fails, or has not passed yet. */
   isUnhealthy: v.optional(v.boolean()),
-  /** The container has received its stop signal, and has not exited yet. */
+  /** The container has received its stop signal, and has not exited yet. Set only for replicas of a service. */
   isStopping: v.optional(v.boolean()),
 });
 
@@ -136,6 +136,11 @@ export function floatingOn({ allowed = [] }: Pick<Attachment, "allowed">): reado
       if (entry.kind === "mac") return linkLocalOfMac(entry.mac);
       return entry.from === entry.to ? entry.from : [];
     });
+}
+
+/** Whether the container declares a service (`weave.service`). */
+export function isReplica({ names }: Pick<EndpointRow, "names">): boolean {
+  return names.some(({ isService }) => isService);
 }
 
 /** Replaces the names of one source. */

@@ -32,6 +32,7 @@ export function overlayOfRouter(parts: OverlayParts) {
     containers,
     endpoints: parts.table,
     networks,
+    clock: parts.clock,
     /** The default MTU of containers' interfaces. */
     mtu,
     /** The MAC of this host's bridges. */

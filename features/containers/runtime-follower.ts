@@ -6,6 +6,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { BackgroundJobs } from "../../base/background-jobs.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { dockerPartOf, isClosed } from "../../host/containers/attachment.ts";
@@ -16,7 +17,7 @@ import type { FeatureContext } from "../feature.ts";
 import type { ContainerNames } from "./container-names.ts";
 import type { ContainerSpec, NetworkSpec, RuntimeAdapter } from "./container-spec.ts";
 import { settingsIn } from "./descriptions.ts";
-import { type EndpointRow, idOf } from "./endpoint-row.ts";
+import { type EndpointRow, idOf, isReplica } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
 import type { Outcome } from "./life-cycle/effects.ts";
 import type { Observed } from "./life-cycle/requests.ts";
@@ -103,6 +104,19 @@ export class RuntimeFollower {
   }
 
   /**
+   * Marks a replica as stopping. It needs no inspection, which a dockerd that is shutting down would refuse. Other
+   * containers are not marked, because each mark is sent to all hosts.
+   */
+  markStopping(id: string): void {
+    this.#reportToReplicas(id, { isStopping: true }).catch(() => ignoreError("replica-is-inspected-later"));
+  }
+
+  async #reportToReplicas(id: string, observed: Observed): Promise<void> {
+    const rows = this.#deps.table.all().filter((row) => idOf(row) === id && isReplica(row));
+    if (rows.length > 0) await this.#deps.lifeCycle.run({ kind: "report", ports: byPort(rows, () => observed) });
+  }
+
+  /**
    * Makes one attempt to inspect the container and apply the result. Only the endpoint machine calls this; others use
    * `refresh`.
    */
@@ -142,19 +156,25 @@ export class RuntimeFollower {
   async #apply(spec: ContainerSpec): Promise<void> {
     const { lifeCycle, table } = this.#deps;
     const { netns, ownNetworks } = spec;
-    const byPort = (rows: readonly EndpointRow[], observed: (row: EndpointRow) => Observed) =>
-      Object.fromEntries(rows.map((row) => [row.hostInterface, observed(row)]));
     // Skip an interface that Docker has created since the inspection. It gets its labels during its own `Join` call.
     const own = this.#rowsOf(spec.id, spec).filter((row) => !dockerPartOf(row) || networkOf(row, spec));
     const attached = table.all().filter((row) => row.containerId === spec.id && row.runtime?.kind !== spec.runtime);
     try {
-      if (netns === undefined) return;
+      // podman reports no namespace for a container that is paused or stopping, although its interfaces remain.
+      if (netns === undefined) {
+        if (spec.isStopping || !spec.isHealthy) await this.#reportToReplicas(spec.id, healthOf(spec));
+        return;
+      }
       const ports = byPort(own, (row) => this.#observed(row, spec));
       if (own.length > 0) await lifeCycle.run({ kind: "report", ports, container: spec, netns });
       // Interfaces from `weave attach` or CNI keep their names and settings. They only learn the container's other
-      // networks, and its details for discovery.
-      if (attached.length > 0)
-        await lifeCycle.run({ kind: "report", ports: byPort(attached, () => ({ ownNetworks, shared: spec.shared })) });
+      // networks, its details for discovery, and a replica's health.
+      const learned = byPort(attached, (row) => ({
+        ownNetworks,
+        shared: spec.shared,
+        ...(own.length === 0 && (isReplica(row) ? healthOf(spec) : noHealth)),
+      }));
+      if (attached.length > 0) await lifeCycle.run({ kind: "report", ports: learned });
       await this.#hooks.running(spec);
     } finally {
       this.#keepNames(spec);
@@ -167,7 +187,8 @@ export class RuntimeFollower {
     // while it runs.
     const network = networkOf(row, spec);
     return {
-      isUnhealthy: !spec.isHealthy || undefined,
+      ...healthOf(spec),
+      ...(!isReplica(row) && { isStopping: undefined }),
       isForeign: spec.isForeign || undefined,
       isThrowAway: spec.isThrowAway || undefined,
       ownNetworks,
@@ -209,7 +230,10 @@ export class RuntimeFollower {
     const isWanted = () => !this.#hasEnded && this.adapter.needsEvents();
     if (!isWanted()) return this.#unsubscribe();
     if (this.#subscription !== undefined || clock.now() < this.#subscribeAt) return;
-    const subscription = await this.adapter.subscribe((id) => void this.refresh(id));
+    const subscription = await this.adapter.subscribe(
+      (id) => void this.refresh(id),
+      (id) => this.markStopping(id),
+    );
     this.#subscription = subscription;
     if (subscription === undefined || !isWanted()) return this.#unsubscribe();
     void subscription.ended.then(() => {
@@ -288,6 +312,17 @@ export class RuntimeFollower {
     this.#sweeps.add(done);
     return done;
   }
+}
+
+function byPort(rows: readonly EndpointRow[], observed: (row: EndpointRow) => Observed): Record<string, Observed> {
+  return Object.fromEntries(rows.map((row) => [row.hostInterface, observed(row)]));
+}
+
+/** Clears the health of a container that is no longer a replica. */
+const noHealth: Observed = { isUnhealthy: undefined, isStopping: undefined };
+
+function healthOf({ isHealthy, isStopping }: ContainerSpec): Observed {
+  return { isUnhealthy: !isHealthy || undefined, isStopping: isStopping || undefined };
 }
 
 /**

@@ -13,7 +13,7 @@ import { Revision } from "../../base/input.ts";
 import { ipOf, parsePrefix } from "../../base/ip.ts";
 import { read } from "../../base/json/read.ts";
 import { fieldsOf, optionalObject, optionalText } from "../../base/json/schema.ts";
-import { type Fields, messageIn, parseJson } from "../../base/json/values.ts";
+import { type Fields, isFields, messageIn, parseJson } from "../../base/json/values.ts";
 import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import type { EgressInterface } from "../../host/containers/attachment.ts";
@@ -39,6 +39,7 @@ import { inNetworkOrder } from "../networks/network-order.ts";
 import type { Release } from "./address-order.ts";
 import { DaemonFiles, type FileReader } from "./daemon-files.ts";
 import { type DockerNetwork, findNetwork, isWeaves, KnownNetworks, parseNetwork } from "./known-networks.ts";
+import { StopSignals } from "./stop-signals.ts";
 import { serversAskedInside, withoutLoopback } from "./upstream-servers.ts";
 
 /** The part of `DockerPlatform` that the adapter uses. */
@@ -46,6 +47,7 @@ interface AdapterPlatform {
   readonly api: DockerApi;
   readonly files: FileReader;
   readonly hostNameServers: () => readonly string[];
+  readonly unixMs: () => number;
 }
 
 /** A container during Docker's call `Join`. Its aliases, its health and its ports are not known yet. */
@@ -84,7 +86,7 @@ const busyMs: Millis = 10_000;
 const slowMs: Millis = 60_000;
 const followed = {
   type: ["container", "network"],
-  event: ["start", "rename", "connect", "disconnect", "create", "destroy", "health_status"],
+  event: ["start", "rename", "connect", "disconnect", "create", "destroy", "health_status", "kill", "pause", "unpause"],
 };
 
 /** The key in the store for the version of the last dockerd that answered. */
@@ -97,6 +99,7 @@ const imagesMax = 32;
 const DockerEvent = fieldsOf({
   Type: optionalText,
   Action: optionalText,
+  timeNano: v.optional(v.number(), 0),
   Actor: v.optional(fieldsOf({ ID: optionalText, Attributes: optionalObject }), {}),
 });
 
@@ -122,11 +125,15 @@ export class DockerAdapter implements RuntimeAdapter {
   readonly #api: DockerApi;
   readonly #hostNameServers: () => readonly string[];
   readonly #containers = new Map<string, KnownContainer>();
+  readonly #stopSignals: StopSignals;
+  readonly #unixMs: () => number;
   readonly #store: FeatureContext["store"];
   /** Undefined until the router has asked the current dockerd. */
   #version: string | undefined;
 
-  constructor({ api, files, hostNameServers }: AdapterPlatform, store: FeatureContext["store"]) {
+  constructor({ api, files, hostNameServers, unixMs }: AdapterPlatform, store: FeatureContext["store"]) {
+    this.#unixMs = unixMs;
+    this.#stopSignals = new StopSignals(unixMs);
     this.#api = api;
     this.#store = store;
     this.files = new DaemonFiles(() => api.find(), files);
@@ -155,8 +162,8 @@ export class DockerAdapter implements RuntimeAdapter {
     return this.isUp || this.#api.find() !== undefined;
   }
 
-  async subscribe(changed: (id: string) => void): Promise<Subscription | undefined> {
-    const subscription = await this.#api.watch(followed, (event) => this.#take(event, changed));
+  async subscribe(changed: (id: string) => void, stopping: (id: string) => void): Promise<Subscription | undefined> {
+    const subscription = await this.#api.watch(followed, (event) => this.#take(event, changed, stopping));
     if (subscription === undefined) return undefined;
     void subscription.ended.then(() => {
       this.isUp = false;
@@ -165,11 +172,30 @@ export class DockerAdapter implements RuntimeAdapter {
     this.isUp = true;
     this.networks.forget();
     this.starts.advance();
+    for (const event of await this.#pastSignals()) this.#take(event, changed, stopping);
     return subscription;
   }
 
-  #take(sent: Fields, changed: (id: string) => void): void {
-    const { Type: type, Action: action, Actor: actor } = read(DockerEvent, sent);
+  /** Returns the `kill` events among the last 256 events, which Docker keeps. A restarting router has missed them. */
+  async #pastSignals(): Promise<readonly Fields[]> {
+    const filters = encodeURIComponent(JSON.stringify({ type: ["container"], event: ["kill"] }));
+    const until = (this.#unixMs() / 1_000).toFixed(3);
+    const answer = await this.#api.ask(`/events?since=1&until=${until}&filters=${filters}`, { timeoutMs: startingMs });
+    return answer?.status === 200 ? answer.text.split("\n").map(parseJson).filter(isFields) : [];
+  }
+
+  #isStopping(id: string): boolean {
+    const container = this.#containers.get(id);
+    return container?.isRunning === true && this.#stopSignals.isStopping(container);
+  }
+
+  #take(sent: Fields, changed: (id: string) => void, stopping: (id: string) => void): void {
+    const { Type: type, Action: action, Actor: actor, timeNano } = read(DockerEvent, sent);
+    if (action === "kill" && actor.ID !== undefined) {
+      this.#stopSignals.record(actor.ID, Number(actor.Attributes["signal"]), timeNano / 1e6);
+      if (this.#isStopping(actor.ID)) stopping(actor.ID);
+      return;
+    }
     const isOfNetwork = type === "network";
     if (isOfNetwork && (action === "create" || action === "destroy")) {
       this.networks.forget();
@@ -213,6 +239,7 @@ export class DockerAdapter implements RuntimeAdapter {
       // Report no published ports if Docker writes no firewall rules. docker-proxy then opens all connections, like any
       // other program of the host.
       published: published.length > 0 && this.files.writesRules() ? published : undefined,
+      isStopping: this.#isStopping(id),
     };
   }
 
@@ -224,12 +251,16 @@ export class DockerAdapter implements RuntimeAdapter {
     const before = new Set(this.#containers.keys());
     const listed = await this.listContainers({}, slowMs);
     if (listed === undefined) throw new Error("Docker does not answer. Check docker ps");
-    for (const id of before.difference(new Set(listed.map(({ id }) => id)))) this.#containers.delete(id);
+    const ids = new Set(listed.map(({ id }) => id));
+    for (const id of before.difference(ids)) this.#containers.delete(id);
+    this.#stopSignals.keepOnly(ids.union(new Set(this.#containers.keys())));
     const networks = await this.networks.including([]);
     return listed.map((container) => {
       const { id, name, isRunning } = container;
       const endpoints = joinedBy(container, networks).map(({ on, endpoint }) => [on.id, endpoint]);
-      return { id, isRunning, needsEvents: isRunning, revision: { name, isRunning, endpoints } };
+      // With `isStopping` in the revision, a sweep clears the mark of a container that has survived its stop signal.
+      const revision = { name, isRunning, endpoints, isStopping: this.#isStopping(id) };
+      return { id, isRunning, needsEvents: isRunning, revision };
     });
   }
 

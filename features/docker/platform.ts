@@ -47,6 +47,8 @@ export interface EgressKernel extends SwarmKernel {
 export interface DockerPlatform {
   readonly api: DockerApi;
   isRunning(): boolean;
+  /** The wall clock, which Docker's events also use, in milliseconds since the Unix epoch. */
+  readonly unixMs: () => number;
   /** Tells Docker that its plugin `weave` listens at this socket. */
   installPlugin(socket: string): void;
   readonly ensureNetwork: typeof ensureDockerNetwork;
@@ -68,6 +70,7 @@ export interface DockerPlatform {
 export const realDockerPlatform: DockerPlatform = {
   api: dockerApi,
   isRunning: isDockerRunning,
+  unixMs: () => Date.now(),
   installPlugin: installDockerPlugin,
   ensureNetwork: ensureDockerNetwork,
   removeNetworks: removeDockerNetworks,

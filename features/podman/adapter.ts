@@ -39,7 +39,7 @@ interface KnownNetwork {
   readonly hasDns: boolean;
 }
 
-/** A container whose events the adapter follows: it has a health check, or it holds the network namespace of a pod. */
+/** A container whose events the adapter follows: it has a health check, is a replica, or holds a pod's namespace. */
 interface Watched {
   readonly pod: string | undefined;
   /** The status in the last event about the container, or about each container of the pod. */
@@ -50,7 +50,7 @@ interface Watched {
 const inspectionsAtOnce = 4;
 /** The timeout for reading podman's event log. A container's start waits for that read. */
 const logMsMax: Millis = 10_000;
-const followed = ["type=container", "event=start", "event=died", "event=health_status"];
+const followed = ["type=container", "event=start", "event=died", "event=health_status", "event=pause", "event=unpause"];
 /** podman's exit status for its own errors. */
 const failed = 125;
 
@@ -154,7 +154,7 @@ export class PodmanAdapter implements RuntimeAdapter {
       const container = await this.#inspect(id);
       if (container?.networks.some(({ network }) => !this.#networks.has(network))) await this.#readNetworks();
       const spec = container && (await this.#specOf(container));
-      const hasHealth = container?.isRunning && (container.pod !== undefined || container.health !== undefined);
+      const hasHealth = container !== undefined && mayChangeHealth(container);
       if (!hasHealth || spec?.networks.length === 0) this.#watched.delete(id);
       else if (!this.#watched.has(id)) {
         this.#watched.set(id, { pod: container.pod, statuses: new Map() });
@@ -178,10 +178,9 @@ export class PodmanAdapter implements RuntimeAdapter {
 
   async #specOf(container: InspectedContainer): Promise<ContainerSpec> {
     const { id, labels, image, netns, pod, resolvConf, isThrowAway } = container;
+    const single = { name: container.name, isHealthy: isHealthy(container), isStopping: container.isStopping };
     const { hasHealthCheck, ...own } =
-      pod === undefined
-        ? { hasHealthCheck: false, name: container.name, isHealthy: isHealthy(container) }
-        : await this.#inspectPod(pod);
+      pod === undefined ? { ...single, hasHealthCheck: false } : await this.#inspectPod(pod);
     const joined = container.networks.flatMap(({ network, aliases }) => {
       const known = this.#networks.get(network);
       return known === undefined ? [] : { ...known, names: known.hasDns ? [own.name, ...aliases] : [] };
@@ -208,17 +207,21 @@ export class PodmanAdapter implements RuntimeAdapter {
     };
   }
 
-  /** A pod is healthy if each of its containers that has a health check runs and passes it. */
+  /**
+   * A pod is healthy if each of its containers that has a health check runs and passes it. It is stopping if any of its
+   * containers is.
+   */
   async #inspectPod(
     id: string,
-  ): Promise<Pick<ContainerSpec, "name" | "isHealthy"> & { readonly hasHealthCheck: boolean }> {
+  ): Promise<Pick<ContainerSpec, "name" | "isHealthy" | "isStopping"> & { readonly hasHealthCheck: boolean }> {
     const args = ["ps", "--all", "--pod", `--filter=pod=${id}`, "--format={{.PodName}} {{.Status}}"];
     const { stdout } = await this.#podman.run(args);
     const checked = stdout.split("\n").filter((line) => /\([a-z]+\)$/.test(line));
     return {
       name: stdout.split(" ")[0] || id,
       hasHealthCheck: checked.length > 0,
-      isHealthy: checked.every((line) => /^\S+ Up .*\(healthy\)$/.test(line)),
+      isHealthy: checked.every((line) => /^\S+ Up .*\(healthy\)$/.test(line)) && !/^\S+ paused/im.test(stdout),
+      isStopping: /^\S+ stopping/im.test(stdout),
     };
   }
 
@@ -294,6 +297,11 @@ export class PodmanAdapter implements RuntimeAdapter {
     const listed: unknown = JSON.parse((await this.#podman.run([...command, "--format=json", ...ids])).stdout);
     return Array.isArray(listed) ? listed.filter(isFields) : [];
   }
+}
+
+/** Whether events must be followed for the container. A replica of a service is also unhealthy while it is paused. */
+function mayChangeHealth({ isRunning, isPaused, pod, health, labels }: InspectedContainer): boolean {
+  return (isRunning || isPaused) && (pod !== undefined || health !== undefined || "weave.service" in labels);
 }
 
 function parseNetwork(sent: Fields): KnownNetwork {

@@ -37,6 +37,7 @@ import {
   unsupported,
 } from "./call.ts";
 import type { PodmanPlatform } from "./platform.ts";
+import { StoppingReplicas } from "./stopping-replicas.ts";
 import { StrayLabels } from "./stray-labels.ts";
 
 interface Parts {
@@ -60,6 +61,12 @@ export function podmanFeature(overlay: Overlay, domain: string | undefined, plat
   });
   const parts = { overlay, domain, adapter, follower, platform };
   const strayLabels = new StrayLabels(platform.program, overlay.endpoints);
+  const stopping = new StoppingReplicas({
+    program: platform.program,
+    endpoints: overlay.endpoints,
+    clock: overlay.clock,
+    stopping: (id) => follower.markStopping(id),
+  });
   return {
     name: "podman",
     tasks: [...follower.tasks, strayLabels.task],
@@ -70,8 +77,12 @@ export function podmanFeature(overlay: Overlay, domain: string | undefined, plat
       overlay.endpoints.watch(({ removed }) => {
         for (const row of removed) if (row.runtime?.kind === "podman") void follower.refresh(row.containerId);
       });
+      stopping.begin();
     },
-    close: () => follower.close(),
+    close() {
+      follower.close();
+      stopping.close();
+    },
     warningKind: "containers",
     warnings: () => [
       ...follower.warnings(),

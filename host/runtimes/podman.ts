@@ -1,4 +1,5 @@
 /** Runs this host's podman, which has no daemon. */
+import { statSync } from "node:fs";
 import { type Fields, isFields, parseJson } from "../../base/json/values.ts";
 import { readText } from "../files/text-file.ts";
 import { type RunOptions, type RunResult, run, runResident } from "../run.ts";
@@ -12,10 +13,28 @@ export interface PodmanProgram {
   watch(filters: readonly string[], take: (event: Fields) => void): Subscription;
   /** Returns a fingerprint of the running containers, or "" if there are none. It does not run podman. */
   monitors(): string;
+  /**
+   * Returns a text that changes when podman writes to its database, or undefined if the database is not at a usual
+   * place. It runs podman only once. @throws as `run`
+   */
+  databaseVersion(): Promise<string | undefined>;
+}
+
+/** The places of podman's database, SQLite or BoltDB, below its storage directories. */
+const databaseFiles = ["db.sql", "libpod/db.sql", "libpod/bolt_state.db"];
+let storageDirectories: readonly string[] | undefined;
+
+async function databaseVersion(): Promise<string | undefined> {
+  const format = "--format={{.Store.GraphRoot}}\n{{.Store.RunRoot}}";
+  storageDirectories ??= (await run("podman", ["info", format])).stdout.trim().split("\n");
+  const paths = storageDirectories.flatMap((directory) => databaseFiles.map((file) => `${directory}/${file}`));
+  const times = paths.flatMap((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? []);
+  return times.length === 0 ? undefined : times.join();
 }
 
 export const podmanProgram: PodmanProgram = {
   run: (args, options) => run("podman", args, options),
+  databaseVersion,
   // Each container has a conmon process, which listens on a socket named `attach`. Collect the inodes of these sockets.
   monitors: () =>
     readText("/proc/self/net/unix")

@@ -14,8 +14,10 @@ export type Sent<T> = T extends readonly (infer Item)[]
 
 /** A container's networks by name. Docker 28 added the field `GwPriority`. */
 type SentNetworks = Sent<Record<string, EndpointSettings & { GwPriority: number }>>;
+/** Fields that dockerode's types lack. podman 4 sends the signal as a number. The timeout is in seconds. */
+type StopSettings = { StopSignal: string | number; StopTimeout: number };
 /** The reply to `inspect`. Only podman sends the fields `IsInfra` and `Pod`. */
-export type SentInspection = Sent<ContainerInspectInfo & { IsInfra: boolean; Pod: string }>;
+export type SentInspection = Sent<ContainerInspectInfo & { IsInfra: boolean; Pod: string; Config: StopSettings }>;
 
 /** A container as Docker lists it. Unlike `inspect`, the list does not wait for a container that is starting. */
 export interface ListedContainer {
@@ -40,6 +42,15 @@ export interface InspectedContainer extends ListedContainer {
   readonly hostname: string;
   /** `starting`, `healthy` or `unhealthy`; undefined without a health check. */
   readonly health: string | undefined;
+  readonly isPaused: boolean;
+  /** Whether `podman stop` is waiting for the container to exit. Docker has no such state. */
+  readonly isStopping: boolean;
+  /** When the container last started, in milliseconds since the Unix epoch. */
+  readonly startedAtMs: number;
+  /** From `--stop-signal` or the image's STOPSIGNAL: a name or a number. Undefined means SIGTERM. */
+  readonly stopSignal: string | undefined;
+  /** From `--stop-timeout`. It is infinite if the runtime never kills the container. */
+  readonly stopTimeoutMs: number | undefined;
   /**
    * The container was started with `--rm`, and is not a service of systemd. Quadlet runs all services with that flag,
    * and podman gives them the label PODMAN_SYSTEMD_UNIT.
@@ -134,6 +145,7 @@ export function parseListed(sent: Sent<ContainerInfo>): ListedContainer {
 export function parseInspected(sent: SentInspection): InspectedContainer {
   const { State: state, Config: config, HostConfig: hostConfig, NetworkSettings: settings } = sent;
   const id = String(sent.Id);
+  const stopSeconds = config?.StopTimeout ?? undefined;
   const pid = state?.Running && state.Pid ? state.Pid : undefined;
   return {
     id,
@@ -147,6 +159,11 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     netns: pid === undefined ? undefined : netnsOfProcess(pid),
     hostname: textsIn([config?.Hostname, config?.Domainname]).join("."),
     health: state?.Health?.Status || undefined,
+    isPaused: state?.Paused === true,
+    isStopping: state?.Status === "stopping",
+    startedAtMs: Date.parse(state?.StartedAt ?? "") || 0,
+    stopSignal: config?.StopSignal ? String(config.StopSignal) : undefined,
+    stopTimeoutMs: stopSeconds && (stopSeconds < 0 ? Number.POSITIVE_INFINITY : stopSeconds * 1_000),
     isThrowAway: hostConfig?.AutoRemove === true && !config?.Labels?.["PODMAN_SYSTEMD_UNIT"],
     pod: (sent.IsInfra && sent.Pod) || undefined,
     resolvConf: sent.ResolvConfPath || undefined,
@@ -162,9 +179,9 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
   };
 }
 
-/** Whether the container's health check passes. A container without a health check counts as healthy. */
-export function isHealthy({ health }: Pick<InspectedContainer, "health">): boolean {
-  return health === undefined || health === "none" || health === "healthy";
+/** Whether the container's health check passes. A container without a health check is healthy unless it is paused. */
+export function isHealthy({ health, isPaused }: Pick<InspectedContainer, "health" | "isPaused">): boolean {
+  return !isPaused && (health === undefined || health === "none" || health === "healthy");
 }
 
 /** The labels of a container or an image. */

@@ -27,6 +27,7 @@ const notModelled = (what: string) => (): never => assert(false, `the simulator 
 const absentDocker: DockerApi = { find: () => undefined, ask: async () => undefined, watch: async () => undefined };
 const absentPodman: PodmanProgram = {
   monitors: () => "",
+  databaseVersion: notModelled("a database without podman"),
   run: () => Promise.reject(hostError("HOST_COMMAND_MISSING", "podman is not installed")),
   watch: notModelled("events without podman"),
 };
@@ -59,7 +60,7 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
     },
     discoverySocket: { openSockets: () => ({ serve() {}, close() {} }), listDockerContainers: none },
     dns: new MemoryDnsPlatform(machine.journals),
-    docker: dockerPlatform(site, router),
+    docker: { ...dockerPlatform(site, router), unixMs },
     flows: {
       countFlows: async () => machine.table("flows") && { flows: [], missed: 0, lost: 0, excessive: [] },
       countAttachedPackets: () => 0,
@@ -113,7 +114,7 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
   };
 }
 
-function dockerPlatform({ machine, runtimes }: SiteView, router: RouterView): Platform["docker"] {
+function dockerPlatform({ machine, runtimes }: SiteView, router: RouterView): Omit<Platform["docker"], "unixMs"> {
   return {
     api: runtimes?.dockerFor(router) ?? absentDocker,
     isRunning: () => runtimes !== undefined,

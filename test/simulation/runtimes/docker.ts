@@ -198,6 +198,8 @@ export class DockerModel extends Runtime {
       ask: async (path, question) => {
         const timeoutMs = question?.timeoutMs ?? 5_000;
         if (path === "/version") return { status: 200, text: `{"Version":"${this.isOld ? "20.10.24" : "28.5.2"}"}` };
+        // The model has no stop signals, so it has no past events.
+        if (path.startsWith("/events")) return { status: 200, text: "" };
         const read = async () => {
           await this.started;
           const body = await this.#get(new URL(path, "http://docker"));

@@ -41,6 +41,8 @@ export class PodmanModel extends Runtime {
     return {
       // No simulated container has the label weave.egress.
       monitors: () => "",
+      // A simulated container stops at once, so it never has the state `stopping`.
+      databaseVersion: async () => "",
       run: async (args, { acceptStatus = [0] } = {}) => {
         const stdout = await this.answer(router, async () => JSON.stringify((await this.#output(args)) ?? null));
         const status = stdout !== "null" ? 0 : args[1] === "exists" ? 1 : 125;

@@ -82,7 +82,7 @@ events_logger = "file"
 # The default is shared memory, which all hosts of a lab have in common.
 lock_type = "file"
 runtime = "runc"
-static_dir = "${own}/libpod"
+static_dir = "${own}/images/libpod"
 tmp_dir = "${runFolder}/tmp"
 volume_path = "${own}/volumes"
 `;
