@@ -8,6 +8,7 @@ import type { Answer, Question, SrvAnswer, StringAnswer } from "dns-packet";
 import { familyOf, type Ip, parseIp } from "../../base/ip.ts";
 import { type Random, shuffled } from "../../base/random.ts";
 import { type NameRecord, type Names, recordsMax } from "./name-index.ts";
+import { isShortTasksName } from "./tasks-name.ts";
 
 export interface Zone {
   /** The mesh's DNS domain, in lower case and without a trailing dot. */
@@ -52,7 +53,7 @@ export function answerTo(
   const found = (records: readonly NameRecord[]) =>
     shuffled(random, addressRecords(asked, records, zone)).filter((answer) => answer.type === type);
   if (whole !== zone.domain && !whole.endsWith(`.${zone.domain}`)) {
-    const records = isForAddress ? index.outside(name, zone.domain) : [];
+    const records = isForAddress || isShortTasksName(name) ? index.outside(name, zone.domain) : [];
     return records.length === 0 ? undefined : { isName: true, answers: found(records), additionals: [] };
   }
   if (type === "SRV") return serviceAnswer(asked, whole, index, zone, random);

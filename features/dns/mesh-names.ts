@@ -42,6 +42,7 @@ import type { DnsPaths, DnsPlatform } from "./platform.ts";
 import { ResolvedNames } from "./resolved-names.ts";
 import { RouteNames } from "./route-names.ts";
 import { DnsServer, type QueryHooks } from "./server.ts";
+import { isShortTasksName } from "./tasks-name.ts";
 import type { Listening } from "./transport.ts";
 
 export interface NamesOptions {
@@ -225,9 +226,11 @@ export class MeshNames {
   replicasOf(name: string, interfaces: readonly Attachment[]): readonly string[] {
     const { domain } = this.#options;
     const seen = this.server.index.seenFrom(searchOrder(interfaces, this.networkName));
-    const whole = name.includes(".") ? name : `${name}.${domain}`;
-    const [found] = (whole.endsWith(`.${domain}`) ? seen.named(whole) : undefined) ?? [];
-    return found === undefined ? [] : this.server.index.replicasOf(found).flatMap(({ addresses }) => addresses);
+    const whole = name.includes(".") && !isShortTasksName(name) ? name : `${name}.${domain}`;
+    const found = (whole.endsWith(`.${domain}`) ? seen.named(whole) : undefined) ?? [];
+    // The records of `tasks.NAME` are not in the index, and are all replicas already.
+    const indexed = found[0] === undefined ? [] : this.server.index.replicasOf(found[0]);
+    return (indexed.length > 0 ? indexed : found).flatMap(({ addresses }) => addresses);
   }
 
   /**

@@ -1,7 +1,9 @@
 /** An index of all DNS name records of the mesh, with look-ups by name and by address in constant time. */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Input, Revision } from "../../base/input.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { RecordEntry } from "../containers/record-entry.ts";
+import { isShortTasksName, withoutTasks } from "./tasks-name.ts";
 
 /**
  * The precedence of a name's records within one network, highest first. Only the highest level that has the name is
@@ -32,12 +34,12 @@ type Name = RecordEntry["names"][number];
 export interface Names {
   /**
    * Returns the records of a name, or undefined if the name does not exist. A wildcard matches the names below its
-   * parent that do not exist themselves (RFC 4592).
+   * parent that do not exist themselves (RFC 4592). `tasks.NAME` has a copy of every replica of NAME.
    */
   named(name: string): readonly NameRecord[] | undefined;
   /**
-   * Returns the records of a name outside the mesh's domain. That is either a name that a container has registered, or
-   * `NAME.NETWORK` as in Docker.
+   * Returns the records of a name outside the mesh's domain. That is a name that a container has registered,
+   * `NAME.NETWORK` as in Docker, `tasks.NAME` or `tasks.NAME.NETWORK`.
    */
   outside(name: string, domain: string): readonly NameRecord[];
   /** Whether the address is in the mesh's range. */
@@ -109,6 +111,17 @@ class Ranked {
     return this.#ranks.flatMap((rank) => [...(rank.get(key) ?? [])]);
   }
 
+  /** Returns at most `recordsMax` name records of `count` ranks, starting at the rank `first`. */
+  inRanks(key: string, first: number, count: number): readonly NameRecord[] {
+    const found: NameRecord[] = [];
+    for (const rank of this.#ranks.slice(first, first + count))
+      for (const record of rank.get(key) ?? []) {
+        if (found.length === recordsMax) return found;
+        found.push(record);
+      }
+    return found;
+  }
+
   add(key: string, record: NameRecord): void {
     const map = this.#mapOf(record);
     const records = map.get(key) ?? new Set();
@@ -165,20 +178,20 @@ export class NameIndex {
       return records;
     };
     return {
-      named: (name) => {
-        const found = networks.map((network) => this.#named(keyOf(name, network)));
-        const existing = found.filter((records) => records?.length);
-        const unconfined = existing.find((records) => !records?.some(({ isConfined }) => isConfined));
-        return noted(unconfined ?? existing[0] ?? found.find((records) => records !== undefined));
-      },
+      named: (name) => noted(preferred(networks.map((network) => this.#named(name, network)))),
       outside: (name, domain) => {
         const qualified = networks.flatMap((network) => {
           const suffix = `.${this.#deps.networkName(network)?.toLowerCase() ?? ""}`;
-          return name.endsWith(suffix) ? keyOf(`${name.slice(0, -suffix.length)}.${domain}`, network) : [];
+          return name.endsWith(suffix) ? { whole: `${name.slice(0, -suffix.length)}.${domain}`, network } : [];
         });
         const found = [
           ...networks.map((network) => this.#byName.find(keyOf(name, network))),
-          ...qualified.map((key) => this.#byName.find(key, mayHidePublicName)),
+          ...qualified.map(
+            ({ whole, network }) =>
+              this.#tasks(whole, network)?.filter(mayHidePublicName) ??
+              this.#byName.find(keyOf(whole, network), mayHidePublicName),
+          ),
+          preferred(networks.map((network) => this.#shortTasks(name, domain, network))) ?? [],
         ];
         return noted(found.find((records) => records.length > 0) ?? []);
       },
@@ -186,7 +199,7 @@ export class NameIndex {
       at: (address) => {
         const records = networks.flatMap((network) => this.#byAddress.find(keyOf(address, network)));
         const leadsHere = (record: NameRecord) =>
-          networks.find((network) => this.#named(keyOf(record.name, network))?.length) === record.network &&
+          networks.find((network) => this.#named(record.name, network)?.length) === record.network &&
           this.winnerOver(record) === undefined;
         const own = records.filter(({ name, isAlias }) => !isAlias && !name.startsWith("*"));
         return [...new Set(own.filter(leadsHere).map(({ name }) => name))];
@@ -218,7 +231,36 @@ export class NameIndex {
       : winner;
   }
 
-  #named(key: string): readonly NameRecord[] | undefined {
+  #named(name: string, network: number): readonly NameRecord[] | undefined {
+    return this.#tasks(name, network) ?? this.#registered(keyOf(name, network));
+  }
+
+  /**
+   * Returns the replicas of NAME for `tasks.NAME`, renamed to that. Returns undefined for any other name, and if
+   * somebody has registered the name itself with at least the precedence of NAME.
+   */
+  #tasks(name: string, network: number): readonly NameRecord[] | undefined {
+    const target = withoutTasks(name);
+    const first = target === undefined ? undefined : this.#byName.first(keyOf(target, network));
+    if (first === undefined) return undefined;
+    const level = levels.indexOf(first.level);
+    const [registered] = this.#registered(keyOf(name, network)) ?? [];
+    if (registered !== undefined && levels.indexOf(registered.level) <= level) return undefined;
+    const replicas = this.#byName.inRanks(keyOf(first.name, network), level * ranksInLevel, ranksInLevel);
+    return replicas.map((replica) => ({ ...replica, name, isService: false }));
+  }
+
+  /** Looks up `tasks.NAME` without the mesh's domain. If that could be a public name, it needs what such names need. */
+  #shortTasks(name: string, domain: string, network: number): readonly NameRecord[] | undefined {
+    if (withoutTasks(name)?.includes(".") !== false) return undefined;
+    const replicas = this.#tasks(`${name}.${domain}`, network);
+    if (isShortTasksName(name)) return replicas;
+    return replicas?.filter((replica) =>
+      network === defaultNetwork ? replica.level === "approved" : mayHidePublicName(replica),
+    );
+  }
+
+  #registered(key: string): readonly NameRecord[] | undefined {
     if (this.#byName.has(key)) return this.#byName.find(key);
     if (this.#below.has(key)) return [];
     for (const parent of parentsOf(key)) {
@@ -251,6 +293,13 @@ export class NameIndex {
       else this.#below.delete(parent);
     }
   }
+}
+
+/** Chooses among the results of a client's networks, which are in search order; see `NameIndex.seenFrom`. */
+function preferred(found: readonly (readonly NameRecord[] | undefined)[]): readonly NameRecord[] | undefined {
+  const existing = found.filter((records) => records?.length);
+  const unconfined = existing.find((records) => !records?.some(({ isConfined }) => isConfined));
+  return unconfined ?? existing[0] ?? found.find((records) => records !== undefined);
 }
 
 /**

@@ -67,6 +67,74 @@ test("reports the host of each response, also of one that was kept", () => {
   expect(used).toEqual(["p", "p"]);
 });
 
+describe("tasks.NAME", () => {
+  const replica = (name: string, last: number, more: Partial<NameRecord> = {}): NameRecord => ({
+    ...registered(name, [`10.32.0.${last}`]),
+    ...more,
+  });
+  /** Returns the last bytes of the addresses in the response, or else its kind. */
+  function ask(records: readonly NameRecord[], name: string, networks = [0], type: RecordType = "A") {
+    const server = new Responder(indexOf(records), { domain: "weave.internal", ttl: 7 }, seededRandom(1), () => {});
+    const response = server.respond(queryFor(name, type), false, networks);
+    if (response.kind !== "answer") return response.kind;
+    const data = dataOf(decode(Buffer.from(response.bytes)));
+    return data
+      .map((item) => (typeof item === "string" ? item.replace(/.*[.:]/, "") : JSON.stringify(item)))
+      .sort()
+      .join();
+  }
+  const web = [
+    replica("web", 1, { services: { "_http._tcp": 80 } }),
+    replica("web", 2, { isUnhealthy: true }),
+    replica("web", 3, { isStopping: true }),
+    replica("web", 4, { isAway: true, addresses: ["10.32.0.4", "fd00::4"] }),
+    replica("web", 5, { addresses: [] }),
+    replica("web", 6, { level: "other" }),
+  ];
+
+  test.each(["tasks.web", "tasks.web.weave", "TASKS.web.weave.internal"])("%s has all running replicas", (name) => {
+    expect([ask(web, "web"), ask(web, name), ask(web, name, [0], "AAAA")]).toEqual(["1", "1,2,3,4", "4"]);
+  });
+
+  test("is forwarded only if the client's networks do not have NAME", () => {
+    expect([ask(web, "tasks.db"), ask(web, "tasks.web", [1])]).toEqual(["forward", "forward"]);
+    expect([ask(web, "tasks.web", [0], "SRV"), ask(web.slice(4, 5), "tasks.web")]).toEqual(["", ""]);
+    expect(ask(web, "_http._tcp.tasks.web.weave.internal", [0], "SRV")).toContain(
+      '"target":"tasks.web.weave.internal"',
+    );
+  });
+
+  test("follows the order of networks, in which a confined host comes last", () => {
+    const on = (isConfined: boolean) => [...web, replica("web", 7, { network: 1, isConfined })];
+    expect([ask(on(false), "tasks.web", [1, 0]), ask(on(true), "tasks.web", [1, 0])]).toEqual(["7", "1,2,3,4"]);
+    expect(ask(on(true), "tasks.web", [1])).toBe("7");
+  });
+
+  test.each<[string, Partial<NameRecord>, string]>([
+    ["com", {}, "forward"],
+    ["lan", {}, "forward"],
+    ["example.com", { level: "approved" }, "forward"],
+    ["com", { network: 1, isConfined: true }, "forward"],
+    ["app", { level: "approved" }, "1"],
+    ["app", { network: 1 }, "1"],
+  ])("hides a public name only where a container's own name may: %s %j", (name, more, expected) => {
+    const records = [replica(name, 1, more)];
+    expect(ask(records, `tasks.${name}`, [1, 0])).toBe(expected);
+    expect(ask(records, `tasks.${name}.weave.internal`, [1, 0])).toBe("1");
+  });
+
+  test("does not leak a confined host's replicas into tasks.NAME.NETWORK", () => {
+    expect(ask([replica("web", 1), replica("web", 2, { isConfined: true })], "tasks.web.weave")).toBe("1");
+  });
+
+  test("yields to a registered name or a wildcard, unless NAME has a higher precedence", () => {
+    const name = "tasks.web.weave.internal";
+    expect(ask([...web, replica("tasks.web", 8)], name)).toBe("8");
+    expect(ask([...web, replica("*.web", 8, { level: "approved" })], name)).toBe("8");
+    expect(ask([replica("web", 1, { level: "approved" }), replica("tasks.web", 8)], name)).toBe("1");
+  });
+});
+
 test("a client gets the names of its networks only, also when the response was kept for another client", () => {
   const on = (network: number, name: string) => ({ ...registered(name, [`10.${32 + network}.0.1`]), network });
   const names = indexOf([on(0, "db"), on(1, "db"), on(2, "db"), on(2, "*.apps"), on(1, "x.cache"), on(2, "cache")]);

@@ -21,6 +21,7 @@ import { answerTo, answerWith, authorityOf, type OwnAnswer, withoutDomain, type 
 import type { LocalLookUp } from "./local-names.ts";
 import type { NameIndex, Names } from "./name-index.ts";
 import { isPlainQuery, numberedAs, queriedName, questionEnd } from "./query.ts";
+import { withoutTasks } from "./tasks-name.ts";
 
 export type Response =
   | { readonly kind: "answer"; readonly bytes: Uint8Array; readonly isName: boolean }
@@ -104,7 +105,10 @@ export class Responder {
    * undefined if the query is for another name.
    */
   respondLocally(query: Buffer, isStream: boolean, lookUp: LocalLookUp): Response | undefined {
-    const addresses = isPlainQuery(query) ? lookUp(withoutDomain(queriedName(query), this.#zone)) : undefined;
+    if (!isPlainQuery(query)) return undefined;
+    const name = withoutDomain(queriedName(query), this.#zone);
+    const target = withoutTasks(name);
+    const addresses = lookUp(name) ?? (target === undefined ? undefined : lookUp(target));
     if (addresses === undefined) return undefined;
     if (addresses === "link") return { kind: "forward" };
     const packet = read(query);

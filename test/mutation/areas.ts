@@ -169,7 +169,7 @@ export const areas: Readonly<Record<string, Area>> = {
     code: {
       "features/dns/approval.ts": ["countedNames", "reservationOf"],
       "features/dns/clients.ts": all,
-      "features/dns/name-index.ts": ["seenFrom", "mayHidePublicName", "keyOf"],
+      "features/dns/name-index.ts": ["seenFrom", "preferred", "mayHidePublicName", "keyOf"],
       "features/dns/responder.ts": ["respond", "#find"],
       "features/dns/mesh-names.ts": ["#checkHosts", "#publisher", "#clientsAmong"],
     },
