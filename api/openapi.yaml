@@ -1285,6 +1285,60 @@ paths:
         default:
           description: Failure, NETWORK_IN_USE, NETWORK_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/services:
+    get:
+      summary: List the services of the mesh, with their replicas
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    name: {type: string, description: "The name as in the label `weave.service`, such as `web`."}
+                    dnsName: {type: string, description: Such as `web.weave.internal`.}
+                    network: {type: string}
+                    address:
+                      anyOf: [{type: string}, {type: "null"}]
+                      description: The service's address for this host's containers. Null if it has none.
+                    problem: {type: string, description: "Why the service has no address, and what to do."}
+                    health:
+                      enum: [ok, degraded, down]
+                      type: string
+                      description: "`down`: no replica is ready. `degraded`: some are ready, and some are unhealthy or unreachable."
+                    retired:
+                      type: boolean
+                      description: No container has the label any more. The address is kept in case one returns.
+                    replicas:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          id:
+                            type: string
+                            description: The container's id. It starts with `weave:` if the addresses belong to no container.
+                          container: {type: string, description: The container's name.}
+                          host:
+                            type: object
+                            properties: {id: {type: string}, name: {type: string}}
+                            required: [id, name]
+                          addresses:
+                            type: array
+                            items: {type: string}
+                            description: The replica's own addresses. Empty if it is stopped.
+                          state:
+                            enum: [ready, unhealthy, stopping, unreachable, stopped]
+                            type: string
+                            description: Only a `ready` replica gets new connections. `unhealthy` includes a container that is paused, or whose
+                              health check has not passed yet. `unreachable` refers to the replica's host.
+                        required: [id, container, host, addresses, state]
+                  required: [name, dnsName, network, address, health, retired, replicas]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/expose:
     post:
       summary: Let the mesh connect to this host, and publish its name
@@ -2687,6 +2741,12 @@ paths:
                     type: boolean
                     description: The container's health check has not passed. Its addresses are used only if no healthy container has the
                       name.
+                  stopping:
+                    type: boolean
+                    description: The container is a service's replica, and has got its stop signal.
+                  service:
+                    type: boolean
+                    description: The container declares the name as a service. `GET /v1/services` has the service's address.
                   owner:
                     type: string
                     description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
@@ -3278,6 +3338,12 @@ components:
           type: boolean
           description: The container's health check has not passed. Its addresses are used only if no healthy container has the
             name.
+        stopping:
+          type: boolean
+          description: The container is a service's replica, and has got its stop signal.
+        service:
+          type: boolean
+          description: The container declares the name as a service. `GET /v1/services` has the service's address.
         owner:
           type: string
           description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
@@ -4580,6 +4646,12 @@ components:
                 type: boolean
                 description: The container's health check has not passed. Its addresses are used only if no healthy container has the
                   name.
+              stopping:
+                type: boolean
+                description: The container is a service's replica, and has got its stop signal.
+              service:
+                type: boolean
+                description: The container declares the name as a service. `GET /v1/services` has the service's address.
               owner:
                 type: string
                 description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
@@ -5250,6 +5322,12 @@ components:
           type: boolean
           description: The container's health check has not passed. Its addresses are used only if no healthy container has the
             name.
+        stopping:
+          type: boolean
+          description: The container is a service's replica, and has got its stop signal.
+        service:
+          type: boolean
+          description: The container declares the name as a service. `GET /v1/services` has the service's address.
         owner:
           type: string
           description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or

@@ -76,6 +76,7 @@ import { PolicyDryRunView, PolicySuggestionRequest, PolicySuggestionView } from 
 import { publishRoutes } from "./publish.ts";
 import { ReportView } from "./report.ts";
 import { about, ChangeView, done, type Json, type Parsed, requestListOf, withChanged, word } from "./schema.ts";
+import { serviceRoutes } from "./services.ts";
 import { ReadyView, StatusView, VersionView } from "./status.ts";
 
 export interface Route {
@@ -352,6 +353,7 @@ export const routes = {
     errors: ["CONTAINER_UNKNOWN", "DETACH_REFUSED"],
   },
   ...networkRoutes,
+  ...serviceRoutes,
   "POST /v1/expose": {
     summary: "Let the mesh connect to this host, and publish its name",
     request: ExposeRequest,

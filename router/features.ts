@@ -143,6 +143,8 @@ export function featuresOf(
   const services = new Services(config.serviceRange, {
     ...context,
     containers,
+    directory,
+    domain: containers.names.domain,
     index: names.server.index,
     platform: platform.services,
     networkName: names.networkName,

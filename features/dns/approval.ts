@@ -14,7 +14,8 @@ import { exposedOwner, hostsPrefix } from "../containers/owners.ts";
 import { SharedValue } from "../shared-value.ts";
 import type { Level, NameRecord } from "./name-index.ts";
 
-const reservedOwner = `${hostsPrefix}reserved`;
+/** The owner of the record that reserves an approved name; see `reservationOf`. */
+export const reservedOwner = `${hostsPrefix}reserved`;
 
 /** Facts about the host that publishes a name. */
 export interface Publisher {

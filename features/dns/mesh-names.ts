@@ -372,11 +372,11 @@ export class MeshNames {
     return this.#options.listenAt.length > 0 ? this.#options.domain : undefined;
   }
 
-  viewOf(
-    record: Pick<NameRecord, "network" | "owner" | "name" | "addresses" | "services" | "isAlias" | "isUnhealthy">,
-  ): RegisteredName {
+  viewOf(record: Omit<NameRecord, "host" | "level" | "isAway">): RegisteredName {
     const { network, owner, name, addresses, services = {}, isAlias: alias, isUnhealthy: unhealthy } = record;
-    const view = { owner, name, addresses, services, ...(alias && { alias }), ...(unhealthy && { unhealthy }) };
+    const { isStopping: stopping, isService: service } = record;
+    const health = { ...(unhealthy && { unhealthy }), ...(stopping && { stopping }) };
+    const view = { owner, name, addresses, services, ...(alias && { alias }), ...(service && { service }), ...health };
     if (network === defaultNetwork) return view;
     return { ...view, network: this.#deps.networks.find(network)?.name ?? String(network) };
   }

@@ -1,6 +1,9 @@
 /** The top-level domains, below which a name such as `tasks.com` belongs to somebody outside the mesh. */
 
-/** The domains of IANA's root zone (https://www.iana.org/domains/root/db), without the internationalized ones. */
+/**
+ * Domains of IANA's root zone (https://www.iana.org/domains/root/db), without the internationalized ones. For a domain
+ * that is missing here, a member can take exactly one public name: `tasks.DOMAIN`.
+ */
 const delegated = `
 aaa aarp abarth abb abbott abbvie abc able abogado abudhabi ac academy accenture accountant accountants aco actor ad ads
 adult ae aeg aero aetna af afl africa ag agakhan agency ai aig airbus airforce airtel akdn al alfaromeo alibaba alipay
@@ -30,7 +33,7 @@ furniture futbol fyi ga gal gallery gallo gallup game games gap garden gay gb gb
 gg ggee gh gi gift gifts gives giving gl glass gle global globo gm gmail gmbh gmo gmx gn godaddy gold goldpoint golf goo
 goodyear goog google gop got gov gp gq gr grainger graphics gratis green gripe grocery group gs gt gu guardian gucci
 guge guide guitars guru gw gy hair hamburg hangout haus hbo hdfc hdfcbank health healthcare help helsinki here hermes
-hgtv hiphop hisamitsu hitachi hiv hk hkt hm hn hockey holdings holiday homedepot homegoods homes homesense honda horse
+hgtv hiphop hisamitsu hitachi hiv hk hkt hm hn hockey holiday homedepot homegoods homes homesense honda horse
 hospital host hosting hot hoteles hotels hotmail house how hr hsbc ht hu hughes hyatt hyundai ibm icbc ice icu id ie
 ieee ifm ikano il im imamat imdb immo immobilien in inc industries infiniti info ing ink institute insurance insure int
 international intuit investments io ipiranga iq ir irish is ismaili ist istanbul it itau itv jaguar java jcb je jeep

@@ -1,3 +1,4 @@
+/** Which signals mark a container as stopping, and for how long. */
 import { expect, test } from "vitest";
 import { StopSignals } from "./stop-signals.ts";
 

@@ -2,6 +2,7 @@
 import { type Cidr, cidrsOverlap, formatCidr } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
 import { derived, type Input, Revision, Variable } from "../../base/input.ts";
+import { withReading } from "../../base/metric.ts";
 import { shuffled } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
@@ -16,14 +17,14 @@ import { ServiceClients } from "./clients.ts";
 import type { ServicesPlatform } from "./platform.ts";
 import { ServiceNames, type ServiceNamesDeps } from "./service-names.ts";
 import { declaredIn, ServiceTable, tableOf } from "./service-table.ts";
+import { serviceMetrics, serviceViewsOf, statusLineOf, type ViewDeps } from "./service-views.ts";
 import { canTranslate, Translation } from "./translation.ts";
 
-interface ServicesDeps extends FeatureContext {
+interface ServicesDeps extends FeatureContext, ViewDeps {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly containers: Containers;
   readonly index: NameIndex;
   readonly platform: ServicesPlatform;
-  readonly networkName: (network: number) => string | undefined;
   /** Returns the networks of the mesh's subnet routes. */
   routedNetworks(): readonly Cidr[];
 }
@@ -39,6 +40,7 @@ export class Services implements Feature {
     { everyMs: checkEveryMs, run: () => this.#check() },
     { everyMs: expireEveryMs, run: async () => this.#expire() },
   ];
+  readonly handlers = { "GET /v1/services": () => serviceViewsOf(this.#table.get(), this.#deps) };
   /** The range from which this host takes service addresses. */
   readonly block: Cidr;
   readonly #table = new Variable(new ServiceTable([]));
@@ -109,6 +111,14 @@ export class Services implements Feature {
   namesFor(port: string | undefined, networks: readonly number[]): NamesOverlay | undefined {
     const table = this.#table.get();
     return table.all.length === 0 ? undefined : new ServiceNames(table, port, networks, this.#namesDeps);
+  }
+
+  statusLine(): string | undefined {
+    return statusLineOf(this.#table.get(), this.#deps);
+  }
+
+  async metrics() {
+    return withReading(serviceMetrics, this.#table.get());
   }
 
   warnings(): readonly string[] {

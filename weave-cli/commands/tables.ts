@@ -22,6 +22,7 @@ const tables: readonly Table[] = [
   { everyday: [], load: () => import("./discovery.ts") },
   { everyday: [], load: () => import("./lan.ts") },
   { everyday: ["dns"], load: () => import("./dns.ts") },
+  { everyday: ["service"], load: () => import("./services.ts") },
   { everyday: ["policy"], load: () => import("./policy.ts") },
   { everyday: ["apply"], load: () => import("./mesh-file.ts") },
   { everyday: ["status", "doctor", "trace", "flows", "map", "logs"], load: () => import("./diagnosis.ts") },

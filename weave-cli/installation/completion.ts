@@ -47,6 +47,7 @@ const known: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   ends: async () => [...(await hosts()), ...(await client().call("GET /v1/names")).names.map(({ name }) => name)],
   view: async () => ["peers", "connections", "targets", "multicast", "ipam", "datapath"],
   policy: async () => (await client().call("GET /v1/policy")).policies.map(policyIdOf),
+  service: async () => (await client().call("GET /v1/services")).map(({ name }) => name),
   shell: async () => shells,
 };
 

@@ -5,10 +5,12 @@ import { WeaveClient } from "../../api/client.ts";
 import { apiError, invalidField } from "../../api/error.ts";
 import type { NameRequest, NamesView } from "../../api/names.ts";
 import { ipOf, isIp } from "../../base/ip.ts";
+import { defaultNetworkName } from "../../features/networks/network.ts";
 import { isRuntimeId } from "../../host/containers/attachment.ts";
 import { cliError } from "../error.ts";
 import { note, print } from "../output.ts";
 import { table } from "../render.ts";
+import { hasName } from "./services-text.ts";
 
 export interface NameOptions {
   readonly json?: boolean;
@@ -52,9 +54,19 @@ export async function revoke(name: string, host: string, { json = false }: NameO
 export async function lookup(name: string, { json = false, network }: LookupOptions): Promise<void> {
   const view = await new WeaveClient().call("GET /v1/names");
   const answer = network === undefined ? await resolved(name, view) : await onNetwork(name, network, view);
+  if (!json) await noteServiceAddress(name, network);
   if (answer.addresses.length === 0)
     throw apiError("NAME_UNKNOWN", `${name} has no address. weave dns ls lists the mesh's names`, { name });
   print({ json }, answer, ({ addresses }) => addresses.join("\n"));
+}
+
+/** Points out that containers get another answer for a service than this host's own programs do. */
+async function noteServiceAddress(text: string, onNetwork = defaultNetworkName): Promise<void> {
+  const { name, address } =
+    (await new WeaveClient().call("GET /v1/services")).find(
+      (service) => service.network === onNetwork && !service.retired && hasName(service, text),
+    ) ?? {};
+  if (address) note(`${name} is a service: containers resolve it to ${address}, and hosts to its replicas`);
 }
 
 /**
@@ -109,17 +121,22 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
     ),
   ]);
   const containerOf = (owner: string, host: string) => (isRuntimeId(owner) && own.get(`${host} ${owner}`)) || owner;
-  const rows = names.map(({ name, network, addresses, owner, host, away, unhealthy, overridden }) => [
-    short(name),
-    ...(hasSeparate ? [network ?? "weave"] : []),
-    `${addresses.join(" ") || "(stopped)"}${overridden ? " (overridden)" : ""}`,
-    containerOf(owner, host.id),
-    `${host.name}${away ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}`,
-  ]);
+  const rows = names.map(
+    ({ name, network, addresses, owner, host, away, unhealthy, stopping, service, overridden }) => [
+      `${short(name)}${service ? " (service)" : ""}`,
+      ...(hasSeparate ? [network ?? "weave"] : []),
+      `${addresses.join(" ") || "(stopped)"}${overridden ? " (overridden)" : ""}`,
+      containerOf(owner, host.id),
+      `${host.name}${away ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}${stopping ? " (stopping)" : ""}`,
+    ],
+  );
   return [
     `names of ${domain} are ${where}; ${others}`,
     ...Object.entries(failures).map(([address, reason]) => `  ! not served at ${address}: ${reason}`),
     ...(rows.length === 0 ? [] : ["", table([headings, ...rows])]),
+    ...(names.some(({ service }) => service)
+      ? ["", "Containers resolve a service to one address of its own, which weave service ls shows."]
+      : []),
     ...(approved.length === 0 ? [] : ["", table([["APPROVED NAME", "HOST"], ...approved])]),
   ].join("\n");
 }
