@@ -31,7 +31,7 @@ export interface ContainerSpec extends Reported {
   readonly ownNetworks: readonly OwnNetwork[];
   /** Only podman reports this field; see `InspectedContainer.resolvConf`. */
   readonly resolvConf?: string | undefined;
-  /** Only Docker reports this field and the next four. `EndpointRow` describes them. */
+  /** Only Docker reports this field and the next three. `EndpointRow` describes them. */
   readonly isForeign?: boolean;
   /** If this is absent, the endpoint table keeps the DNS resolvers that the container had at its start. */
   readonly resolvers?: readonly string[] | undefined;

@@ -90,7 +90,7 @@ export const RowSchema = v.object({
    */
   dnsServers: v.optional(texts),
   published: v.optional(v.array(PublishedPortSchema)),
-  /** Only for Docker's containers, and absent until the router has read the container's settings. */
+  /** Only for the containers of Docker and podman, and absent until the router has read the container's settings. */
   networkStack: v.optional(v.picklist(networkStacks)),
   /** The runtime's last report for discovery. It may hold secrets. Read it with `sharedDetailsIn`. */
   shared: v.optional(SharedDetails),

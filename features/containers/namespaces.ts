@@ -43,6 +43,12 @@ export interface NamespaceOwner<Plan = unknown> {
    * a state that has only `claims`, which say which kernel objects the feature manages. Those objects are then removed.
    */
   states(plan: Plan | undefined, entered: Entered): readonly KernelState[] | Promise<readonly KernelState[]>;
+  /**
+   * A shortcut for frequent changes: turns the state of `before`, which the namespace has, into that of `plan` without
+   * reading its interfaces. If it resolves to false, the whole state is written. Otherwise `finish` and `written` are
+   * not called. It must not reject.
+   */
+  update?(before: Plan, plan: Plan, namespace: Namespace): Promise<boolean>;
   /** Called when the kernel has accepted a state. If it throws, the write counts as failed. */
   finish?(plan: Plan | undefined, entered: Entered): Promise<void>;
   /** Called after each attempt to write the state. A feature that defines it must report failures itself. */
@@ -153,7 +159,10 @@ export class Namespaces implements Feature {
   async reconcile(port: string): Promise<Outcome> {
     const row = this.#rows.get(port);
     const group = row === undefined || this.#state === "closed" ? [] : this.#sharingWith(row);
-    if (row === undefined || !this.#owners.some((owner) => this.#isOutdated(owner, group))) return { isDone: true };
+    const outdated = this.#owners.filter((owner) => this.#isOutdated(owner, group));
+    if (row === undefined || outdated.length === 0) return { isDone: true };
+    if (outdated.length === 1 && (await this.#update(outdated[0] as NamespaceOwner, row, group)))
+      return { isDone: true };
     const visit = await this.#enter(row, group);
     if (visit === undefined) {
       // The namespace cannot be entered, so mark its state as unknown, which forces a later rewrite. Docker adds the
@@ -169,6 +178,21 @@ export class Namespaces implements Feature {
     const fatal = failures.find(({ owner }) => owner.isRequiredBy?.(row));
     if (fatal !== undefined) throw hostError("HOST_NETLINK_REFUSED", fatal.text, { container: row.name });
     return { isDone: failures.length === 0, problem: failures.find(({ owner }) => !owner.written)?.text };
+  }
+
+  /** Tries the feature's shortcut (`NamespaceOwner.update`). Returns whether the namespace has the current plan now. */
+  async #update(owner: NamespaceOwner, row: EndpointRow, group: readonly EndpointRow[]): Promise<boolean> {
+    const writtenTo = ({ hostInterface }: EndpointRow) => this.#written.get(hostInterface)?.get(owner);
+    const before = writtenTo(row);
+    const isUnchanged = () => group.every((sharing) => writtenTo(sharing) === before);
+    if (owner.update === undefined || before === undefined || before === unknown || !isUnchanged()) return false;
+    const namespace = await this.#find(row);
+    const plan = owner.plan(group);
+    if (namespace === undefined || plan === undefined) return false;
+    // `doubt` may have been called meanwhile.
+    if (!(await owner.update(before, plan, namespace)) || !isUnchanged()) return false;
+    this.#note(group, owner, plan);
+    return true;
   }
 
   /** Writes one feature's state into a namespace. Returns the reason if that failed, and otherwise undefined. */

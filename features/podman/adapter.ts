@@ -177,7 +177,7 @@ export class PodmanAdapter implements RuntimeAdapter {
   }
 
   async #specOf(container: InspectedContainer): Promise<ContainerSpec> {
-    const { id, labels, image, netns, pod, resolvConf, isThrowAway } = container;
+    const { id, labels, image, netns, pod, resolvConf, isThrowAway, networkStack } = container;
     const single = { name: container.name, isHealthy: isHealthy(container), isStopping: container.isStopping };
     const { hasHealthCheck, ...own } =
       pod === undefined ? { ...single, hasHealthCheck: false } : await this.#inspectPod(pod);
@@ -203,6 +203,7 @@ export class PodmanAdapter implements RuntimeAdapter {
       ownNetworks,
       resolvConf,
       isThrowAway,
+      networkStack,
       shared,
     };
   }

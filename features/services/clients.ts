@@ -47,9 +47,10 @@ export class ServiceClients {
   /** Whether `prepare` may change the result of `gets`. */
   needsPreparing(port: string, address: string): boolean {
     const row = this.#deps.endpoints.get(port);
-    if (row === undefined || !canTranslate(row) || this.#translation.hasFailed(port)) return false;
+    if (row === undefined || !canTranslate(row)) return false;
     const ageMs = this.#deps.clock.now() - (this.#inspected.get(port)?.at ?? Number.NEGATIVE_INFINITY);
-    return ageMs > inspectionFreshMs || !this.#translation.isInForce(port, address);
+    if (ageMs > inspectionFreshMs) return true;
+    return !this.#translation.isInForce(port, address) && !this.#translation.hasFailed(port);
   }
 
   /** Brings the rules of this port's namespace up to date, and finds out whether a DNS server runs there. */
@@ -59,8 +60,7 @@ export class ServiceClients {
 
   async #prepare(port: string): Promise<void> {
     const { endpoints, platform, clock } = this.#deps;
-    const row = endpoints.get(port);
-    await this.#translation.repair(row === undefined ? [] : [row]);
+    await this.#translation.repair(port);
     await this.#translation.write(port);
     const netns = await this.#translation.namespaceOf(port);
     const servesDns =

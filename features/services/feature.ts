@@ -74,6 +74,7 @@ export class Services implements Feature {
     const rangeProblem = derived({ owners: deps.revisions.owners }, () => this.#rangeProblem());
     const hasServices = derived({ table: this.#table }, ({ table }) => table.all.length > 0);
     this.#controllers = [
+      this.#translation.flowMover,
       deps.controllers.add({
         name: "the addresses of services",
         warningKind: this.warningKind,
@@ -169,20 +170,20 @@ export class Services implements Feature {
   }
 
   /**
-   * Asks for a liveness check of the hosts to which local clients send new connections, and restores rules that clients
-   * have removed. DNS queries cannot trigger these, because a client such as nginx asks only once.
+   * Asks for a liveness check of the hosts to which local clients may send new connections, and restores the rules in
+   * containers that can remove them. DNS queries trigger both too, but a client such as nginx asks only once.
    */
   async #check(): Promise<void> {
     const table = this.#table.get();
     if (table.all.length === 0) return;
-    const clients = this.#deps.endpoints.all().filter((row) => row.inside && this.concerns(row));
-    const services = [...new Set(clients.map(({ network }) => network))].flatMap((network) => table.on(network));
-    const replicas = services.flatMap((service) =>
-      service.replicas.filter((replica) => replicaStateOf(replica) === "ready"),
-    );
+    const used = table.all.filter(({ address }) => address !== undefined && this.#clients.isHeld(address));
+    const replicas = used
+      .flatMap((service) => service.replicas)
+      .filter((replica) => replicaStateOf(replica) === "ready");
     const hosts = new Set(replicas.map(({ host }) => host).filter((host) => host !== this.#deps.self));
     if (hosts.size > 0) this.#deps.check(shuffled(this.#deps.random, [...hosts]));
-    await this.#translation.repair(clients);
+    for (const { hostInterface, networkStack } of this.#deps.endpoints.all())
+      if (networkStack !== "plain") await this.#translation.repair(hostInterface);
   }
 
   #expire(): void {

@@ -2,7 +2,15 @@
 import type { Cidr } from "../../base/address.ts";
 import { listSockets } from "../../host/containers/container-sockets.ts";
 import { dnsPort } from "../../host/filter/dns-ports.ts";
-import { type Destination, forgetByDestination, ipProtocols } from "../../host/filter/tracked-connections.ts";
+import {
+  countConnections,
+  type Destination,
+  forgetByDestination,
+  ipProtocols,
+} from "../../host/filter/tracked-connections.ts";
+import type { TableSpec } from "../../host/kernel/state.ts";
+import { tableChanges } from "../../host/kernel/tables.ts";
+import { commit } from "../../host/nftables/kernel.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 import { type OverlappingRoute, routesOverlapping } from "../../host/underlay/route.ts";
@@ -10,6 +18,8 @@ import { type OverlappingRoute, routesOverlapping } from "../../host/underlay/ro
 export interface ServicesPlatform {
   /** Deletes the conntrack entries that `isMeant` selects in the network namespace at this path. */
   forgetFlows(isMeant: (flow: Destination) => boolean, netns: string): Promise<void>;
+  /** Turns a table that has the contents of `known` into `wanted`. @throws HOST_NFTABLES_REFUSED */
+  changeTable(known: TableSpec, wanted: TableSpec, netns: string): Promise<void>;
   hasTable(table: Table, netns: string): Promise<boolean>;
   /** Whether a program in the network namespace receives DNS queries from outside the namespace. */
   servesDns(netns: string): Promise<boolean>;
@@ -19,7 +29,11 @@ export interface ServicesPlatform {
 }
 
 export const realServicesPlatform: ServicesPlatform = {
-  forgetFlows: forgetByDestination,
+  async forgetFlows(isMeant, netns) {
+    // A dump searches the hash table of the whole machine, which takes milliseconds even for an idle namespace.
+    if ((await countConnections(netns)) > 0) await forgetByDestination(isMeant, netns);
+  },
+  changeTable: (known, wanted, netns) => commit(tableChanges(known, wanted), netns),
   hasTable,
   async servesDns(netns) {
     const isLoopback = (address: string) => address.startsWith("127.") || address === "::1";

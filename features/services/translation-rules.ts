@@ -5,7 +5,7 @@
 import { type Cidr, formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
 import { chainsFrom, type TableSpec } from "../../host/kernel/state.ts";
 import {
-  accept,
+  decide,
   drop,
   jump,
   match,
@@ -27,6 +27,7 @@ export interface Target extends Pick<Service, "ready" | "draining"> {
 export interface ClientNetwork {
   /** The client's IPv4 addresses on the network, with their prefix lengths. There is at least one. */
   readonly sources: readonly Cidr[];
+  /** The network's services. There is at least one. */
   readonly targets: readonly Target[];
 }
 
@@ -45,21 +46,19 @@ const hooks = {
 } as const;
 
 /**
- * Returns the table for a client on these networks.
- * @param firstTurn selects the replica that gets the first connection. Pass a random number: each write restarts the
- * rotation, so all clients would otherwise prefer the same replica.
+ * Returns the table for a client on these networks. Each service has a chain of its own, so a change of its replicas
+ * changes nothing else.
+ * @param firstTurn selects the replica that gets the first connection. Give each client a random number, or all
+ * short-lived clients would use the same replica.
  */
 export function translationTable(block: Cidr, networks: readonly ClientNetwork[], firstTurn: number): TableSpec {
-  const served = networks
-    .map(({ sources, targets }) => ({ sources, targets: targets.filter(({ ready }) => ready.length > 0) }))
-    .filter(({ targets }) => targets.length > 0);
+  const targets = networks.flatMap((network) => network.targets);
+  const chainsByAddress = targets.map((target) => ({ key: target.address, data: jump(chainOf(target)) }));
   const untranslated = [[match("ip daddr", "==", formatCidr(block)), jump("rejected")]];
   const rules: Record<string, readonly Rule[]> = {
-    balancing: [
-      [match("ip daddr", "!=", formatCidr(block)), accept],
-      ...served.flatMap(({ targets }) => targets.map((target) => balancingRule(target, firstTurn))),
-    ],
-    source: served.flatMap(sourceRules),
+    balancing: [[decide("ip daddr", chainsByAddress)]],
+    ...Object.fromEntries(targets.map((target) => [chainOf(target), balancingRules(target, firstTurn)])),
+    source: networks.flatMap(sourceRules),
     sent: untranslated,
     forwarded: untranslated,
     rejected: [
@@ -72,10 +71,15 @@ export function translationTable(block: Cidr, networks: readonly ClientNetwork[]
   return { ...servicesTable, chains: chainsFrom(rules, hooks) };
 }
 
-function balancingRule({ address, ready }: Target, firstTurn: number): Rule {
+/** Names a service's chain. A dot would mark the chain as part of a section. */
+function chainOf({ address }: Target): string {
+  return `to_${address.replaceAll(".", "_")}`;
+}
+
+function balancingRules({ ready }: Target, firstTurn: number): readonly Rule[] {
   const rotated = ready.map((_, turn) => ready[(firstTurn + turn) % ready.length] as string);
-  const translation = rotated.length === 1 ? translateTo(rotated[0] as string) : translateInTurn(rotated);
-  return [match("ip daddr", "==", address), translation];
+  // A single replica needs no CONFIG_NFT_NUMGEN.
+  return rotated.length > 1 ? [[translateInTurn(rotated)]] : rotated.map((replica) => [translateTo(replica)]);
 }
 
 /**

@@ -4,9 +4,13 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { type Cidr, cidrContains, formatCidr, parseIpv4 } from "../../base/address.ts";
+import type { Controller } from "../../base/controller.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { Revision } from "../../base/input.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import { ipProtocols } from "../../host/filter/tracked-connections.ts";
-import type { KernelState } from "../../host/kernel/state.ts";
+import type { KernelState, TableSpec } from "../../host/kernel/state.ts";
+import { succeeds } from "../../host/kernel/table-changes.ts";
 import { mainTable, ownProtocol } from "../../host/netlink/route.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
 import type { Containers } from "../containers/containers.ts";
@@ -21,6 +25,8 @@ interface Plan {
   /** The ports whose interfaces have arrived in the namespace. The route to the block needs one of them. */
   readonly arrived: readonly string[];
   readonly networks: readonly ClientNetwork[];
+  /** See `translationTable`. */
+  readonly firstTurn: number;
   /** Counts how often the container has removed the table, so that each removal changes the plan. */
   readonly losses: number;
 }
@@ -30,7 +36,7 @@ interface InForce extends Namespace {
   readonly plan: Plan;
 }
 
-interface Deps extends Pick<FeatureContext, "random"> {
+interface Deps extends Pick<FeatureContext, "random" | "controllers"> {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly containers: Pick<Containers, "namespaces" | "lifeCycle" | "kernel">;
   readonly platform: ServicesPlatform;
@@ -55,15 +61,27 @@ export class Translation implements NamespaceOwner<Plan> {
   /** The services of each network that has any. A list keeps its identity until it changes, so plans compare fast. */
   #targets: ReadonlyMap<number, readonly Target[]> = new Map();
   #hasHadServices = false;
-  // The next three maps are keyed by port. All ports of a namespace have the same entries in the first two.
+  // The next four maps are keyed by port. All ports of a namespace have the same entries in the first two.
   readonly #inForce = new Map<string, InForce>();
   readonly #failures = new Map<string, string>();
   readonly #losses = new Map<string, number>();
+  readonly #firstTurns = new Map<string, number>();
+  /** One port of each namespace that may have flows to a replica that has left. */
+  readonly #withStaleFlows = new Set<string>();
+  readonly #departures = new Revision();
+  /** Moves those flows. That takes much longer than writing the rules, so the other clients' rules do not wait for it. */
+  readonly flowMover: Controller;
 
   constructor(block: Cidr, deps: Deps) {
     this.#block = block;
     this.#deps = deps;
     this.#plansChanged = deps.containers.namespaces.declare(this);
+    this.flowMover = deps.controllers.add({
+      name: "the flows to replicas that have left",
+      warningKind: "names",
+      inputs: { departures: this.#departures },
+      apply: () => this.#moveFlows(),
+    });
     deps.endpoints.watch(({ put, removed }) => {
       const hasLeft = ({ hostInterface, inside }: EndpointRow) =>
         inside?.identity !== this.#inForce.get(hostInterface)?.identity;
@@ -71,11 +89,15 @@ export class Translation implements NamespaceOwner<Plan> {
       for (const { hostInterface } of removed) {
         this.#failures.delete(hostInterface);
         this.#losses.delete(hostInterface);
+        this.#firstTurns.delete(hostInterface);
       }
     });
   }
 
-  /** Brings the clients in line with the table. The barrier tracks the writes, which continue in the background. */
+  /**
+   * Brings the clients in line with the table. Call it only once the host has had a service. The barrier tracks the
+   * writes, which continue in the background.
+   */
   follow(table: ServiceTable): void {
     const targets = new Map<number, readonly Target[]>();
     for (const network of new Set(table.all.map((service) => service.network))) {
@@ -85,7 +107,7 @@ export class Translation implements NamespaceOwner<Plan> {
         .flatMap(({ address, ready, draining }) => (address === undefined ? [] : { address, ready, draining }));
       if (wanted.length > 0) targets.set(network, known && isDeepStrictEqual(known, wanted) ? known : wanted);
     }
-    if (isDeepStrictEqual(targets, this.#targets)) return;
+    if (this.#hasHadServices && isDeepStrictEqual(targets, this.#targets)) return;
     this.#targets = targets;
     this.#hasHadServices = true;
     void this.#plansChanged();
@@ -105,6 +127,9 @@ export class Translation implements NamespaceOwner<Plan> {
     return {
       arrived: rows.flatMap(({ inside, hostInterface }) => (inside ? hostInterface : [])),
       networks,
+      firstTurn: getOrCreate(this.#firstTurns, (rows[0] as EndpointRow).hostInterface, () =>
+        this.#deps.random.uint32(),
+      ),
       losses: rows.reduce((sum, { hostInterface }) => sum + (this.#losses.get(hostInterface) ?? 0), 0),
     };
   }
@@ -120,7 +145,7 @@ export class Translation implements NamespaceOwner<Plan> {
     const route = { table: mainTable, destination: formatCidr(this.#block), device, metric: routeMetric };
     return [
       {
-        tables: [translationTable(this.#block, plan.networks, this.#deps.random.uint32())],
+        tables: [this.#tableOf(plan)],
         // A segment that conntrack takes to be outside the window would skip the NAT, and be dropped.
         sysctls: { "net/netfilter/nf_conntrack_tcp_be_liberal": "1" },
         sharedRoutes: { routes: device === undefined ? [] : [route], claims },
@@ -128,26 +153,63 @@ export class Translation implements NamespaceOwner<Plan> {
     ];
   }
 
+  /** Changes only the chains whose replicas have changed, in one transaction. */
+  async update(before: Plan, plan: Plan, namespace: Namespace): Promise<boolean> {
+    if (before.losses !== plan.losses || !isDeepStrictEqual(before.arrived, plan.arrived)) return false;
+    const change = this.#deps.platform.changeTable(this.#tableOf(before), this.#tableOf(plan), namespace.netns);
+    if (!(await succeeds(change))) return false;
+    this.#accepted(plan, namespace);
+    return true;
+  }
+
+  async finish(plan: Plan | undefined, namespace: Namespace): Promise<void> {
+    if (plan !== undefined) this.#accepted(plan, namespace);
+  }
+
+  #tableOf({ networks, firstTurn }: Plan): TableSpec {
+    return translationTable(this.#block, networks, firstTurn);
+  }
+
+  #accepted(plan: Plan, { netns, identity }: Namespace): void {
+    const ports = plan.arrived.filter((port) => this.#deps.endpoints.get(port)?.inside?.identity === identity);
+    const [first] = ports;
+    if (first === undefined) return;
+    const before = this.#inForce.get(first)?.plan;
+    for (const port of ports) this.#inForce.set(port, { plan, netns, identity });
+    if (before !== undefined && !hasLostReplica(before, plan)) return;
+    this.#withStaleFlows.add(first);
+    this.#departures.advance();
+  }
+
   /**
    * Moves the flows of replicas that have left, by deleting their conntrack entries. A UDP flow would otherwise stay
    * with its replica for as long as the client sends, and an unanswered SYN would be repeated there for two minutes.
+   * @throws HOST_NETLINK_REFUSED, after it has tried all namespaces
    */
-  async finish(plan: Plan | undefined, { netns, identity, interfaces }: Entered): Promise<void> {
-    if (plan === undefined) return;
-    const before = [...interfaces.keys()].map((port) => this.#inForce.get(port)).find((known) => known !== undefined);
-    const servers = serversIn(plan);
-    const hasLeft = ([address, replicas]: [string, readonly string[]]) =>
-      new Set(replicas).difference(new Set(servers.get(address))).size > 0;
-    // A dump of the conntrack table is the most expensive part of a visit, so it is skipped if no replica has left.
-    if (before === undefined ? plan.arrived.length > 0 : [...serversIn(before.plan)].some(hasLeft))
-      await this.#deps.platform.forgetFlows(
-        ({ protocol, address = "", server = "", isAnswered }) =>
-          !(protocol === ipProtocols.TCP && isAnswered) &&
-          cidrContains(this.#block, parseIpv4(address) ?? -1) &&
-          !servers.get(address)?.includes(server),
-        netns,
-      );
-    for (const port of plan.arrived) this.#inForce.set(port, { plan, netns, identity });
+  async #moveFlows(): Promise<void> {
+    let failure: Error | undefined;
+    // Iterate over a copy, because a failed port is added again.
+    for (const port of new Set(this.#withStaleFlows)) {
+      this.#withStaleFlows.delete(port);
+      await this.#moveFlowsIn(port).catch((error: Error) => {
+        this.#withStaleFlows.add(port);
+        failure ??= error;
+      });
+    }
+    if (failure !== undefined) throw failure;
+  }
+
+  async #moveFlowsIn(port: string): Promise<void> {
+    const netns = await this.namespaceOf(port);
+    if (netns === undefined) return;
+    // Read the plan after the kernel has listed the flows, which may include flows to a replica that was just added.
+    let servers: ReturnType<typeof serversIn> | undefined;
+    await this.#deps.platform.forgetFlows(({ protocol, address = "", server = "", isAnswered }) => {
+      if ((protocol === ipProtocols.TCP && isAnswered) || !cidrContains(this.#block, parseIpv4(address) ?? -1))
+        return false;
+      servers ??= serversIn(this.#inForce.get(port)?.plan.networks ?? []);
+      return !servers.get(address)?.includes(server);
+    }, netns);
   }
 
   written(plan: Plan | undefined, rows: readonly EndpointRow[], { isWritten, refusal = "" }: WriteResult): void {
@@ -183,22 +245,19 @@ export class Translation implements NamespaceOwner<Plan> {
   }
 
   /**
-   * Restores the table in containers that have removed it. Those with CAP_NET_ADMIN often run `nft flush ruleset` at
-   * their start. Docker's and podman's other containers cannot, so they are not entered. Never rejects.
+   * Schedules a write if the container has removed the table. Containers with CAP_NET_ADMIN often run
+   * `nft flush ruleset` at their start. Never rejects.
    */
-  async repair(rows: readonly EndpointRow[]): Promise<void> {
-    for (const { hostInterface: port, networkStack } of rows) {
-      if (networkStack === "plain" || !this.#inForce.has(port)) continue;
-      try {
-        const netns = await this.namespaceOf(port);
-        if (netns === undefined || (await this.#deps.platform.hasTable(servicesTable, netns))) continue;
-        if (!this.#inForce.delete(port)) continue;
-        this.#losses.set(port, (this.#losses.get(port) ?? 0) + 1);
-        void this.#plansChanged();
-      } catch {
-        ignoreError("service-client-is-checked-again");
-      }
+  async repair(port: string): Promise<void> {
+    try {
+      const netns = await this.namespaceOf(port);
+      if (netns === undefined || (await this.#deps.platform.hasTable(servicesTable, netns))) return;
+    } catch {
+      return ignoreError("service-client-is-checked-again");
     }
+    if (!this.#inForce.delete(port)) return;
+    this.#losses.set(port, (this.#losses.get(port) ?? 0) + 1);
+    void this.#plansChanged();
   }
 
   warnings(): readonly string[] {
@@ -213,7 +272,14 @@ export class Translation implements NamespaceOwner<Plan> {
 }
 
 /** Returns the replicas that may keep their flows, by service address. */
-function serversIn({ networks }: Plan): ReadonlyMap<string, readonly string[]> {
+function serversIn(networks: readonly ClientNetwork[]): ReadonlyMap<string, readonly string[]> {
   const targets = networks.flatMap((network) => network.targets);
   return new Map(targets.map(({ address, ready, draining }) => [address, [...ready, ...draining]]));
+}
+
+function hasLostReplica(before: Plan, after: Plan): boolean {
+  const servers = serversIn(after.networks);
+  return [...serversIn(before.networks)].some(
+    ([address, replicas]) => !new Set(replicas).isSubsetOf(new Set(servers.get(address))),
+  );
 }

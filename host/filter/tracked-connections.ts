@@ -18,6 +18,8 @@ import { coalesced } from "../serialize.ts";
 const CT_NEW = 0x100;
 const CT_GET = 0x101;
 const CT_DELETE = 0x102;
+const CT_GET_STATS = 0x105;
+const CTA_STATS_GLOBAL_ENTRIES = 1;
 /** The flags NLM_F_CREATE and NLM_F_EXCL: create an entry, and fail if it exists. */
 const createOnly = 0x600;
 const CTA = {
@@ -127,6 +129,14 @@ export function forgetByDestination(isMeant: (destination: Destination) => boole
     return isMeant({ protocol, port, address, server: sendersOf(connection)[1], serverPort, isAnswered });
   };
   return forget(hasDestination, undefined, netns);
+}
+
+/** Returns the number of conntrack entries in a network namespace. @throws HOST_NETLINK_REFUSED */
+export async function countConnections(netns: string): Promise<number> {
+  const question = new MessageWriter();
+  question.begin(CT_GET_STATS, NLM_F_REQUEST | NLM_F_ACK, 0);
+  const [statistics] = accepted("count", await socket.exchange(question.end(), netns));
+  return statistics?.attributes.number(CTA_STATS_GLOBAL_ENTRIES) ?? 0;
 }
 
 /** Lists the conntrack entries whose client or server has one of these addresses. @throws HOST_NETLINK_REFUSED */

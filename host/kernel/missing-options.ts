@@ -66,6 +66,7 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
   labels: rule(rules.hasLabel(0)),
   zones: rule(rules.assign("ct original zone", 1)),
   masq: rule(rules.masquerade()),
+  numgen: rule(rules.match({ sequence: 2 }, "==", 0)),
   socket: rule(rules.fromCgroup(1, 1)),
   fwd: rule(rules.forwardTo(1), "netdev"),
   reversePath: table("inet", (to) => {

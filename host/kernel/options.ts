@@ -48,6 +48,7 @@ const table = {
     loss: "a container that floods the DNS server can make other containers lose queries",
   },
   masq: { name: "CONFIG_NFT_MASQ", module: "nft_masq", loss: "this host cannot offer routes or be a gateway" },
+  numgen: { name: "CONFIG_NFT_NUMGEN", module: "nft_numgen", loss: "service addresses cannot balance connections" },
   ownedTables: {
     name: "nftables tables with an owner",
     since: "5.12",

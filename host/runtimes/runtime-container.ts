@@ -16,8 +16,10 @@ export type Sent<T> = T extends readonly (infer Item)[]
 type SentNetworks = Sent<Record<string, EndpointSettings & { GwPriority: number }>>;
 /** Fields that dockerode's types lack. podman 4 sends the signal as a number. The timeout is in seconds. */
 type StopSettings = { StopSignal: string | number; StopTimeout: number };
-/** The reply to `inspect`. Only podman sends the fields `IsInfra` and `Pod`. */
-export type SentInspection = Sent<ContainerInspectInfo & { IsInfra: boolean; Pod: string; Config: StopSettings }>;
+/** The reply to `inspect`. Only podman sends the fields `IsInfra`, `Pod` and `OCIRuntime`. */
+export type SentInspection = Sent<
+  ContainerInspectInfo & { IsInfra: boolean; Pod: string; OCIRuntime: string; Config: StopSettings }
+>;
 
 /** A container as Docker lists it. Unlike `inspect`, the list does not wait for a container that is starting. */
 export interface ListedContainer {
@@ -146,6 +148,8 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
   const { State: state, Config: config, HostConfig: hostConfig, NetworkSettings: settings } = sent;
   const id = String(sent.Id);
   const stopSeconds = config?.StopTimeout ?? undefined;
+  // podman's `HostConfig.Runtime` is always `oci`, and its `OCIRuntime` may be a path.
+  const runtime = textsIn([sent.OCIRuntime])[0]?.split("/").at(-1) ?? hostConfig?.Runtime;
   const pid = state?.Running && state.Pid ? state.Pid : undefined;
   return {
     id,
@@ -175,7 +179,7 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     createdAt: timeIn(sent.Created),
     startedAt: timeIn(state?.StartedAt),
     mayChangeRules: mayChangeRules(hostConfig ?? {}),
-    networkStack: networkStackOf(hostConfig ?? {}),
+    networkStack: networkStackOf({ ...hostConfig, Runtime: runtime }),
   };
 }
 

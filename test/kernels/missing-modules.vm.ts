@@ -22,6 +22,7 @@ const optional = {
   br_netfilter: "BRIDGE_NETFILTER",
   nf_conntrack_netlink: "NF_CT_NETLINK",
   nft_masq: "NFT_MASQ",
+  nft_numgen: "NFT_NUMGEN",
   nft_socket: "NFT_SOCKET",
   nft_fwd_netdev: "NFT_FWD_NETDEV",
   vxlan: "VXLAN",

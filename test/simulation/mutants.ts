@@ -713,6 +713,22 @@ export const mutants: readonly Mutant[] = [
     replace: " }",
   },
   {
+    name: "a client keeps a replica that has left",
+    story: "a service whose replicas change",
+    violation: "which is no replica",
+    file: "features/services/translation.ts",
+    find: "this.#tableOf(before), this.#tableOf(plan),",
+    replace: "this.#tableOf(before), this.#tableOf(before),",
+  },
+  {
+    name: "service addresses are not stored",
+    story: "a service whose replicas change",
+    violation: "service",
+    file: "features/services/addresses.ts",
+    find: "if (writes.length > 0) this.#store.write(writes);",
+    replace: "",
+  },
+  {
     name: "a port opens without its allowlist",
     story: "an allowlist",
     violation: "without its allowlist",

@@ -15,6 +15,7 @@ const address = { ...range, address: range.address + 9 };
 const limited = { connectionLimit: 4 };
 const destination = "192.168.1.0/24";
 const web = { name: "web", port: 80 };
+const replica = { kind: "start-container", network: "weave", name: "web", app: "back", isService: true } as const;
 const restricted = { app: "web", networks: ["weave"], hasRoute: false, hasHealthCheck: false, hasAllowlist: true };
 const oneEach = (at: number, hosts: readonly number[]) => hosts.flatMap((host) => attaches(at, host, 1));
 const detaches = (at: number, host: number, count: number) =>
@@ -162,6 +163,13 @@ export const stories = {
     }).flat(),
     { at: 20_500, use: { kind: "refuse-rules", host: 1, forMs: 1_500 } },
     { at: 21_000, use: { kind: "approve-port", host: 0, gateway: 0, ...web } },
+  ]),
+  "a service whose replicas change": scenarioOf({ hosts: alike(2), features: true, healAt: 10_000 }, [
+    { at: 4_000, use: { kind: "start-container", host: 0, container: "f1", network, name: "db", app: "front" } },
+    { at: 4_000, use: { ...replica, host: 0, container: "f2", name: "cache" } },
+    ...["f1", "f2"].map((container): Step => ({ at: 4_000, use: { ...replica, host: 1, container } })),
+    { at: 7_000, use: { kind: "stop-container", host: 1, container: "f2" } },
+    { at: 7_000, use: { kind: "stop-container", host: 0, container: "f2" } },
   ]),
   "a policy that keeps changing": scenarioOf({ hosts: alike(2), features: true, healAt: 8_000 }, [
     { at: 4_000, use: { kind: "start-container", host: 0, container: "f1", network, name: "web", app: "front" } },

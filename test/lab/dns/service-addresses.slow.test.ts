@@ -133,6 +133,23 @@ test("a container that flushes its rules gets them back", async () => {
   expect(await ask(enterBox(box), `udp ${web} 2`)).toBe(`1 a ${box.address}, 1 b ${box.address}`);
 });
 
+test("a container whose kernel refuses the rules gets the replicas' own addresses, and the status says so", async () => {
+  const pod = await lab.newPod();
+  // No other program can change a table while its owner runs.
+  const owner = lab.start(
+    pod,
+    "sh",
+    "-c",
+    "(echo 'add table ip weave_services { flags owner; }'; sleep 60) | exec nft -i",
+  );
+  await soon(() => lab.sh(pod, "nft list tables")).toContain("weave_services");
+  const box = await lab.attach("h1", "", pod);
+  expect((await digIn(box, "web")).split("\n").sort()).toEqual([a.address, b.address].sort());
+  expect(await lab.warnings("h1")).toContain("service addresses do not work in the container");
+  await sh(`weave detach ${box.path}`);
+  await owner.stop();
+});
+
 test("connections are balanced while the client's router is down, and flows survive its start", async () => {
   const flows = [keep(`udp ${web}`), keep(`tcp ${web}`)];
   for (const flow of flows) await flow.printed(client.address);

@@ -43,7 +43,8 @@ function drawWork(random: Random, hosts: number): FeatureWork {
     string,
   ];
   const [name, app, from] = [pick(random, containerNames), pick(random, apps), pick(random, apps)];
-  const start = { kind: "start-container", host, container, name, app } as const;
+  // Only some containers of a name mark it, so that it begins and ceases to be a service.
+  const start = { kind: "start-container", host, container, name, app, isService: app === "back" } as const;
   // Mostly one name for each port, so that a publication meets its approval.
   const number = pick(random, publishedPorts);
   const service = {

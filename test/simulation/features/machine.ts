@@ -19,6 +19,7 @@ export interface Container {
   readonly name: string;
   /** The value of its label `app`. */
   readonly app: string;
+  readonly isService?: boolean;
 }
 
 /** An Ethernet interface with a cable to the LAN. */

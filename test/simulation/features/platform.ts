@@ -102,6 +102,8 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
     routes: routesPlatform(site, router),
     services: {
       forgetFlows: () => inKernel(() => {}),
+      changeTable: (_known, wanted, netns) =>
+        machine.veths.containerKernel(inKernel).writeInside(netns, "services", { tables: [wanted] }),
       hasTable: ({ name }, netns) => inKernel(() => machine.veths.namespaceAt(netns)?.tables.has(name) ?? false),
       servesDns: async () => false,
       routesOverlapping: none,

@@ -16,6 +16,7 @@ import { componentsOf } from "../topology-checker.ts";
 import type { World } from "../world.ts";
 import { hostIsHidden, portsLead, sendersAreKnown } from "./access-rules.ts";
 import { domain, type FeatureRouter } from "./router.ts";
+import { servicesLead, translationsIn } from "./service-rules.ts";
 import type { Site } from "./site.ts";
 import { addressOf, containersOf, type Placed, passes, policiesOf, withOwnAddress } from "./truth.ts";
 import { containerNames, destinations, networkNames } from "./work.ts";
@@ -39,6 +40,7 @@ export function checkFeatures(world: World, sites: readonly Site[]): void {
     networksAgree,
     bridgesMatch,
     namesResolve,
+    servicesLead,
     policiesHold,
     routesLead,
     lanHasForwarder,
@@ -76,7 +78,12 @@ export function checkAbsence(world: World, sites: readonly Site[]): void {
   const others = sites.filter((site): site is Running => site !== reader && component.includes(site.host));
   if (!reader.router?.isReady) return;
   const containers = withOwnAddress(containersOf(reader, [reader, ...others])).filter(({ site }) => site !== reader);
+  const serviceAddresses = () => reader.router.features.services.table.get().all.map(({ address }) => address);
+  const before = serviceAddresses();
   const check = (when: string) => {
+    for (const address of before)
+      if (!serviceAddresses().includes(address))
+        world.violate(`${when} ${reader.host.name} lost the service address ${address}`);
     for (const text of containers.flatMap((container) => [...forgotten(reader, container)]))
       world.violate(`${when} ${reader.host.name} ${text}`);
   };
@@ -137,6 +144,7 @@ function kernelStateOf(site: Site, all: readonly Site[]): Readonly<Record<string
       .toSorted()
       .join(),
     addresses: JSON.stringify(machine.addresses()),
+    services: JSON.stringify(Array.from(machine.containers.keys(), (id) => translationsIn(machine, id))),
     "dropped connections": dropped.join(),
     routes: JSON.stringify([machine.routes?.address, machine.routes?.hostRoutes]),
     "forwarding ports": site.lan

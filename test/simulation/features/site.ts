@@ -244,7 +244,7 @@ export class Site implements HostObserver {
 
   /** As `Containers.join`, without a lease: the ledger of addresses expects a quarantine after each release. */
   async #start(router: FeatureRouter, work: Start): Promise<void> {
-    const { container: id, app, name } = work;
+    const { container: id, app, name, isService } = work;
     const [{ machine }, { kernel, lifeCycle }] = [this, router.features.containers];
     const joining: Joining = {
       id,
@@ -252,7 +252,7 @@ export class Site implements HostObserver {
       interface: ethwe,
       addressRequests: [{ kind: "default" }],
       ipv6: [],
-      spec: { names: [{ name: `${name}.${domain}`, source: "user" }] },
+      spec: { names: [{ name: `${name}.${domain}`, source: "user", ...(isService && { isService }) }] },
       labelled: { name: `${id}-${this.host.name}`, namespace, labels: { app } },
     };
     machine.veths.addNamespace(joining.netns);

@@ -9,6 +9,8 @@ export type FeatureWork = { readonly host: number } & (
       readonly network: string;
       readonly name: string;
       readonly app: string;
+      /** The container marks its name as a service. */
+      readonly isService?: boolean;
     }
   | { readonly kind: "stop-container"; readonly container: string }
   /** Containers with the label `to` accept connections only from those with the label `from`. */
