@@ -92,6 +92,9 @@ mkdir -p "$group"
 echo $$ >"$group/cgroup.procs"
 # It died with its daemon. Without a parent that reads its status, it still seems to run.
 rm -f /run/docker/containerd/containerd.pid
+# dockerd runs its own program again for several steps of each container's start. These short runs spend a third of their
+# CPU time on collecting garbage.
+export GOGC=off GOMEMLIMIT=256MiB
 exec $wrapper dockerd --data-root "$own/data" --host unix:///var/run/docker.sock --storage-driver overlay2 "$@" >>"$own/log" 2>&1`;
 
 /** Which Docker a host runs. */
