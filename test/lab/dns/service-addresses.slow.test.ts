@@ -109,6 +109,21 @@ test("the host's programs and a DNS server in a container get the replicas' own 
   expect((await digIn(forwarder, "web")).split("\n").sort()).toEqual(real);
 });
 
+test("a replica with its stop signal gets no connections, stays in tasks.NAME, and is shown as stopping", async () => {
+  // As the first process of its container, sleep ignores the signal.
+  const { address } = await runClient("job", "--network weave -l weave.service=jobs");
+  await sh("docker kill -s TERM job");
+  await soon(() => lab.sh("h2", "weave service show jobs")).toMatch(new RegExp(`^job +h1 +${address} +stopping$`, "m"));
+  await lab.settled("h1");
+  expect(await lab.pings(a, await digIn(a, "jobs"))).toBe(false);
+  expect(await dig(client.enter, "tasks.jobs")).toBe(address);
+  expect(await sh("weave service ls")).toMatch(new RegExp(`^web +weave +${web} +2/2 +h2 +ok$`, "m"));
+  expect(await lab.says("h1", "weave dns lookup web")).toContain(`containers resolve it to ${web}`);
+  const { features } = (await lab.client("h1").call("GET /v1/status")).router;
+  expect(features["Services"]).toBe("1 of 2 ok; no ready replica: jobs");
+  await sh("docker rm -f job");
+});
+
 test("a network without services gets no rules, and a client on two networks uses its address on each", async () => {
   await sh("weave network create back");
   const quiet = await lab.attach("h1", "--network back");
