@@ -448,10 +448,10 @@ describe("a dry run", () => {
     const view = { hosts: [recordOf([])], policies: ["shop/db"], judged: 9, refused };
     expect(dryRunText(view).split("\n")).toEqual([
       "would refuse 3 of 9 recorded connections:",
-      "  FROM           TO  SERVICE  LAST  REFUSED BY",
-      "  web            db  tcp/1    0ms   shop/old",
-      "  web            db  tcp/2    0ms   shop/db",
-      "  some visitors  db  tcp/5    0ms   shop/old",
+      "  FROM           TO  PORT   LAST  REFUSED BY",
+      "  web            db  tcp/1  0ms   shop/old",
+      "  web            db  tcp/2  0ms   shop/db",
+      "  some visitors  db  tcp/5  0ms   shop/old",
       "other policies already refuse 1, which --json lists",
       "h1 watched for 1m 0s",
       "nothing was applied",

@@ -43,7 +43,7 @@ export async function flows(ends: readonly string[], options: FlowsOptions): Pro
 
 /**
  * @example
- * FROM  TO  SERVICE   SENT    RETURNED  LAST  POLICY
+ * FROM  TO  PORT      SENT    RETURNED  LAST  POLICY
  * web   db  tcp/5432  1.2MiB  34.5MiB   3s    allowed by default/db
  */
 function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: readonly string[]): string {
@@ -57,7 +57,7 @@ function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: 
     duration(flow.lastMs),
     ...(isJudged ? [verdictText(flow)] : []),
   ]);
-  const head = ["FROM", "TO", "SERVICE", "SENT", "RETURNED", "LAST", ...(isJudged ? ["POLICY"] : [])];
+  const head = ["FROM", "TO", "PORT", "SENT", "RETURNED", "LAST", ...(isJudged ? ["POLICY"] : [])];
   const isWholeHour = countedMs >= hourMs;
   const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
   const none = `this host's containers had no connections${soughtText(ends)} ${period}`;
@@ -71,7 +71,7 @@ function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: 
 
 /**
  * @example
- * FROM  TO  SERVICE   ANSWERED  FIRST  LAST  POLICY
+ * FROM  TO  PORT      ANSWERED  FIRST  LAST  POLICY
  * web   db  tcp/5432  yes       6d     3s    allowed by default/db
  */
 function weekText({ hosts }: FlowRecordsView, ends: readonly string[]): string {
@@ -92,7 +92,7 @@ function weekText({ hosts }: FlowRecordsView, ends: readonly string[]): string {
     const ages = [maxOf(copies.map(({ firstMs }) => firstMs)), latest.lastMs].map((ms) => duration(ms));
     return [placed(latest.from), placed(latest.to), serviceText(latest), answered, ...ages, verdictText(latest)];
   });
-  const head = ["FROM", "TO", "SERVICE", "ANSWERED", "FIRST", "LAST", "POLICY"];
+  const head = ["FROM", "TO", "PORT", "ANSWERED", "FIRST", "LAST", "POLICY"];
   const list = rows.length === 0 ? `no connections${soughtText(ends)} are recorded` : table([head, ...rows]);
   return [list, ...watchedLines(hosts), ...gapLines(hosts)].join("\n");
 }

@@ -58,7 +58,7 @@ export async function applyAndReport(
 /**
  * @example
  * would refuse 1 of 12 recorded connections:
- *   FROM        TO         SERVICE   LAST    REFUSED BY
+ *   FROM        TO         PORT      LAST    REFUSED BY
  *   shop-web-1  shop-db-1  tcp/5432  3m 10s  shop/db
  * h1, h2 watched for 7d 0h
  * nothing was applied
@@ -108,7 +108,7 @@ function rowsOf(refused: readonly RefusedConnectionView[]): readonly string[] {
       duration(refusal.lastMs),
       refusal.policies.join(", ") || "-",
     ]);
-  const lines = table([["FROM", "TO", "SERVICE", "LAST", "REFUSED BY"], ...rows], "  ").split("\n");
+  const lines = table([["FROM", "TO", "PORT", "LAST", "REFUSED BY"], ...rows], "  ").split("\n");
   return abridgedLines(lines, 1 + rowsShown, "connections, which --json lists");
 }
 
