@@ -2,11 +2,13 @@
  * The lab of `--host-cost`: pairs of hosts that differ only in weave. A host starts when the first row needs it.
  * Routers run as users launch them, so with every protection and with flow counting.
  *
- *     h1      founds the mesh, and is the peer of the other routers
- *     h2, h3  Docker 20.10 with br_netfilter, alone and with weave
- *     h4, h5  Docker 28 without br_netfilter, alone and with weave
- *     h6, h7  plain VXLAN
- *     h8, h9  weave's fast path
+ *     h1        founds the mesh, and is the peer of the other routers
+ *     h2, h3    Docker 20.10 with br_netfilter, alone and with weave
+ *     h4, h5    Docker 28 without br_netfilter, alone and with weave
+ *     h6, h7    plain VXLAN
+ *     h8, h9    weave's fast path
+ *     h10, h11  services between bare namespaces, on one host and over the fast path
+ *     h12       services in Docker 28
  *
  * The lab's switch also plays the internet.
  */
@@ -14,7 +16,9 @@ import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { AttachedView } from "../../../api/containers.ts";
-import { ipOf } from "../../../base/ip.ts";
+import { ipOf, isIp } from "../../../base/ip.ts";
+import { getOrCreate } from "../../../base/maps.ts";
+import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import { netnsOfName } from "../../../host/netns.ts";
 import { run } from "../../../host/run.ts";
 import { inviteHosts, tokenFile } from "../../../weave-cli/lab/host-process.ts";
@@ -54,14 +58,28 @@ export interface DockerHost extends Endpoint {
   readonly onWeave: Containers;
 }
 
+/**
+ * Where a service's client and replica are: in Docker on one host, or in bare namespaces on one host or on two. Docker's
+ * containers have NAT rules anyway. A bare namespace, like a container of podman, tracks connections only for services.
+ */
+export type ServiceSetting = "docker" | "local" | "remote";
+
+/** A client and a server on a network without services, and on one where the server is the replica of a service. */
+export interface ServiceNetworks {
+  readonly plain: Containers;
+  readonly served: Containers;
+  readonly serviceAddress: string;
+}
+
 export const publishedPort = 6_001;
+const publishing = ["tcp", "udp"].map((protocol) => `--publish=${publishedPort}:${publishedPort}/${protocol}`);
 const internetAddress = "198.51.100.254";
 const founder = "h1";
 
 export class Hosts implements AsyncDisposable {
   readonly #steps: Record<"up" | "down", () => Promise<void>> = { up: async () => {}, down: async () => {} };
   readonly #lab: MeshLab = meshLab(
-    { hosts: 9, bare: {} },
+    { hosts: 12, bare: {} },
     {
       beforeAll: (step) => Object.assign(this.#steps, { up: step }),
       afterAll: (step) => Object.assign(this.#steps, { down: step }),
@@ -72,6 +90,9 @@ export class Hosts implements AsyncDisposable {
   #state: Promise<Lab> | undefined;
   #mesh: Promise<void> | undefined;
   #image: Promise<void> | undefined;
+  #containerCount = 0;
+  readonly #serviceHosts = new Map<string, Promise<unknown>>();
+  readonly #serviceNetworks = new Map<ServiceSetting, Promise<ServiceNetworks>>();
   readonly #dockerPairs = new Map<DockerRelease, Promise<Pair<DockerHost>>>();
 
   readonly internet: Endpoint = { netns: netnsOfName(switchNetns(this)), address: internetAddress };
@@ -108,23 +129,69 @@ export class Hosts implements AsyncDisposable {
 
   /** Containers on two hosts that weave's fast path connects. */
   async fastPath(): Promise<Containers> {
-    const start = async (name: string): Promise<Endpoint> => {
-      // The prefix has the addresses of h8 and h9.
-      await this.#join(name, "--fast-path=trusted=10.99.0.8/31");
-      const netns = await this.#newContainer(name);
-      const { addresses } = await this.#lab.json<AttachedView>(name, "attach", netns);
-      return { netns, address: ipOf(addresses[0] ?? "") };
-    };
-    const [client, server] = [await start("h8"), await start("h9")];
+    // The prefix has the addresses of h8 and h9.
+    for (const host of ["h8", "h9"]) await this.#join(host, "--fast-path=trusted=10.99.0.8/31");
+    const containers = { client: await this.#attach("h8"), server: await this.#attach("h9") };
+    await this.#awaitFastPath(["h8", "h9"], containers);
+    return containers;
+  }
+
+  /** Two networks with the same containers, of which only one has a service. */
+  services(setting: ServiceSetting): Promise<ServiceNetworks> {
+    return getOrCreate(this.#serviceNetworks, setting, async () => {
+      const start = (network: string, isService: boolean) =>
+        setting === "docker" ? this.#inDocker(network, isService) : this.#inNamespaces(network, isService, setting);
+      const plain = await start(`${setting}plain`, false);
+      const served = await start(`${setting}served`, true);
+      await this.#lab.settled();
+      const query = ["+short", `@${linkLocalAddress}`, "web"];
+      const serviceAddress = (await run("dig", query, { netns: served.client.netns })).stdout.trim();
+      if (!isIp(serviceAddress) || serviceAddress === served.server.address)
+        throw new Error(`web resolves to "${serviceAddress}", which is not a service address`);
+      return { plain, served, serviceAddress };
+    });
+  }
+
+  async #inDocker(network: string, isService: boolean): Promise<Containers> {
+    await getOrCreate(this.#serviceHosts, "h12", () => this.#startDockerHost("h12", 28, true));
+    await this.#docker("h12", "network", "create", "--driver=weave", "--ipam-driver=weave", network);
+    return this.#runContainers("h12", network, isService ? ["--label=weave.service=web"] : []);
+  }
+
+  async #inNamespaces(network: string, isService: boolean, setting: "local" | "remote"): Promise<Containers> {
+    const hosts = setting === "local" ? ["h10"] : ["h10", "h11"];
+    for (const host of hosts)
+      await getOrCreate(this.#serviceHosts, host, () => this.#join(host, "--fast-path=trusted=10.99.0.10/31"));
+    await this.#lab.ok("h10", "weave", "network", "create", network);
+    await this.#lab.settled(...hosts);
+    const client = await this.#attach("h10", `--network=${network}`);
+    const server = await this.#attach(
+      hosts.at(-1) as string,
+      `--network=${network}`,
+      ...(isService ? ["--service=web"] : []),
+    );
+    if (setting === "remote") await this.#awaitFastPath(hosts, { client, server });
+    return { client, server };
+  }
+
+  async #attach(host: string, ...flags: string[]): Promise<Endpoint> {
+    const netns = await this.#newContainer(host);
+    const { addresses } = await this.#lab.json<AttachedView>(host, "attach", ...flags, netns);
+    return { netns, address: ipOf(addresses[0] ?? "") };
+  }
+
+  async #awaitFastPath(hosts: readonly string[], { client, server }: Containers): Promise<void> {
     const isFast = async (host: string) =>
       (await this.#lab.client(host).call("GET /v1/status")).datapath.peers.some(({ path }) => path === "fast");
     const bothAreFast = async () => {
       // Routers make a path when traffic needs it.
-      await run("ping", ["-c1", "-W1", server.address], { netns: client.netns, acceptStatus: [0, 1] });
-      return (await isFast("h8")) && (await isFast("h9"));
+      const { status } = await run("ping", ["-c1", "-W1", server.address], {
+        netns: client.netns,
+        acceptStatus: [0, 1],
+      });
+      return status === 0 && (await Promise.all(hosts.map(isFast))).every(Boolean);
     };
-    await until(bothAreFast, { what: "the fast path between h8 and h9", everyMs: 300 });
-    return { client, server };
+    await until(bothAreFast, { what: `the fast path between ${hosts.join(" and ")}`, everyMs: 300 });
   }
 
   async #host(name: string): Promise<Endpoint> {
@@ -151,7 +218,7 @@ export class Hosts implements AsyncDisposable {
 
   /** Returns the file of a new network namespace. Its name makes it part of the lab, which removes it. */
   async #newContainer(host: string): Promise<string> {
-    const name = `${hostNamed(await this.#built(), host).netns}c1`;
+    const name = `${hostNamed(await this.#built(), host).netns}c${++this.#containerCount}`;
     await makeContainer(name);
     return netnsOfName(name);
   }
@@ -178,16 +245,16 @@ export class Hosts implements AsyncDisposable {
     await this.#image;
     await this.#docker(name, "load", "--quiet", `--input=${this.#folder}/busybox.tar`);
     await this.#docker(name, "network", "create", "own");
-    const onBridge = await this.#runContainers(name, "own", !hasWeave);
+    const onBridge = await this.#runContainers(name, "own", hasWeave ? [] : publishing);
     if (!hasWeave) return { ...host, name, onBridge, onWeave: onBridge };
     await this.#join(name);
     const hasNetwork = async () =>
       (await this.#lab.exec(name, dockerClient, "network", "inspect", "weave")).status === 0;
     await until(hasNetwork, { what: `Docker's network weave on ${name}`, everyMs: 300 });
-    return { ...host, name, onBridge, onWeave: await this.#runContainers(name, "weave", true) };
+    return { ...host, name, onBridge, onWeave: await this.#runContainers(name, "weave", publishing) };
   }
 
-  async #runContainers(host: string, network: string, publishes: boolean): Promise<Containers> {
+  async #runContainers(host: string, network: string, serverFlags: readonly string[]): Promise<Containers> {
     const start = async (role: string, flags: readonly string[]): Promise<Endpoint> => {
       const name = `${network}-${role}`;
       await this.#docker(host, "run", "--detach", `--name=${name}`, `--network=${network}`, ...flags, busyboxImage);
@@ -195,8 +262,7 @@ export class Hosts implements AsyncDisposable {
       const [pid, address = ""] = (await this.#docker(host, "inspect", `--format=${format}`, name)).split(" ");
       return { netns: `/proc/${pid}/ns/net`, address };
     };
-    const ports = ["tcp", "udp"].map((protocol) => `--publish=${publishedPort}:${publishedPort}/${protocol}`);
-    return { client: await start("client", []), server: await start("server", publishes ? ports : []) };
+    return { client: await start("client", []), server: await start("server", serverFlags) };
   }
 
   async #docker(host: string, ...words: string[]): Promise<string> {

@@ -1,6 +1,13 @@
-/** The rows of `--host-cost`. Each is the same traffic on a host without weave and on a host with it. */
+/** The rows of `--host-cost`. Each is the same traffic without weave, or without one of its features, and with it. */
 import type { Pair, Path } from "./exchange.ts";
-import { type Containers, type DockerHost, type Endpoint, type Hosts, publishedPort } from "./hosts.ts";
+import {
+  type Containers,
+  type DockerHost,
+  type Endpoint,
+  type Hosts,
+  publishedPort,
+  type ServiceSetting,
+} from "./hosts.ts";
 
 export interface CostRow {
   readonly name: string;
@@ -25,6 +32,15 @@ const onDockerHosts =
   async (hosts: Hosts): Promise<Pair<Path>> => {
     const { without, withWeave } = await hosts.docker(release);
     return { without: pathOf(without, hosts.internet), withWeave: pathOf(withWeave, hosts.internet) };
+  };
+
+/** Compares a connection on a network with a service with a direct connection on a network without any. */
+const withService =
+  (setting: ServiceSetting, dialled: "service" | "replica") =>
+  async (hosts: Hosts): Promise<Pair<Path>> => {
+    const { plain, served, serviceAddress } = await hosts.services(setting);
+    const address = dialled === "service" ? serviceAddress : served.server.address;
+    return { without: between(plain), withWeave: { ...between(served), address } };
   };
 
 export const costRows: readonly CostRow[] = [
@@ -83,5 +99,35 @@ export const costRows: readonly CostRow[] = [
       without: between(await hosts.plainVxlan()),
       withWeave: between(await hosts.fastPath()),
     }),
+  },
+  {
+    name: "service",
+    isCounted: true,
+    what: "a service address in Docker, to a direct connection on a weave network without services",
+    paths: withService("docker", "service"),
+  },
+  {
+    name: "beside-service",
+    isCounted: true,
+    what: "a direct connection in Docker on a network with a service, to the same",
+    paths: withService("docker", "replica"),
+  },
+  {
+    name: "service-bare",
+    isCounted: true,
+    what: "like service, in namespaces that have no other NAT rules",
+    paths: withService("local", "service"),
+  },
+  {
+    name: "beside-bare",
+    isCounted: true,
+    what: "like beside-service, in such namespaces",
+    paths: withService("local", "replica"),
+  },
+  {
+    name: "service-remote",
+    isCounted: true,
+    what: "like service-bare, with the replica on another host, over the fast path",
+    paths: withService("remote", "service"),
   },
 ];
