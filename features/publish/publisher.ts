@@ -449,8 +449,8 @@ export class Publisher {
   }
 
   /**
-   * Returns the sorted IPv4 addresses of the containers to which this host may forward the port. Unhealthy replicas
-   * count only if there is no healthy one.
+   * Returns the sorted IPv4 addresses of the containers to which this host may forward the port. Unhealthy and
+   * stopping replicas count only if there is no other.
    */
   #replicasOf(publication: Publication): readonly string[] {
     const { names, domain, directory, self } = this.#deps;
@@ -480,7 +480,9 @@ export class Publisher {
   }
 }
 
+/** Returns the replicas that DNS would prefer: healthy ones, or else unhealthy ones, or else those that are stopping. */
 function healthiest(replicas: readonly DirectoryEntry[]): readonly DirectoryEntry[] {
-  const healthy = replicas.filter(({ isUnhealthy }) => !isUnhealthy);
-  return healthy.length > 0 ? healthy : replicas;
+  const running = replicas.filter(({ isStopping }) => !isStopping);
+  const healthy = running.filter(({ isUnhealthy }) => !isUnhealthy);
+  return [healthy, running].find((preferred) => preferred.length > 0) ?? replicas;
 }
