@@ -146,6 +146,12 @@ export const FlowEndView = v.object({
   name: about(v.nullable(v.string()), "The name of the container or host when the flow began, or the DNS name."),
   host: about(v.nullable(v.string()), "The id of the host, or of the container's host."),
   ended: v.optional(about(v.boolean(), "Whether the container has lost the address since the flow began.")),
+  services: v.optional(
+    about(
+      texts,
+      "For the end `to`: the services of which it is a replica. The client may have used a service address or the replica's own. Absent on the map.",
+    ),
+  ),
   namespace: v.optional(
     about(
       v.string(),

@@ -3835,6 +3835,11 @@ components:
           anyOf: [{type: string}, {type: "null"}]
           description: The id of the host, or of the container's host.
         ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+        services:
+          type: array
+          items: {type: string}
+          description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+            replica's own. Absent on the map."
         namespace:
           type: string
           description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -3906,6 +3911,11 @@ components:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The id of the host, or of the container's host.
                   ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                  services:
+                    type: array
+                    items: {type: string}
+                    description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+                      replica's own. Absent on the map."
                   namespace:
                     type: string
                     description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -4000,6 +4010,11 @@ components:
               anyOf: [{type: string}, {type: "null"}]
               description: The id of the host, or of the container's host.
             ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+            services:
+              type: array
+              items: {type: string}
+              description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+                replica's own. Absent on the map."
             namespace:
               type: string
               description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -4436,6 +4451,11 @@ components:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The id of the host, or of the container's host.
                   ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                  services:
+                    type: array
+                    items: {type: string}
+                    description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+                      replica's own. Absent on the map."
                   namespace:
                     type: string
                     description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -4496,6 +4516,11 @@ components:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The id of the host, or of the container's host.
                   ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                  services:
+                    type: array
+                    items: {type: string}
+                    description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+                      replica's own. Absent on the map."
                   namespace:
                     type: string
                     description: This and the following fields describe a container as policies saw it when the flow began. They are absent

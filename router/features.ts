@@ -34,6 +34,7 @@ import { StoredContainers } from "../features/containers/stored-containers.ts";
 import { StoredNames } from "../features/containers/stored-names.ts";
 import { Discovery } from "../features/discovery/feature.ts";
 import { discoverySocketFeature } from "../features/discovery/socket/feature.ts";
+import { withoutDomain } from "../features/dns/answer.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { HostDocker } from "../features/docker/host-docker.ts";
@@ -161,7 +162,14 @@ export function featuresOf(
       directory,
       record,
       platform: platform.policy,
-      responses: { resolvedNames: names.server.resolvedNames, isPublic: (address) => names.isPublic(address) },
+      responses: {
+        resolvedNames: names.server.resolvedNames,
+        isPublic: (address) => names.isPublic(address),
+        domain: config.dns.domain,
+        replicasOf: (name, interfaces) => names.replicasOf(name, interfaces),
+        namesRevision: names.server.index.revision,
+      },
+      serviceRange: config.serviceRange,
       services: () => lateRoutes.get().services(),
       assertTakesPods: () => lateNodeRole.get().assertTakesPods(),
       enforced: (judge) => lateFlows.get().enforced(lateAllowlists.get().judging(judge)),
@@ -246,6 +254,11 @@ export function featuresOf(
       hosts: () => overview.hosts(),
       isSelected: (key) => selectedLabels.has(key),
       routes: () => routes.elections().map(({ network, gateway }) => ({ network, gateway: gateway.host })),
+      servicesAt: (address) =>
+        services.table
+          .get()
+          .withReplicaAt(address)
+          .map(({ name }) => withoutDomain(name, config.dns)),
       resolvedNames: (id, address) => names.server.resolvedNames.namesOf(id, address),
       platform: platform.flows,
       gatewayProbePort: probePort,
@@ -258,6 +271,7 @@ export function featuresOf(
     ...context,
     names,
     platform: platform.allowlists,
+    serviceRange: config.serviceRange,
     hasNamesInPolicy: (row) => policy.permitsByName(row),
     filterBridgedFrames: () => policy.filterBridgedFrames(),
     domain: config.dns.domain,

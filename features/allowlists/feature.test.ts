@@ -80,6 +80,7 @@ async function launch(...adopted: EndpointRow[]) {
     names,
     domain,
     filterBridgedFrames,
+    serviceRange: { address: 0xf743_0000, prefixLength: 16 },
     hadAllowlists: false,
     hasNamesInPolicy: () => false,
     refusedName() {},

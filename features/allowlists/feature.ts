@@ -3,8 +3,10 @@
  * container with an allowlist, and filters its DNS queries.
  */
 import { apiError } from "../../api/error.ts";
+import type { Cidr } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
 import { derived, type Input, Revision } from "../../base/input.ts";
+import { IpSet } from "../../base/ip-set.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -27,6 +29,8 @@ import { allowlistTables, type OwnRules, ownRules, type Permissions, type Sender
 interface Deps extends Pick<FeatureContext, "kernel" | "event" | "controllers">, ScreenDeps {
   readonly names: MeshNames;
   readonly platform: AllowlistsPlatform;
+  /** The range of this host's service addresses. */
+  readonly serviceRange: Cidr;
   /** Whether a policy rule with `domainNames` depends on the DNS responses that this container receives. */
   readonly hasNamesInPolicy: (row: EndpointRow) => boolean;
   /**
@@ -113,6 +117,12 @@ export class HostAllowlists implements Feature {
       throw refusal(
         "which must hold from the container's start. Create the container on a network with the driver weave",
       );
+    const serviceAddresses = IpSet.of([this.#deps.serviceRange]);
+    for (const entry of allowlist)
+      if ("network" in entry && serviceAddresses.covers(entry.network))
+        throw refusal(
+          `whose entry ${entry.network} is in the service range. It would permit nothing, because the label applies to the replica's own address. List the service's name`,
+        );
     const hasDns = this.#deps.names.servedDomain() !== undefined;
     assertEnforceable(row.name ?? row.containerId, { allowlist, allowed: row.allowed }, hasDns);
   }

@@ -223,7 +223,7 @@ export class MeshNames {
    * is empty for a name outside the mesh's domain. Such a name cannot be trusted, because on a separate network any
    * member can give a container the name of a public site.
    */
-  replicasOf(name: string, interfaces: readonly Attachment[]): readonly string[] {
+  replicasOf(name: string, interfaces: readonly Pick<Attachment, "network" | "priority">[]): readonly string[] {
     const { domain } = this.#options;
     const seen = this.server.index.seenFrom(searchOrder(interfaces, this.networkName));
     const whole = name.includes(".") && !isShortTasksName(name) ? name : `${name}.${domain}`;

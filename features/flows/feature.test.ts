@@ -37,6 +37,7 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
       isSelected: () => true,
       routes: () => [],
       resolvedNames: () => [],
+      servicesAt: () => [],
       gatewayProbePort: 1,
       file: "flows",
       platform: {

@@ -27,9 +27,12 @@ export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
   };
 }
 
-/** Whether the name or address of the flow's client or server contains one of the texts. True if `texts` is empty. */
+/**
+ * Whether the name or address of the flow's client or server, or one of the server's services, contains one of the
+ * texts. True if `texts` is empty.
+ */
 export function hasEnd({ from, to }: Pick<FlowView, "from" | "to">, texts: readonly string[]): boolean {
-  const ends = [from.address, to.address, from.name, to.name];
+  const ends = [from.address, to.address, from.name, to.name, ...(to.services ?? [])];
   return texts.length === 0 || texts.some((text) => ends.some((end) => end?.includes(text)));
 }
 

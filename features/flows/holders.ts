@@ -42,6 +42,8 @@ export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam
   readonly isSelected: (key: string) => boolean;
   /** Returns the subnet routes to networks behind gateway hosts, including the default route. */
   routes(): readonly { readonly network: Cidr; readonly gateway: PeerKey }[];
+  /** Returns the names of the services that have a replica at this address, without the mesh's domain. */
+  servicesAt(address: string): readonly string[];
 }
 
 const addressesMax = 4_096;
@@ -120,7 +122,7 @@ export class Holders {
     const isOutside = ({ type, host }: End) => (type === "route" || type === "internet") && host === null;
     return ({ client, server }, time) => {
       const from = endAt(client, time);
-      const to = endAt(server, time);
+      const to = this.#withServices(endAt(server, time));
       // A connection to a container's address on Docker's egress interface can only have come through a published port.
       const isPublished = to.type === "container" && this.#egressAddresses.has(server);
       if (from.type === "internet" || (isOutside(from) && isPublished)) return { from: visitors, to };
@@ -152,6 +154,13 @@ export class Holders {
     const ipv4 = parseAsIpv4(ipam().ipv6Prefix, address);
     const entry = directory.at(address) ?? (ipv4 === undefined ? undefined : directory.at(formatIpv4(ipv4)));
     return this.#local.get(address) ?? (entry === undefined || entry.isWithheld ? undefined : this.#holderOf(entry));
+  }
+
+  /** Adds the services of a flow's server, unless its address has passed to another container since. */
+  #withServices(end: End): End {
+    const address = end.address ?? "";
+    const services = this.#deps.servicesAt(address);
+    return services.length > 0 && this.now(address)?.id === end.id ? { ...end, services } : end;
   }
 
   /**

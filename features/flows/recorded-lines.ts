@@ -24,6 +24,10 @@ const address = v.pipe(
   v.string(),
   v.check((text) => parseIp(text) !== undefined),
 );
+const dnsName = v.pipe(
+  name,
+  v.check((text) => text === dnsNameText(text)),
+);
 const port = wholeNumber(0, 65_535);
 const checkedLabels = v.pipe(
   labels,
@@ -37,6 +41,7 @@ const end = v.pipe(
     name: v.nullable(name),
     host: v.nullable(name),
     ended: v.optional(v.boolean()),
+    services: v.optional(v.array(dnsName)),
     namespace: v.optional(v.pipe(v.string(), v.check(isNamespace))),
     labels: v.optional(checkedLabels),
     resolvers: v.optional(v.array(address)),

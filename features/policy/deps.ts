@@ -1,4 +1,5 @@
 /** The dependencies that the router passes to the policy feature. */
+import type { Cidr } from "../../base/address.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { HostRecord } from "../containers/host-record.ts";
@@ -14,6 +15,8 @@ export interface PolicyDeps extends FeatureContext {
   readonly record: Pick<HostRecord, "annotate">;
   readonly platform: PolicyPlatform;
   readonly responses: Responses;
+  /** The range of this host's service addresses, which containers translate to replicas (features/services). */
+  readonly serviceRange: Cidr;
   /**
    * Returns what verdicts need to know about Kubernetes Services: the ranges that clusters offer, and the source
    * address that this node gives to other hosts' connections to Services.

@@ -40,6 +40,8 @@ export interface EstablishedDeps extends Pick<FeatureContext, "clock" | "event">
    */
   inForce(): Promise<{ readonly subjects: ReadonlySet<string>; readonly judge: Judge }>;
   rows(): readonly EndpointRow[];
+  /** Whether containers translate this address to a replica of a service. */
+  readonly isServiceAddress: (address: string) => boolean;
   /** Called when the direction of tracked connections has been corrected, so that they must be checked again. */
   reversed(): void;
 }
@@ -66,7 +68,7 @@ export class EstablishedConnections {
     const connections = (await listConnections(subjects)).filter(({ server }) => server.address !== linkLocalAddress);
     // Reset the forbidden connections before relabelling them, because afterwards the rules would drop the resets too.
     const rows = this.#deps.rows().filter((row) => isAmong(row, subjects));
-    await abort(forbiddenOf(connections, judge), rows);
+    await abort(forbiddenOf(connections, judge), rows, this.#deps);
     await relabelConnections(connections, { set: connectionLabels.older, clear: connectionLabels.allowed });
   }
 
@@ -89,7 +91,7 @@ export class EstablishedConnections {
     const udpEnds: End[] = [];
     for (const row of this.#deps.rows()) {
       try {
-        const sockets = await socketsOf(row);
+        const sockets = await socketsOf(row, [ipProtocols.TCP, ipProtocols.UDP], this.#deps);
         for (const end of row.isPod ? [] : udpEndsOf(row, sockets)) udpEnds.push(end);
         await trackConnections(connectionsOf(row, sockets));
       } catch (error) {
@@ -140,7 +142,11 @@ function forbiddenOf(connections: readonly TrackedConnection[], judge: Judge): r
  * Aborts the containers' sockets of these TCP connections, so that the programs at both ends see a reset. Where that
  * fails, the connection hangs instead.
  */
-async function abort(connections: readonly TrackedConnection[], rows: readonly EndpointRow[]): Promise<void> {
+async function abort(
+  connections: readonly TrackedConnection[],
+  rows: readonly EndpointRow[],
+  deps: EstablishedDeps,
+): Promise<void> {
   const addresses = new Set(connections.flatMap(({ client, server }) => [client.address, server.address]));
   const ends = new Set(
     connections.flatMap(({ client, dialled, server, seen }) => [
@@ -157,15 +163,37 @@ async function abort(connections: readonly TrackedConnection[], rows: readonly E
       [local.address, ...egressAddressesOf(row)].some((address) =>
         ends.has(`${textOf({ address, port: local.port })} ${textOf(remote)}`),
       );
-    await listSockets(netns, ipProtocols.TCP)
+    await socketsOf(row, [ipProtocols.TCP], deps)
       .then((sockets) => abortSockets(netns, sockets.filter(isMeant)))
       .catch(() => ignoreError("connection-reset-is-optional"));
   }
 }
 
-async function socketsOf({ inside }: EndpointRow): Promise<readonly ContainerSocket[]> {
+/**
+ * Lists a container's sockets. A socket that is connected to a service address gets the ends that its packets have
+ * after the container's own NAT, because the host sees only those.
+ */
+async function socketsOf(
+  { inside }: EndpointRow,
+  protocols: readonly number[],
+  { isServiceAddress }: EstablishedDeps,
+): Promise<readonly ContainerSocket[]> {
   if (inside === undefined) return [];
-  return [...(await listSockets(inside.netns, ipProtocols.TCP)), ...(await listSockets(inside.netns, ipProtocols.UDP))];
+  const sockets = (await Promise.all(protocols.map((protocol) => listSockets(inside.netns, protocol)))).flat();
+  const clients = sockets.flatMap(({ local, remote }) =>
+    remote && isServiceAddress(remote.address) ? local.address : [],
+  );
+  if (clients.length === 0) return sockets;
+  const keyOf = (protocol: number, local: End, remote: End) => `${protocol} ${textOf(local)} ${textOf(remote)}`;
+  const tracked = await listConnections(new Set(clients), inside.netns);
+  const translations = new Map(tracked.map((entry) => [keyOf(entry.protocol, entry.client, entry.dialled), entry]));
+  return sockets.map((socket) => {
+    const entry =
+      socket.remote &&
+      isServiceAddress(socket.remote.address) &&
+      translations.get(keyOf(socket.protocol, socket.local, socket.remote));
+    return entry ? { ...socket, local: entry.seen, remote: entry.server } : socket;
+  });
 }
 
 /**

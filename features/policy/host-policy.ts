@@ -14,7 +14,7 @@ import type {
   PolicyVerdictView,
 } from "../../api/policy.ts";
 import { anonymousClient, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
-import { formatIpv4 } from "../../base/address.ts";
+import { cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
 import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { derived } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
@@ -49,6 +49,7 @@ import {
 } from "./policy-view.ts";
 import { protectionFinder } from "./protection.ts";
 import { type DomainPolicies, keysTestedBy } from "./selected-labels.ts";
+import { refuseServiceRange } from "./service-range.ts";
 import type { Service } from "./verdict.ts";
 import { readViewpoints, type Viewpoints } from "./viewpoint.ts";
 
@@ -105,6 +106,7 @@ export class HostPolicy {
       clock: deps.clock,
       event: deps.event,
       rows: () => deps.endpoints.all(),
+      isServiceAddress: (address) => this.#isServiceAddress(address),
       inForce: () => this.#meshInForce(),
       reversed: () => this.#connectionCheck.schedule(),
     });
@@ -223,6 +225,7 @@ export class HostPolicy {
    * @throws POLICY_INVALID
    */
   async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView & { readonly changed: boolean }> {
+    this.preview(manifests);
     const { applied, changed } = await this.#mesh.shared.apply(manifests);
     await this.#meshRules.controller.applied();
     await this.#connectionCheck.run();
@@ -231,7 +234,9 @@ export class HostPolicy {
 
   /** Returns the mesh's policies as they would be after `apply`, without changing anything. @throws POLICY_INVALID */
   preview(manifests: readonly unknown[]): ReturnType<MeshDomain["shared"]["preview"]> {
-    return this.#mesh.shared.preview(manifests);
+    const previewed = this.#mesh.shared.preview(manifests);
+    refuseServiceRange(previewed.applied, previewed.objects.policies, this.#deps.serviceRange);
+    return previewed;
   }
 
   /**
@@ -355,6 +360,10 @@ export class HostPolicy {
     return this.#cluster.hasAgent && !this.#deps.hasNodeRole(this.#deps.self) && this.#mesh.rows().length === 0;
   }
 
+  #isServiceAddress(text: string): boolean {
+    return cidrContains(this.#deps.serviceRange, parseIpv4(text) ?? -1);
+  }
+
   #withLabelNote<View extends Pick<PolicyVerdictView, "from">>(view: View): View {
     const sender = this.#deps.endpoints.all().find((row) => judgedAddresses(row).includes(view.from.address));
     return allowlistOf(sender) === undefined ? view : { ...view, from: { ...view.from, hasEgressLabel: true } };
@@ -381,15 +390,15 @@ export class HostPolicy {
   }
 
   #createResolvedRules(): ResolvedRules {
-    const { resolvedNames } = this.#deps.responses;
+    const { resolvedNames, namesRevision } = this.#deps.responses;
     const { resolved, objects, revision } = this.#mesh;
     const inputs = { rows: rowsOf(this.#deps.endpoints), objects: revision };
     return new ResolvedRules(this.#deps, {
       name: "the addresses of the policies' domain names",
       rows: derived(inputs, () => (this.hasDomainNames ? this.#mesh.rows() : []), areSameItems),
-      sources: { resolved: resolvedNames.revision },
-      // The revision 0 means that the container has received no address yet.
-      versionOf: (row) => (this.hasDomainNames && resolvedNames.of(row).revision) || undefined,
+      sources: { resolved: resolvedNames.revision, names: namesRevision, objects: revision },
+      // The sum grows with either revision. It is 0 while no rule can match any address for the container.
+      versionOf: (row) => (this.hasDomainNames && resolvedNames.of(row).revision + resolved.meshRevision) || undefined,
       apply: async () => {
         // Most responses have no name that a policy lists, and need no compilation.
         if (!this.hasDomainNames || resolved.read(this.#mesh.rows(), objects.policies) === this.#meshRules.resolved)
@@ -451,6 +460,11 @@ export class HostPolicy {
    * of the same name is written as `NAME@HOST`.
    */
   #connectionMeant(from: string, to: string) {
+    const virtual = [from, to].find((text) => this.#isServiceAddress(text));
+    if (virtual !== undefined) {
+      const text = `${virtual} is in the service range, and policies see only the replicas' own addresses. weave service ls lists the services`;
+      throw apiError("POLICY_POD_NOT_FOUND", text, { pod: virtual });
+    }
     const naming = this.#cluster.hasAgent ? this.#cluster : this.#mesh;
     const ends = endsMeant(
       naming.objects,

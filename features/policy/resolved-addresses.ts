@@ -1,13 +1,14 @@
 /**
- * The part of the containers' DNS responses that rules with `domainNames` need
- * (features/policy/README.md#rules-with-domain-names).
+ * The addresses that rules with `domainNames` permit: those in the containers' DNS responses, and those of the mesh's
+ * own names (features/policy/README.md#rules-with-domain-names).
  */
-import { matchesDomain } from "../../base/domain-pattern.ts";
+import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
+import type { Input } from "../../base/input.ts";
 import type { Ip } from "../../base/ip.ts";
-import { areSameItems } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Clock } from "../../base/time.ts";
-import type { EndpointRow } from "../containers/endpoint-row.ts";
+import type { DirectoryView } from "../containers/directory.ts";
+import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { ResolvedNames } from "../dns/resolved-names.ts";
 import type { Cluster, NamedAddress } from "./objects/cluster.ts";
 import type { PolicyPlatform } from "./platform.ts";
@@ -18,10 +19,19 @@ export interface Responses {
   readonly resolvedNames: ResolvedNames;
   /** Whether a response may open the firewall for this address. */
   isPublic(address: Ip): boolean;
+  /** The mesh's DNS domain. */
+  readonly domain: string;
+  /** Returns the addresses of all containers that have this name for a client with these interfaces. */
+  replicasOf(name: string, interfaces: readonly Interface[]): readonly string[];
+  /** Advances when the result of `replicasOf` may change. */
+  readonly namesRevision: Input<number>;
 }
+
+type Interface = Pick<EndpointRow, "network" | "priority">;
 
 interface Deps {
   readonly responses: Responses;
+  readonly directory: Pick<DirectoryView, "all">;
   readonly clock: Pick<Clock, "now">;
   readonly platform: Pick<PolicyPlatform, "listConnections">;
 }
@@ -34,6 +44,8 @@ export class ResolvedAddresses {
   readonly #deps: Deps;
   #policies: Cluster["policies"] | undefined;
   #patterns: readonly string[] = [];
+  /** The patterns that name containers. Any member can register names that match a wildcard, so none is among them. */
+  #meshNames: readonly string[] = [];
   /**
    * Caches for the current `#patterns`. `#counts` says whether a resolved address is public and has a matching name.
    * `#counted` maps a container's list of resolved addresses to those for which that is so.
@@ -52,27 +64,37 @@ export class ResolvedAddresses {
       const rules = [...policies.values()].flatMap(({ egress = [] }) => egress);
       this.#policies = policies;
       this.#patterns = [...new Set(rules.flatMap(({ domainNames = [] }) => domainNames))];
+      this.#meshNames = this.#patterns.filter(
+        (pattern) => !isWildcard(pattern) && pattern.endsWith(`.${this.#deps.responses.domain}`),
+      );
       this.#counts = new WeakMap();
       this.#counted = new WeakMap();
     }
     return this.#patterns.length > 0;
   }
 
+  /** Changes when the addresses of a mesh name in a rule may have. It is constant if no rule has such a name. */
+  get meshRevision(): number {
+    return this.#meshNames.length > 0 ? this.#deps.responses.namesRevision.get() : 0;
+  }
+
   /**
-   * Returns, for each container address, the resolved addresses that a rule with `domainNames` can match. The map and
-   * each container's list keep their identity until they change. O(rows).
+   * Returns, for each container address, the addresses that a rule with `domainNames` can match. The map and each
+   * container's list keep their identity until they change. O(rows), and O(directory entries) if a rule has a mesh name.
    */
   read(rows: readonly EndpointRow[], policies: Cluster["policies"]): Resolved {
-    const next = new Map<string, readonly NamedAddress[]>();
-    for (const row of this.areNeededBy(policies) ? rows : []) {
+    const restricted = this.areNeededBy(policies) ? rows : [];
+    const next = this.#inMesh(restricted);
+    for (const row of restricted) {
       const all = this.#deps.responses.resolvedNames.of(row).all();
       const counted = getOrCreate(this.#counted, all, () => {
         const fresh = all.filter((named) => getOrCreate(this.#counts, named, () => this.#isCounted(named)));
-        const before = this.#last.get(judgedAddresses(row)[0] ?? "");
-        return before !== undefined && areSameItems(before, fresh) ? before : fresh;
+        return this.#reused(judgedAddresses(row)[0] ?? "", fresh);
       });
-      if (counted.length > 0) for (const address of judgedAddresses(row)) next.set(address, counted);
+      for (const address of counted.length > 0 ? judgedAddresses(row) : [])
+        next.set(address, next.get(address)?.concat(counted) ?? counted);
     }
+    for (const [client, fresh] of next) next.set(client, this.#reused(client, fresh));
     const isSame = next.size === this.#last.size && [...next].every(([client, got]) => this.#last.get(client) === got);
     if (!isSame) this.#last = next;
     return this.#last;
@@ -85,12 +107,10 @@ export class ResolvedAddresses {
    * @throws HOST_NETLINK_REFUSED
    */
   async retainConnected(rows: readonly EndpointRow[]): Promise<void> {
-    if (this.#last.size === 0) return;
+    const clients = new Set(rows.flatMap(judgedAddresses).filter((address) => this.#last.has(address)));
+    if (clients.size === 0) return;
     const { responses, clock, platform } = this.#deps;
-    const byClient = Map.groupBy(
-      await platform.listConnections(new Set(this.#last.keys())),
-      ({ client }) => client.address,
-    );
+    const byClient = Map.groupBy(await platform.listConnections(clients), ({ client }) => client.address);
     for (const row of rows) {
       const connections = judgedAddresses(row).flatMap((address) => byClient.get(address) ?? []);
       const servers = new Set(connections.map(({ server }) => server.address));
@@ -98,7 +118,47 @@ export class ResolvedAddresses {
     }
   }
 
+  /**
+   * Looks up the mesh names for each container. The addresses come from the directory, because the response for a
+   * service has none of them, and a client that keeps that response reaches later replicas too. Other hosts' containers
+   * are included, so that a server's host gives the same verdict as the client's.
+   */
+  #inMesh(rows: readonly EndpointRow[]): Map<string, readonly NamedAddress[]> {
+    const found = new Map<string, readonly NamedAddress[]>();
+    if (this.#meshNames.length === 0) return found;
+    const { directory, responses } = this.#deps;
+    const byNetworks = new Map<string, readonly NamedAddress[]>();
+    const add = (interfaces: readonly Interface[], clients: readonly string[]) => {
+      const key = interfaces.map(({ network, priority }) => `${network} ${priority}`).join();
+      const named = getOrCreate(byNetworks, key, () =>
+        this.#meshNames.flatMap((name) =>
+          responses.replicasOf(name, interfaces).map((address) => ({ name, address: address as Ip })),
+        ),
+      );
+      for (const client of named.length > 0 ? clients : []) found.set(client, named);
+    };
+    const containers = directory.all().filter(({ kind }) => kind === "container");
+    for (const entries of Map.groupBy(containers, ({ host, id }) => `${host} ${id}`).values())
+      add(
+        entries,
+        entries.flatMap(({ addresses }) => addresses),
+      );
+    // A starting container is not in the directory yet.
+    for (const own of Map.groupBy(rows, idOf).values()) add(own, own.flatMap(judgedAddresses));
+    return found;
+  }
+
+  /** Returns the client's previous list if it has the same contents as `fresh`, and otherwise `fresh`. */
+  #reused(client: string, fresh: readonly NamedAddress[]): readonly NamedAddress[] {
+    const before = this.#last.get(client);
+    return before !== undefined && (before === fresh || areEqual(before, fresh)) ? before : fresh;
+  }
+
   #isCounted({ name, address }: NamedAddress): boolean {
     return this.#patterns.some((pattern) => matchesDomain(pattern, name)) && this.#deps.responses.isPublic(address);
   }
+}
+
+function areEqual(a: readonly NamedAddress[], b: readonly NamedAddress[]): boolean {
+  return a.length === b.length && a.every(({ name, address }, at) => name === b[at]?.name && address === b[at].address);
 }

@@ -1,5 +1,6 @@
 /** The table of services: each service's address on this host, and the replicas to which that address leads. */
 import { familyOf } from "../../base/ip.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import { type NameIndex, type NameRecord, type ReplicaState, replicaStateOf } from "../dns/name-index.ts";
 import { type Allocation, type Declared, keyOf, type ServiceName } from "./addresses.ts";
 
@@ -28,6 +29,7 @@ export class ServiceTable {
   readonly #byName: ReadonlyMap<string, Service>;
   readonly #byAddress: ReadonlyMap<string | undefined, Service>;
   readonly #byNetwork: ReadonlyMap<number, readonly Service[]>;
+  #byReplica: Map<string, Service[]> | undefined;
 
   constructor(services: readonly Service[]) {
     this.all = services.toSorted((a, b) => a.network - b.network || (a.name < b.name ? -1 : 1));
@@ -43,6 +45,17 @@ export class ServiceTable {
   /** Returns the service that has this address on this host. */
   at(address: string): Service | undefined {
     return this.#byAddress.get(address);
+  }
+
+  /** Returns the services, except retired ones, that have a replica with this address. */
+  withReplicaAt(address: string): readonly Service[] {
+    if (this.#byReplica === undefined) {
+      this.#byReplica = new Map();
+      for (const service of this.all.filter(({ isRetired }) => !isRetired))
+        for (const own of new Set(service.replicas.flatMap(({ addresses }) => addresses)))
+          getOrCreate(this.#byReplica, own, () => []).push(service);
+    }
+    return this.#byReplica.get(address) ?? [];
   }
 
   on(network: number): readonly Service[] {

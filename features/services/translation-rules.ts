@@ -3,6 +3,7 @@
  * (features/services/README.md#the-translation). Pure.
  */
 import { type Cidr, formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
+import { servicesTableId } from "../../host/containers/service-rules.ts";
 import { chainsFrom, type TableSpec } from "../../host/kernel/state.ts";
 import {
   decide,
@@ -32,7 +33,7 @@ export interface ClientNetwork {
 }
 
 /** The table's identity. Declaring it like this, without chains, removes it. */
-export const servicesTable: TableSpec = { family: "ip", name: "weave_services", chains: [] };
+export const servicesTable: TableSpec = { ...servicesTableId, chains: [] };
 
 const hooks = {
   // A connection gets destination NAT only once, so run before a container's own rules, such as a transparent proxy's.

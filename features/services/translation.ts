@@ -8,6 +8,7 @@ import type { Controller } from "../../base/controller.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { Revision } from "../../base/input.ts";
 import { getOrCreate } from "../../base/maps.ts";
+import { serviceRouteMetric } from "../../host/containers/service-rules.ts";
 import { ipProtocols } from "../../host/filter/tracked-connections.ts";
 import type { KernelState, TableSpec } from "../../host/kernel/state.ts";
 import { succeeds } from "../../host/kernel/table-changes.ts";
@@ -41,9 +42,6 @@ interface Deps extends Pick<FeatureContext, "random" | "controllers"> {
   readonly containers: Pick<Containers, "namespaces" | "lifeCycle" | "kernel">;
   readonly platform: ServicesPlatform;
 }
-
-/** The metric by which the route to the block is recognized, also after the block has been changed. */
-const routeMetric = 6784;
 
 /**
  * Whether the packets of this interface pass the rules of its namespace. Those of gVisor and Kata do not, and a CNI
@@ -137,12 +135,12 @@ export class Translation implements NamespaceOwner<Plan> {
   /** @throws if all of weave's interfaces in the container are down. The write is then retried. */
   states(plan: Plan | undefined, entered: Entered): readonly KernelState[] {
     const devices = Array.from(entered.interfaces.values(), ({ name }) => name);
-    const claims = devices.map((device) => ({ device, protocol: ownProtocol, metric: routeMetric }));
+    const claims = devices.map((device) => ({ device, protocol: ownProtocol, metric: serviceRouteMetric }));
     if (plan === undefined) return [{ tables: [servicesTable], sharedRoutes: { routes: [], claims } }];
     // The kernel needs a route before it runs the rules, and a container on internal networks has no default route.
     const port = plan.arrived.find((candidate) => entered.interfaces.has(candidate)) ?? plan.arrived[0];
     const device = port === undefined ? undefined : interfaceOf(entered, port).name;
-    const route = { table: mainTable, destination: formatCidr(this.#block), device, metric: routeMetric };
+    const route = { table: mainTable, destination: formatCidr(this.#block), device, metric: serviceRouteMetric };
     return [
       {
         tables: [this.#tableOf(plan)],

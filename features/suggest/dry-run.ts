@@ -4,7 +4,7 @@
  * The module is pure.
  */
 import type { RefusedConnectionView } from "../../api/policy-suggestion.ts";
-import { type IpFamily, ipFromValue, parseIp } from "../../base/ip.ts";
+import { type Ip, type IpFamily, ipFromValue, parseIp } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import type { Cluster, NamedAddress } from "../policy/objects/cluster.ts";
@@ -25,6 +25,9 @@ export interface PolicyChange {
   readonly after: Cluster;
 }
 
+/** Returns the fully qualified names that a recorded server has in the mesh's DNS. */
+type MeshNamesOf = (server: End) => readonly string[];
+
 /**
  * Whether the mesh's policies could break the connection. An unanswered datagram counts, because syslog and StatsD
  * never reply. An attempt that the server or a policy has already refused does not count.
@@ -37,7 +40,10 @@ export function isAtStake({ from, to, protocol, outcome }: Connection): boolean 
 /**
  * Returns a function that describes a connection if the changed policies refuse it, and otherwise returns undefined.
  */
-export function dryRunOf(change: PolicyChange): (connection: Connection) => RefusedConnectionView | undefined {
+export function dryRunOf(
+  change: PolicyChange,
+  meshNamesOf: MeshNamesOf = () => [],
+): (connection: Connection) => RefusedConnectionView | undefined {
   const visitors = new Map<string, readonly NumberedIp[]>();
   return (connection) => {
     const { from, to, protocol, port, lastMs } = connection;
@@ -47,7 +53,12 @@ export function dryRunOf(change: PolicyChange): (connection: Connection) => Refu
       from.address === null
         ? getOrCreate(visitors, `${server.family} ${to.isInRange}`, () => visitorsToTry(change, to, server.family))
         : [readIp(from.address) ?? []].flat();
-    const judge = (objects: Cluster, client: NumberedIp) => decide(objects, connection, { from: client, to: server });
+    const names = [
+      ...namesOf(connection, change.after.podRanges),
+      ...meshNamesOf(to).map((name) => ({ name, address: server.text as Ip })),
+    ];
+    const judge = (objects: Cluster, client: NumberedIp) =>
+      decide(objects, connection, { from: client, to: server }, names);
     const refused = clients
       .map((client) => ({ client, ...judge(change.after, client) }))
       .filter(({ verdict }) => verdict === "denied");
@@ -59,7 +70,7 @@ export function dryRunOf(change: PolicyChange): (connection: Connection) => Refu
   };
 }
 
-function decide(objects: Cluster, connection: Connection, ends: Ends): Decision {
+function decide(objects: Cluster, connection: Connection, ends: Ends, names: readonly NamedAddress[]): Decision {
   const sides = [
     { end: connection.from, address: ends.from },
     { end: connection.to, address: ends.to },
@@ -75,7 +86,7 @@ function decide(objects: Cluster, connection: Connection, ends: Ends): Decision 
     podRanges,
     podGroups,
     policies,
-    resolved: new Map([[ends.from.text, namesOf(connection, podRanges)]]),
+    resolved: new Map([[ends.from.text, names]]),
     egressAddresses: [],
     here: new Set(pods),
     namespaces: new Map(namespaces),
@@ -88,7 +99,7 @@ function decide(objects: Cluster, connection: Connection, ends: Ends): Decision 
   return decisionOn(relationAcross(cluster, ends, host), serviceOf(connection));
 }
 
-/** The name under which the client knew the server, if a rule with `domainNames` can match it. */
+/** The name under which the client knew a server outside the mesh, if a rule with `domainNames` can match it. */
 function namesOf({ to: { type, name, address } }: Connection, meshRanges: readonly string[]): readonly NamedAddress[] {
   const ip = parseIp(address ?? "");
   const isNamed = type === "name" && name !== null && ip !== undefined;

@@ -53,11 +53,11 @@ function dnsNamesOf({ cluster, members }: Workload): readonly string[] {
   if (cluster !== undefined) return [];
   const running = members.filter((member): member is RunningContainer => "dnsNames" in member);
   const service = identityOf(members[0] ?? {})[composeService]?.toLowerCase();
-  // If no container of the service is running, assume that the next one gets the service's name or the previous name.
+  // If no container of the service is running, assume that the next one gets the previous one's names.
   const perContainer =
     running.length > 0
       ? running.map(({ dnsNames }) => dnsNames)
-      : members.map(({ name }) => [service ?? name?.toLowerCase() ?? ""]);
+      : members.map(({ name, services = [] }) => [service ?? name?.toLowerCase() ?? "", ...services]);
   const lasting = perContainer.map((names) =>
     names.filter((name) => isEntry(name) && !isGenerated(name, service, names)),
   );

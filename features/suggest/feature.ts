@@ -61,9 +61,12 @@ async function dryRun(deps: Deps, manifests: readonly unknown[]): Promise<Policy
   const { objects: before } = deps.policy.preview([]);
   const { objects: after, applied } = deps.policy.preview(manifests);
   // A dry run permits nothing, so it need not distrust confined hosts, and merges all records.
-  const { hosts, connections } = await readRecords(deps, after.podRanges, new Map());
+  const { hosts, connections, running } = await readRecords(deps, after.podRanges, new Map());
   const atStake = connections.filter(isAtStake);
-  const refusalOf = dryRunOf({ before, after });
+  const dnsNames = new Map(running.map((container) => [`${container.host} ${container.name}`, container.dnsNames]));
+  const refusalOf = dryRunOf({ before, after }, ({ host, name, services = [] }) =>
+    [...services, ...(dnsNames.get(`${host} ${name}`) ?? [])].map((short) => `${short}.${deps.domain}`),
+  );
   const refused: RefusedConnectionView[] = [];
   for (const [at, connection] of atStake.entries()) {
     if (at % judgedAtOnce === 0) await deps.clock.sleep(0);

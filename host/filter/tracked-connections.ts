@@ -139,9 +139,17 @@ export async function countConnections(netns: string): Promise<number> {
   return statistics?.attributes.number(CTA_STATS_GLOBAL_ENTRIES) ?? 0;
 }
 
-/** Lists the conntrack entries whose client or server has one of these addresses. @throws HOST_NETLINK_REFUSED */
-export async function listConnections(addresses: ReadonlySet<string>): Promise<readonly TrackedConnection[]> {
-  const entries = await list(Array.from(addresses, (address) => encodeIp(address).bytes));
+/**
+ * Lists the conntrack entries whose client or server has one of these addresses.
+ * @param netns the network namespace whose table is read. The default is the host's
+ * @throws HOST_NETLINK_REFUSED
+ */
+export async function listConnections(
+  addresses: ReadonlySet<string>,
+  netns?: string,
+): Promise<readonly TrackedConnection[]> {
+  const wanted = Array.from(addresses, (address) => encodeIp(address).bytes);
+  const entries = await list(wanted, netns);
   return entries.flatMap((entry) => {
     const original = entry.attributes.nested(CTA.TUPLE_ORIG);
     const [client, dialled] = endsOf(original);

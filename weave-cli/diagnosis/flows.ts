@@ -78,14 +78,12 @@ function weekText({ hosts }: FlowRecordsView, ends: readonly string[]): string {
   const recorded = hosts.flatMap((host) => host.flows).toSorted((a, b) => a.lastMs - b.lastMs);
   // Merge duplicates, because the client's host and the server's host both record a connection.
   const same = Map.groupBy(recorded, ({ from, to, protocol, port, verdict }) =>
-    JSON.stringify([from.host, endText(from), to.host, endText(to), protocol, port, verdict]),
+    JSON.stringify([from.host, nameOf(from), to.host, nameOf(to), protocol, port, verdict]),
   );
   // Containers on different hosts may have the same name.
   const hostNames = new Map(hosts.length > 1 ? hosts.map(({ id, name }) => [id, name || id]) : []);
-  const placed = (end: FlowEndView) => {
-    const host = end.type === "container" && end.host !== null ? hostNames.get(end.host) : undefined;
-    return host === undefined ? endText(end) : `${endText(end)} (${host})`;
-  };
+  const placed = (end: FlowEndView) =>
+    endText(end, end.type === "container" && end.host !== null ? hostNames.get(end.host) : undefined);
   const rows = Array.from(same.values(), (copies) => {
     const latest = copies[0] as RecordedFlowView;
     const answered = copies.some((flow) => flow.answered) ? "yes" : "no";
@@ -106,6 +104,12 @@ function verdictText({ verdict, policies }: RecordedFlowView): string {
   return policies.length === 0 ? verdict : `${verdict} by ${policies.join(", ")}`;
 }
 
-function endText({ address, name }: FlowEndView): string {
+/** @example "shop-web-1 (office, service web)" */
+function endText(end: FlowEndView, host?: string): string {
+  const notes = [host ?? [], end.services?.map((service) => `service ${service}`) ?? []].flat();
+  return notes.length === 0 ? nameOf(end) : `${nameOf(end)} (${notes.join(", ")})`;
+}
+
+function nameOf({ address, name }: FlowEndView): string {
   return name ?? address ?? "(visitors)";
 }

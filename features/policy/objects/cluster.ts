@@ -5,7 +5,7 @@ import type { Pod } from "./pod.ts";
 import type { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
 
-/** A public address that a container has received in the DNS response for a name. */
+/** A public address that a container has received in the DNS response for a name, or a replica of a mesh name. */
 export interface NamedAddress {
   readonly name: string;
   readonly address: Ip;
@@ -33,8 +33,8 @@ export interface Cluster {
   /** The policies of all tiers, by id. Every change makes a new map. */
   readonly policies: ReadonlyMap<string, Policy>;
   /**
-   * The addresses that each of this host's containers has received in DNS responses, for rules with `domainNames`. The
-   * key is any address of the container. Every change creates a new map.
+   * The addresses that rules with `domainNames` can match for each container. Public ones are known only for this
+   * host's containers. The key is any address of the container. Every change creates a new map.
    */
   readonly resolved?: ReadonlyMap<string, readonly NamedAddress[]> | undefined;
 }

@@ -1,10 +1,11 @@
 /**
  * A change of policies ends the established connections that it forbids, and no others
- * (features/policy/README.md#ending-forbidden-connections). The server is on h2, and has a client on each host.
- * policy-docker.slow.test.ts has connections through NAT.
+ * (features/policy/README.md#ending-forbidden-connections). The server is on h2, and has a client on each host,
+ * which also uses its service address. policy-docker.slow.test.ts has connections through NAT.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, expect, test } from "vitest";
+import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { containerLab, networkPolicy, selecting } from "../support/container-lab.ts";
 import type { LabProgram } from "../support/mesh-lab.ts";
@@ -26,12 +27,18 @@ function admitting(name: string, numbers: readonly number[]) {
 
 beforeAll(async () => {
   const inShop = (host: string, app: string) => lab.attach(host, `--namespace shop --label app=${app}`);
-  const [db, ...boxes] = await Promise.all([inShop("h2", "db"), inShop("h1", "open"), inShop("h2", "closed")]);
+  const replica = lab.attach("h2", "--namespace shop --label app=db --service db");
+  const [db, ...boxes] = await Promise.all([replica, inShop("h1", "open"), inShop("h2", "closed")]);
   server = lab.start(db, ...streamsProgram, "serve", ...ports.map(String));
   await server.printed("listening");
   for (const box of boxes) for (const address of [db.address, db.ipv6]) await lab.reaches(box, address);
-  clients = boxes.map((box) =>
-    lab.start(box, ...streamsProgram, "receive", ...streamsTo([db.address, db.ipv6], ports)),
+  await lab.settled();
+  clients = await Promise.all(
+    boxes.map(async (box) => {
+      const serviceAddress = await lab.sh(box, `dig +short @${linkLocalAddress} db`);
+      expect(serviceAddress).toMatch(/^247\./);
+      return lab.start(box, ...streamsProgram, "receive", ...streamsTo([db.address, db.ipv6, serviceAddress], ports));
+    }),
   );
   startFromLowPort = async () => {
     const [open, closed] = boxes;
@@ -49,7 +56,7 @@ test("a host's first policy ends the connections that it forbids, and both progr
   await expectOnlyPorts(clients, [81, 82, 83]);
   firstPolicyAt = performance.now();
   fromLowPort = await startFromLowPort();
-  await server.printed(/(reset 84\s*){4}/);
+  await server.printed(/(reset 84\s*){6}/);
   expect(server.stdout()).not.toMatch(/reset 8[123]/);
 });
 

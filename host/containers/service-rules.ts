@@ -1,0 +1,19 @@
+/** Names and checks the state with which a container translates service addresses (features/services). */
+import { listRoutes, mainTable, ownProtocol } from "../netlink/route.ts";
+import { listRules } from "../nftables/listing.ts";
+
+/** The nftables table inside a client of services. */
+export const servicesTableId = { family: "ip", name: "weave_services" } as const;
+/** The metric by which the route to the service range is recognized, also after the range has been changed. */
+export const serviceRouteMetric = 6784;
+
+/**
+ * Returns whether the network namespace translates service addresses. `lost` means that it has the route to the service
+ * range, but a program has removed the rules.
+ * @throws HOST_NAMESPACE_INVALID, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
+ */
+export async function serviceRulesIn(netns: string): Promise<"in-force" | "lost" | "none"> {
+  const routes = await listRoutes({ family: "IPv4", table: mainTable, protocol: ownProtocol }, netns);
+  if (!routes.some(({ metric }) => metric === serviceRouteMetric)) return "none";
+  return (await listRules(servicesTableId, netns)).length > 0 ? "in-force" : "lost";
+}
