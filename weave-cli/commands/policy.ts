@@ -75,7 +75,7 @@ export function addCommands(program: Command): void {
     usage: "explain <from> <to[:port]>",
     summary: "Check whether policies allow a connection",
     details:
-      "FROM and TO are addresses, or containers and pods on any host as namespace/name. TO may be the DNS name of a Service. Without a port: lists the open ports. Exit status 0: allowed; 1: refused; 4: an end is unknown, or another cluster decides. For a published port, run it on the host that publishes it.",
+      "FROM and TO are addresses, or containers and pods on any host as namespace/name. TO may be a service, whose replicas must all be allowed, or the DNS name of a Kubernetes Service. Without a port: lists the open ports. Exit status 0: allowed; 1: refused; 4: an end is unknown, or another cluster decides. For a published port, run it on the host that publishes it.",
     examples: [
       ["policy explain shop/web shop/db", "all open ports"],
       ["policy explain shop/web shop/db:5432", ""],

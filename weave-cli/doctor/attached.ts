@@ -1,7 +1,8 @@
 /** This host's containers, read from the files of the endpoint table, so that no router is needed. */
 import { runPaths } from "../../api/paths.ts";
+import type { ReportView } from "../../api/report.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import type { TrackedAttachment } from "../../host/containers/attachment.ts";
+import { type Attachment, identityOf, type TrackedAttachment } from "../../host/containers/attachment.ts";
 import { listAttached } from "../../host/containers/endpoint-files.ts";
 
 /**
@@ -14,4 +15,10 @@ export function attachedHere(): readonly TrackedAttachment[] {
     ignoreError("endpoint-table-needs-root");
     return [];
   }
+}
+
+/** Returns the name of an interface's container, or its id if the router does not list it. */
+export function nameOf(attachment: Attachment, { containers }: ReportView): string {
+  const view = containers.find(({ hostInterface }) => hostInterface === attachment.hostInterface);
+  return view?.name ?? identityOf(attachment);
 }

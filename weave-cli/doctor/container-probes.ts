@@ -7,7 +7,7 @@ import type { ReportView } from "../../api/report.ts";
 import { type Cidr, cidrContains, cidrSize, formatCidr, formatIpv4, networkOf, subnetOf } from "../../base/address.ts";
 import { familyOf, ipBytes, ipOf, parseIp } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { type Attachment, identityOf, type TrackedAttachment } from "../../host/containers/attachment.ts";
+import type { Attachment, TrackedAttachment } from "../../host/containers/attachment.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { bridgeOf, tapOf } from "../../host/devices/network-devices.ts";
 import { type Link, listLinks } from "../../host/netlink/link.ts";
@@ -16,7 +16,7 @@ import { routeTo } from "../../host/netlink/route.ts";
 import { type Probe, type ProbeResult, probeMac } from "../../host/probe/probe.ts";
 import { sendAnnouncedProbes } from "../diagnosis/probes.ts";
 import { plural } from "../render.ts";
-import { attachedHere } from "./attached.ts";
+import { attachedHere, nameOf } from "./attached.ts";
 import { type Finding, fail, ok, unchecked } from "./finding.ts";
 import { firewalldIngress, isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 
@@ -91,11 +91,6 @@ export async function containerFindings(report: ReportView, range: Cidr): Promis
         ]
       : []),
   ];
-}
-
-function nameOf(attachment: Attachment, { containers }: ReportView): string {
-  const view = containers.find(({ hostInterface }) => hostInterface === attachment.hostInterface);
-  return view?.name ?? identityOf(attachment);
 }
 
 /** Returns the container behind an attachment, or an empty list if its interface cannot pass frames at present. */

@@ -40,6 +40,7 @@ export const diagnoses = {
   "firewall-forward": "a rule drops connections between containers",
   "firewall-dns": "a rule drops DNS between containers and this host",
   dns: "the DNS server does not answer",
+  "service-addresses": "a container has lost the rules that translate service addresses",
   "docker-starts": "containers wait for weave to start them after Docker's own start",
   // The paths to other hosts.
   uplink: "an uplink has lost the internet, or no member answers through any",

@@ -40,6 +40,7 @@ import { neighbourFindings } from "./neighbours.ts";
 import { routingFindings } from "./routing.ts";
 import { secondAddressFindings } from "./second-addresses.ts";
 import { missingRouterFinding, serviceFindings } from "./service.ts";
+import { serviceClientFindings } from "./service-clients.ts";
 import type { StateRefusal } from "./state.ts";
 import { backupFilterFindings, waysBesideDeadUplinks } from "./uplinks.ts";
 
@@ -86,6 +87,7 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
       report === undefined ? [] : serviceFindings(),
       neighbourFindings(),
       secondAddressFindings(),
+      report === undefined ? [] : serviceClientFindings(report),
       nat64Findings(ipv6Only, mesh === undefined ? configuration.targets : unansweredAddresses(mesh.status)),
     ])
   ).flat();

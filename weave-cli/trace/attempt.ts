@@ -89,6 +89,24 @@ export async function attempt(
   }
 }
 
+/** Returns whether a TCP connection to a service address succeeds. `replicas` are the addresses to which it may lead. */
+export async function attemptService(
+  { netns }: Sender,
+  address: string,
+  replicas: readonly string[],
+  port: number,
+  roundTripMs: number,
+): Promise<boolean> {
+  const service = { protocol: "tcp", port } as const;
+  // The host sees the connection after its translation, so announce one to each replica.
+  const probes = replicas.map(async (to) => {
+    const from = (await routeTo(to, netns))?.source ?? "";
+    return { ...service, from, to, origin: { netns: netns ?? "" }, isDelivered: true };
+  });
+  await announceProbes(await Promise.all(probes));
+  return (await connect(netns, address, service, triesMax * tryMs + 2 * roundTripMs)) === "answered";
+}
+
 /**
  * The script of a child process that connects over TCP. A child is needed, because Node cannot change its namespace.
  */

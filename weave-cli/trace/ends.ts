@@ -14,6 +14,7 @@ import { resolveContainer } from "../../host/runtimes/container.ts";
 import { atMost } from "../../host/serialize.ts";
 import { attachedAs } from "../containers/ps.ts";
 import { cliError } from "../error.ts";
+import type { MeantService } from "../networks/meant-service.ts";
 import { isServiceName, resolveOutside, unknownServiceText } from "../networks/service-name.ts";
 import { note } from "../output.ts";
 import { resolveIn } from "./outside-name.ts";
@@ -72,13 +73,8 @@ export class Ends {
    * @throws TRACE_END_UNKNOWN
    */
   async targets(text: string, source: End, netnsOfSource: () => Promise<string | undefined>): Promise<readonly End[]> {
-    const all = (addresses: readonly string[]) => {
-      if (addresses.length > targetsMax)
-        note(
-          `${text} has ${addresses.length} addresses, and only ${targetsMax} are tested. To test another one, give its address`,
-        );
-      return Promise.all(addresses.slice(0, targetsMax).map((address) => this.at(text, address)));
-    };
+    const all = (addresses: readonly string[]) =>
+      Promise.all(tested(text, addresses).map((address) => this.at(text, address)));
     const literal = parseIp(text);
     const found = literal
       ? [literal]
@@ -95,6 +91,22 @@ export class Ends {
     const outside = asSource.length > 0 ? asSource : await resolveOutside(text);
     if (outside.length === 0) throw unknown(text);
     return all(outside);
+  }
+
+  /**
+   * Returns a target for each replica's address that gets the source's connections to a service.
+   * @param isTranslated whether the source uses the service address. Otherwise it uses the addresses that DNS gives it
+   */
+  async replicas(service: MeantService, source: End, isTranslated: boolean): Promise<readonly End[]> {
+    const ready = service.replicas.flatMap(({ state, addresses }) => (state === "ready" ? addresses : []));
+    const found = isTranslated ? ready : await this.#lookUp(service.dnsName, [service.network]);
+    const hasIpv6 = !isTranslated && (await sendsIpv6(source));
+    const targets = service.replicas.flatMap(({ name, addresses }) =>
+      addresses
+        .filter((address) => found.includes(address) && (hasIpv6 || !isIpv6(address)))
+        .map((address) => ({ name, address })),
+    );
+    return Promise.all(tested(service.name, targets).map(({ name, address }) => this.at(name, address)));
   }
 
   /** The end that has this address now. */
@@ -188,6 +200,15 @@ export class Ends {
       if (host.describedMs !== null && host.describedMs < describedMs.fresh + this.#roundTripMs) return host;
     }
   }
+}
+
+/** Limits the targets of one name, and tells the user if it leaves some out. */
+function tested<Target>(text: string, targets: readonly Target[]): readonly Target[] {
+  if (targets.length > targetsMax)
+    note(
+      `${text} has ${targets.length} addresses, and only ${targetsMax} are tested. To test another one, give its address`,
+    );
+  return targets.slice(0, targetsMax);
 }
 
 export const isIpv6 = (address: string) => familyOf(address) === "IPv6";

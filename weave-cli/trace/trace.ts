@@ -9,16 +9,19 @@ import type { PolicyEndView } from "../../api/policy.ts";
 import { WeaveError } from "../../base/error.ts";
 import { familyOf } from "../../base/ip.ts";
 import { pushAll } from "../../base/lists.ts";
+import { serviceRulesIn } from "../../host/containers/service-rules.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { exitStatuses } from "../exit-code.ts";
+import { meantService } from "../networks/meant-service.ts";
 import { note, print } from "../output.ts";
 import { parseTarget } from "../policy/policy.ts";
 import { openingsText, verdictText } from "../policy/policy-explain-text.ts";
 import { ownNetworkNotes } from "../policy/policy-text.ts";
 import { lossText, roundTrip, table } from "../render.ts";
 import { type Attempt, attempt, type Service, senderOf } from "./attempt.ts";
-import { type End, Ends } from "./ends.ts";
+import { defaultNetwork, type End, Ends } from "./ends.ts";
 import { type Connection, clusterOf, entersMesh, nodeRoleClusterOf, routeFor } from "./obstacles.ts";
+import { serviceVerdictOf } from "./service.ts";
 import { type Verdict, verdictOf } from "./verdict.ts";
 
 export interface TraceOptions {
@@ -31,6 +34,8 @@ export interface TraceResult extends Verdict, Pick<Connection, "route" | "path" 
   readonly from: string;
   readonly to: string;
   readonly address: string | undefined;
+  /** Present in the first result for a service, which sums up the following results of its replicas. */
+  readonly service?: string;
   /** The name of the target's host. */
   readonly host: string | undefined;
   /** The ends that a policy restricts, but that are also on a container runtime's network, which has no policies. */
@@ -56,15 +61,52 @@ export async function trace(words: readonly string[], { json = false, protocol }
     return;
   }
   const from = await ends.source(source);
+  const request = { from, name, port, protocol, roundTripMs };
+  const results = (await traceService(client, ends, request)) ?? (await traceName(client, ends, request));
+  print({ json }, results, (all) => all.map(resultText).join("\n\n"));
+  if (results.some(({ verdict }) => verdict !== "reachable")) process.exitCode = exitStatuses.failed.status;
+}
+
+interface Request extends Omit<Question, "to"> {
+  /** The target as the user wrote it, without the port. */
+  readonly name: string;
+  readonly roundTripMs: number;
+}
+
+async function traceName(client: WeaveClient, ends: Ends, request: Request): Promise<readonly TraceResult[]> {
+  const { from, name, roundTripMs } = request;
   const targets = await ends.targets(name, from, async () => (await senderOf(from, linkLocalAddress))?.netns);
-  const results = await Promise.all(
+  return Promise.all(
     targets.map(async (to) => {
-      const question = { from, to, port, protocol };
+      const question = { ...request, to };
       return withPublishedPort(await resultOf(client, question, roundTripMs), question, ends);
     }),
   );
-  print({ json }, results, (all) => all.map(resultText).join("\n\n"));
-  if (results.some(({ verdict }) => verdict !== "reachable")) process.exitCode = exitStatuses.failed.status;
+}
+
+/** Returns the result for a service, followed by those of its replicas. Returns undefined if the target is no service. */
+async function traceService(
+  client: WeaveClient,
+  ends: Ends,
+  request: Request,
+): Promise<readonly TraceResult[] | undefined> {
+  const { from, name, port, protocol, roundTripMs } = request;
+  const networks = from.container?.networks ?? [defaultNetwork];
+  const service = await meantService(client, name, { address: async () => from.addresses[0], networks });
+  if (service === undefined) return undefined;
+  const sender = await senderOf(from, service.address ?? linkLocalAddress);
+  const rulesOfHost = from.isHost ? "none" : undefined;
+  const rules = sender?.netns === undefined ? rulesOfHost : await serviceRulesIn(sender.netns);
+  const isByAddress = name === service.address;
+  const isTranslated = isByAddress || (rules !== "none" && service.address !== undefined);
+  const targets = await ends.replicas(service, from, isTranslated);
+  const replicas = await Promise.all(targets.map((to) => resultOf(client, { ...request, to }, roundTripMs)));
+  const tcpPort = protocol === "tcp" ? port : undefined;
+  const verdict = await serviceVerdictOf({ from, service, isByAddress, tcpPort, sender, rules, replicas, roundTripMs });
+  // Another host may have another address for the service.
+  const address = isByAddress || (isTranslated && sender !== undefined) ? service.address : undefined;
+  const whole = { host: undefined, route: undefined, path: undefined, policy: undefined, uncovered: [] };
+  return [{ from: from.text, to: name, address, port, service: service.name, ...whole, ...verdict }, ...replicas];
 }
 
 /** Corrects the explanation if the port is published: a container answers there, and not one of the host's programs. */
@@ -211,6 +253,7 @@ function resultText({
   address,
   port,
   host,
+  service,
   verdict,
   cause,
   reason,
@@ -222,7 +265,9 @@ function resultText({
   let way = "";
   if (route) way = `by the route of ${route.host.name}`;
   else if (host !== undefined && host !== to) way = `on ${host}`;
-  const place = [address === to ? "" : address, way].filter(Boolean).join(" ");
+  const own = address === to ? "" : address;
+  const parts = service === undefined ? [own, way] : [`service ${service}`, own && `at ${own}`];
+  const place = parts.filter(Boolean).join(" ");
   const target = port === undefined ? to : `${to.includes(":") ? `[${to}]` : to}:${port}`;
   const limit = verdict === "reachable" && port === undefined && policy ? " where policies allow it" : "";
   const lines = [`${from} -> ${target}${place && ` (${place})`}: ${verdict}${limit}`, reason];

@@ -5,10 +5,13 @@ import { isWeaves, placeText } from "../../host/probe/trace.ts";
 import type { Attempt, Service } from "./attempt.ts";
 import { type Connection, clusterOf, firstObstacle, nodeRoleClusterOf, type Obstacle } from "./obstacles.ts";
 
+/** A service has no ready replica, some of its replicas fail, or the source does not translate its address. */
+type ServiceCause = "no-replica" | "replica" | "service-address";
+
 export interface Verdict {
   /** `unknown` means that no packet was sent, or that a missing answer proves nothing, as with UDP. */
   readonly verdict: "reachable" | "not reachable" | "unknown";
-  readonly cause: Obstacle["cause"] | "port-closed" | "rule" | "no-answer" | null;
+  readonly cause: Obstacle["cause"] | "port-closed" | "rule" | "no-answer" | ServiceCause | null;
   readonly reason: string;
 }
 
