@@ -1,3 +1,4 @@
+/** The value of the label `weave.egress` that is suggested for a recorded peer. */
 import { expect, test } from "vitest";
 import type { FlowEndView } from "../../api/mesh-map.ts";
 import { egressLabelOf } from "./egress-label.ts";
