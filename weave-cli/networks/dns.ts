@@ -5,7 +5,6 @@ import { WeaveClient } from "../../api/client.ts";
 import { apiError, invalidField } from "../../api/error.ts";
 import type { NameRequest, NamesView } from "../../api/names.ts";
 import { ipOf, isIp } from "../../base/ip.ts";
-import { defaultNetworkName } from "../../features/networks/network.ts";
 import { isRuntimeId } from "../../host/containers/attachment.ts";
 import { cliError } from "../error.ts";
 import { note, print } from "../output.ts";
@@ -61,7 +60,7 @@ export async function lookup(name: string, { json = false, network }: LookupOpti
 }
 
 /** Points out that containers get another answer for a service than this host's own programs do. */
-async function noteServiceAddress(text: string, onNetwork = defaultNetworkName): Promise<void> {
+async function noteServiceAddress(text: string, onNetwork = "weave"): Promise<void> {
   const { name, address } =
     (await new WeaveClient().call("GET /v1/services")).find(
       (service) => service.network === onNetwork && !service.retired && hasName(service, text),
