@@ -18,6 +18,7 @@ export const streamsMax = 64;
 /** The most bytes of responses that may wait for their clients, besides the newest response. */
 const unreadBytesMax = 16 * 1024 * 1024;
 const headerBytesMax = 16 * 1024;
+const endOfHeaders = "\r\n\r\n";
 const requestMs: Millis = 10_000;
 /**
  * Longer than the polling intervals of proxies. Go's client repeats a request that a crash of the router interrupts,
@@ -76,6 +77,13 @@ export class DockerApiServer {
     if (oldest !== undefined && this.#connections.size >= connectionsMax) this.#drop(oldest);
     this.#connections.add(connection);
     connection.once("close", () => this.#connections.delete(connection));
+    // Overwrite everything after a request's headers before the HTTP parser sees it. One read can hold thousands of
+    // pipelined requests or chunks of a body, and Node parses them all, even after the connection has been destroyed.
+    connection.prependListener("data", (bytes: Buffer) => {
+      const end = bytes.indexOf(endOfHeaders);
+      if (this.#busy.has(connection)) bytes.fill(0);
+      else if (end >= 0) bytes.fill(0, end + endOfHeaders.length);
+    });
   }
 
   #drop(connection: Socket): void {

@@ -128,10 +128,21 @@ test("a client that hoards connections and event streams does not keep others fr
   expect(await get("/containers/json")).toContain("/web@home");
 });
 
-test("pipelined requests and oversized headers end the connection", async () => {
+test("pipelined requests end their connections before they can stall the router", async () => {
   const { serve, send } = setUp();
   serve([]);
-  await closed(await send(request("/_ping").repeat(100)));
+  const clients = await Promise.all(Array.from({ length: 120 }, () => send("")));
+  const before = process.threadCpuUsage();
+  for (const client of clients) client.write(request("/").repeat(3_500));
+  await Promise.all(clients.map(closed));
+  expect(process.threadCpuUsage(before).user / 1_000, "milliseconds of CPU time").toBeLessThan(500);
+});
+
+test("a write with a body gets its error, and so do oversized headers", async () => {
+  const { serve, send } = setUp();
+  serve([]);
+  const write = "POST /containers/create HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}";
+  expect(await text(await send(write))).toMatch(/^HTTP\/1.1 403.*read-only/s);
   expect(await text(await send(request(`/${"a".repeat(20_000)}`)))).toMatch(/^HTTP\/1.1 431/);
 });
 

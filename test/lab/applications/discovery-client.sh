@@ -34,7 +34,9 @@ if [ ! -d "$root" ]; then
       module=github.com/lucaslorentz/caddy-docker-proxy/v2@$version
       export GOFLAGS=-buildvcs=false GOGC=400 CGO_ENABLED=0
       go mod download "$module"
-      go -C "$(go list -m -f '{{.Dir}}' "$module")" build -trimpath -gcflags=all=-dwarf=false -ldflags '-s -w' -o "$work/root/usr/bin/caddy"
+      cp -r --no-preserve=mode "$(go list -m -f '{{.Dir}}' "$module")" "$work/source"
+      install -D test/lab/applications/caddy-docker-proxy.go "$work/source/caddy/main.go"
+      go -C "$work/source" build -trimpath -gcflags=all=-dwarf=false -ldflags '-s -w' -o "$work/root/usr/bin/" ./caddy
       ;;
   esac
   cd "$work/root"
