@@ -85,7 +85,8 @@ napi_value listenAtPath(napi_env env, napi_callback_info info) {
   path.copy(own.sun_path, path.size());
   const int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (descriptor < 0) return integer(env, -errno);
-  const bool isOpen = bind(descriptor, reinterpret_cast<const sockaddr *>(&own), sizeof own) == 0 && listen(descriptor, SOMAXCONN) == 0;
+  const bool isOpen =
+      bind(descriptor, reinterpret_cast<const sockaddr *>(&own), sizeof own) == 0 && listen(descriptor, SOMAXCONN) == 0;
   return integer(env, isOpen ? descriptor : closeWith(descriptor, errno));
 }
 

@@ -10,7 +10,7 @@ export interface Entry {
   /** `NAME` for a container of this host, and `NAME@HOST` for any other. No runtime allows `@` in a name. */
   readonly name: string;
   /** Why proxies must not send requests to the container. Undefined if it is in rotation. */
-  readonly trouble: "host unreachable" | "stopping" | "unhealthy" | undefined;
+  readonly problem: "host unreachable" | "stopping" | "unhealthy" | undefined;
   readonly container: ListedContainer;
 }
 
@@ -91,7 +91,7 @@ export class Catalog {
       // Each host chooses its containers' ids, so the hash keeps it from taking the id of another host's container.
       id: isLocal ? container.id : hash("sha256", `container ${container.host} ${container.id}`),
       name: isLocal ? container.name : `${container.name}@${container.hostName}`,
-      trouble: troubleOf(container),
+      problem: problemOf(container),
       container,
     };
     this.#entryCache.set(container, entry);
@@ -99,15 +99,15 @@ export class Catalog {
   }
 }
 
-function troubleOf({ isReachable, isStopping, health }: ListedContainer): Entry["trouble"] {
+function problemOf({ isReachable, isStopping, health }: ListedContainer): Entry["problem"] {
   if (!isReachable) return "host unreachable";
   if (isStopping) return "stopping";
   return health === "unhealthy" ? "unhealthy" : undefined;
 }
 
-/** Returns the health that Docker's API shows. A container without a check is unhealthy too while it has trouble. */
-export function healthOf({ trouble, container }: Entry): ListedContainer["health"] {
-  return trouble === undefined ? container.health : "unhealthy";
+/** Returns the health that Docker's API shows. A container without a check is unhealthy too while it has a problem. */
+export function healthOf({ problem, container }: Entry): ListedContainer["health"] {
+  return problem === undefined ? container.health : "unhealthy";
 }
 
 /**
@@ -115,8 +115,8 @@ export function healthOf({ trouble, container }: Entry): ListedContainer["health
  * `health_status`. Every change has an event that makes Traefik list the containers again.
  */
 function actionsBetween(before: Entry | undefined, after: Entry): readonly string[] {
-  if (before === undefined) return ["create", after.trouble === undefined ? "start" : "health_status: unhealthy"];
-  if (after.trouble === undefined)
-    return before.trouble === undefined ? ["start"] : ["start", "health_status: healthy"];
-  return before.trouble === undefined ? ["health_status: unhealthy", "die"] : ["health_status: unhealthy"];
+  if (before === undefined) return ["create", after.problem === undefined ? "start" : "health_status: unhealthy"];
+  if (after.problem === undefined)
+    return before.problem === undefined ? ["start"] : ["start", "health_status: healthy"];
+  return before.problem === undefined ? ["health_status: unhealthy", "die"] : ["health_status: unhealthy"];
 }

@@ -32,7 +32,7 @@ export function infoDocument({ entries, networkId, networkName }: Catalog) {
 /** An item of `GET /containers/json`. */
 export function containerSummary(catalog: Catalog, entry: Entry, unixMs: number) {
   const { container } = entry;
-  const note = entry.trouble ?? (container.health === "healthy" ? "healthy" : undefined);
+  const note = entry.problem ?? (container.health === "healthy" ? "healthy" : undefined);
   return {
     Id: entry.id,
     Names: [`/${entry.name}`],

@@ -1,3 +1,4 @@
+/** The parser of filters, with generated input. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { listed, listingOf, self } from "../testing/listings.ts";

@@ -97,7 +97,7 @@ function compile<Item>(filters: Filters, vocabulary: Vocabulary<Item>): Test<Ite
   const tests = Array.from(filters, ([name, values]): Test<Item> => {
     const compileValue = Object.hasOwn(vocabulary, name) ? vocabulary[name] : undefined;
     if (compileValue === undefined)
-      throw new Refusal(400, `invalid filter '${name}': weave supports ${Object.keys(vocabulary).join(", ")}`);
+      throw new Refusal(400, `invalid filter '${name}': use ${Object.keys(vocabulary).join(", ")}`);
     const ofValues = values.map(compileValue);
     return (item) => (name === "label" ? ofValues.every((test) => test(item)) : ofValues.some((test) => test(item)));
   });
@@ -134,7 +134,7 @@ function portTest(text: string): Test<Entry> {
 export function compilePattern(pattern: string): Test<string> {
   const [, start, body, end] = /^(\^?)((?:[\w@/-]|\\[.@/-]|\.\*?)*)(\$?)$/.exec(pattern) ?? [];
   if (body === undefined)
-    throw new Refusal(400, `invalid filter 'name=${pattern}': weave supports only the operators ^ $ . and .*`);
+    throw new Refusal(400, `invalid filter 'name=${pattern}': only the operators ^ $ . and .* are supported`);
   // The parts between the wildcards have fixed lengths, so the leftmost match of each is always the best one.
   const sources = `${start}${body}${end}`.split(".*").filter((source) => source !== "");
   const parts = sources.map((source) => new RegExp(source, "gs"));

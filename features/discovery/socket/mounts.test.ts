@@ -1,3 +1,4 @@
+/** Which mounts of a discovery socket get a warning. */
 import { expect, test } from "vitest";
 import { mountWarnings } from "./mounts.ts";
 

@@ -1,3 +1,4 @@
+/** The routes and events, as clients see them. */
 import { describe, expect, test } from "vitest";
 import type { ListedContainer } from "../listing.ts";
 import { listed, listingOf, self } from "../testing/listings.ts";
@@ -118,7 +119,7 @@ test.each([
   ["GET", "/containers/%ff/json", /^400 invalid percent-encoding/],
   ["GET", "/containers/json?limit=many", /^400 invalid limit 'many'/],
   ["GET", "/containers/json?before=web", /^400 .*parameter before/],
-  ["GET", `/containers/json?${withFilters({ volume: ["data"] })}`, /^400 invalid filter 'volume': weave supports anc/],
+  ["GET", `/containers/json?${withFilters({ volume: ["data"] })}`, /^400 invalid filter 'volume': use anc/],
   ["GET", `/containers/json?${withFilters({ toString: ["x"] })}`, /^400 invalid filter 'toString'/],
   ["GET", `/containers/json?${withFilters({ status: ["up"] })}`, /^400 invalid filter 'status=up'/],
   ["GET", `/containers/json?${withFilters({ name: ["(a+)+$"] })}`, /^400 .*only the operators/],

@@ -53,7 +53,7 @@ function listContainers(catalog: Catalog, query: URLSearchParams): readonly Entr
   const isAll = isTrue(query.get("all")) || count > 0 || filters.has("status") || filters.has("health");
   const passes = containerTest(filters, catalog);
   return [...catalog.entries.values()]
-    .filter((entry) => (isAll || entry.trouble === undefined) && passes(entry))
+    .filter((entry) => (isAll || entry.problem === undefined) && passes(entry))
     .sort((a, b) => b.container.createdAt - a.container.createdAt)
     .slice(0, count > 0 ? count : undefined);
 }

@@ -1,3 +1,4 @@
+/** The throttle, in virtual time. */
 import { expect, test } from "vitest";
 import { Throttle } from "./throttle.ts";
 

@@ -78,7 +78,7 @@ beforeAll(async () => {
 }, 1_800_000);
 
 test("the proxies balance one site over the Compose replicas of two hosts, and Prometheus scrapes both", async () => {
-  await eventually(servers).toEqual(onAllProxies("h1 h2"));
+  await eventually(() => servers()).toEqual(onAllProxies("h1 h2"));
   await eventually(targets).toEqual(["weave h1=1", "weave h2=1"]);
   expect(await compose("h1", "logs traefik")).not.toMatch(/ERR|Could not find network/);
 });
@@ -115,21 +115,21 @@ test("the host's unprivileged users cannot connect", async () => {
 
 test("an unhealthy replica leaves the rotation and returns, and Prometheus keeps it", async () => {
   await sh("h2", `docker exec ${replica} touch /tmp/sick`);
-  await eventually(servers).toEqual(onAllProxies("h1"));
+  await eventually(() => servers()).toEqual(onAllProxies("h1"));
   // Prometheus applies a new list of targets within 5 s after its refresh, and marks a series stale two scrapes later.
   await sleep(15_000);
   expect(await targets()).toEqual(["weave h1=1", "weave h2=1"]);
   await sh("h2", `docker exec ${replica} rm /tmp/sick`);
-  await eventually(servers).toEqual(onAllProxies("h1 h2"));
+  await eventually(() => servers()).toEqual(onAllProxies("h1 h2"));
 });
 
 test("a replica leaves the rotation at its stop signal, and its successor enters", async () => {
   const stop = lab.start("h2", dockerClient, "stop", "-t", "600", await sh("h2", `echo ${replica}`));
-  await eventually(servers).toEqual(onAllProxies("h1"));
+  await eventually(() => servers()).toEqual(onAllProxies("h1"));
   await sh("h2", `docker rm -f ${replica}`);
   await stop.ended;
   await compose("h2", "up -d web");
-  await eventually(servers).toEqual(onAllProxies("h1 h2"));
+  await eventually(() => servers()).toEqual(onAllProxies("h1 h2"));
 });
 
 test("a member that is not approved cannot add, take over or break a site", async () => {
@@ -150,9 +150,9 @@ test("a member that is not approved cannot add, take over or break a site", asyn
   // The same labels do their harm once the host is approved.
   await sh("h1", "weave discovery approve h3 weave");
   await eventually(() => servers("evil.test")).toEqual(onAllProxies("h3"));
-  await eventually(servers).toEqual(["h3", "none", "none"]);
+  await eventually(() => servers()).toEqual(["h3", "none", "none"]);
   await sh("h1", "weave discovery revoke h3 weave");
-  await eventually(servers).toEqual(onAllProxies("h1 h2"));
+  await eventually(() => servers()).toEqual(onAllProxies("h1 h2"));
   expect(await servers("evil.test")).toEqual(onAllProxies("none"));
 });
 
@@ -185,11 +185,11 @@ test.each(["SIGTERM", "SIGKILL"] as const)(
 
 test("the replica of an unreachable host leaves the rotation, and Prometheus reports it as down", async () => {
   await sh("h2", "nft 'table inet silence { chain out { type filter hook postrouting priority 0; oif eth0 drop; }; }'");
-  await eventually(servers, 120_000).toEqual(onAllProxies("h1"));
+  await eventually(() => servers(), 120_000).toEqual(onAllProxies("h1"));
   await sleep(15_000);
   expect(await targets()).toEqual(["weave h1=1", "weave h2=0"]);
   await sh("h2", "nft delete table inet silence");
-  await eventually(servers, 120_000).toEqual(onAllProxies("h1 h2"));
+  await eventually(() => servers(), 120_000).toEqual(onAllProxies("h1 h2"));
 }, 300_000);
 
 test("risky mounts get warnings, and a socket that a container has replaced is restored", async () => {
