@@ -138,9 +138,12 @@ export function floatingOn({ allowed = [] }: Pick<Attachment, "allowed">): reado
     });
 }
 
-/** Whether the container declares a service (`weave.service`). */
-export function isReplica({ names }: Pick<EndpointRow, "names">): boolean {
-  return names.some(({ isService }) => isService);
+/**
+ * Whether the container is a replica behind a service address, or behind a proxy that uses discovery. Both must stop
+ * sending it connections when it is unhealthy or has received its stop signal.
+ */
+export function isReplica(row: Pick<EndpointRow, "names" | "description">): boolean {
+  return row.names.some(({ isService }) => isService) || sharesLabels(row);
 }
 
 /** Replaces the names of one source. */

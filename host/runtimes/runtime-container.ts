@@ -69,9 +69,8 @@ export interface InspectedContainer extends ListedContainer {
   readonly exposedPorts: Readonly<Record<"tcp" | "udp" | "sctp", readonly number[]>>;
   /** The image as the user named it. */
   readonly imageName: string;
-  /** The times of the container's creation and last start, in milliseconds since 1970. 0 if there is none. */
-  readonly createdAt: number;
-  readonly startedAt: number;
+  /** When the container was created, in milliseconds since the Unix epoch. */
+  readonly createdAtMs: number;
   /** The container can change the netfilter rules in its namespace, because it is privileged or has CAP_NET_ADMIN. */
   readonly mayChangeRules: boolean;
   readonly networkStack: NetworkStack;
@@ -165,7 +164,7 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     health: state?.Health?.Status || undefined,
     isPaused: state?.Paused === true,
     isStopping: state?.Status === "stopping",
-    startedAtMs: Date.parse(state?.StartedAt ?? "") || 0,
+    startedAtMs: timeIn(state?.StartedAt),
     stopSignal: config?.StopSignal ? String(config.StopSignal) : undefined,
     stopTimeoutMs: stopSeconds && (stopSeconds < 0 ? Number.POSITIVE_INFINITY : stopSeconds * 1_000),
     isThrowAway: hostConfig?.AutoRemove === true && !config?.Labels?.["PODMAN_SYSTEMD_UNIT"],
@@ -176,8 +175,7 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     // podman 4 lists exposed ports only in `NetworkSettings`.
     exposedPorts: exposedIn(Object.keys({ ...config?.ExposedPorts, ...settings?.Ports })),
     imageName: config?.Image ?? "",
-    createdAt: timeIn(sent.Created),
-    startedAt: timeIn(state?.StartedAt),
+    createdAtMs: timeIn(sent.Created),
     mayChangeRules: mayChangeRules(hostConfig ?? {}),
     networkStack: networkStackOf({ ...hostConfig, Runtime: runtime }),
   };
