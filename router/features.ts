@@ -94,6 +94,7 @@ export function featuresOf(
   const lateFlows = late.add<HostFlows>("the flows");
   const lateAllowlists = late.add<HostAllowlists>("the allowlists");
   const lateServices = late.add<Services>("the services");
+  const lateDiscoverySockets = late.add<ReturnType<typeof discoverySocketFeature>>("the discovery sockets");
   const lateNodeRole = late.add<NodeRole>("the node role");
 
   // Networks, this host's containers, and the directory of all hosts' containers.
@@ -297,7 +298,10 @@ export function featuresOf(
     networks,
     domain: config.dns.domain,
     socketsDirectory: paths.discovery,
+    socketsApplied: () => lateDiscoverySockets.get().applied(),
   });
+  const discoverySockets = discoverySocketFeature(context, discovery.listings, paths, platform.discoverySocket);
+  lateDiscoverySockets.set(discoverySockets);
   const meshFile = new MeshFileFeature({
     ...context,
     networks,
@@ -349,6 +353,7 @@ export function featuresOf(
     publish,
     returnRoutes,
     discovery,
+    discoverySockets,
     meshFile,
     nodeRole,
     refusedSenders,
@@ -416,7 +421,7 @@ export function featuresOf(
     intrudersFeature(context),
     publish,
     discovery,
-    discoverySocketFeature(context, discovery.listings, paths, platform.discoverySocket),
+    discoverySockets,
     docker,
     new HostMulticast({ ...context, networks, platform: platform.multicast }),
     refusedSenders,

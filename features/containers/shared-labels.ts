@@ -39,7 +39,15 @@ export const SharedDetails = v.object({
 
 /** Returns the container's details, or undefined unless it has the label. */
 export function sharedDetailsOf(container: InspectedContainer): SharedDetails | undefined {
-  const { id, labels, exposedPorts, imageName: image, createdAtMs: createdAt, startedAtMs: startedAt, health = "none" } = container;
+  const {
+    id,
+    labels,
+    exposedPorts,
+    imageName: image,
+    createdAtMs: createdAt,
+    startedAtMs: startedAt,
+    health = "none",
+  } = container;
   if (labels[shareLabel] !== "true") return undefined;
   return { id, labels, exposedPorts, image, createdAt, startedAt, hasHealthCheck: health !== "none" };
 }

@@ -22,6 +22,8 @@ export interface DiscoveryDeps extends FeatureContext {
   readonly domain: string;
   /** The directory that has a subdirectory for each served network. */
   readonly socketsDirectory: string;
+  /** Resolves when the sockets serve the current listings, and rejects if they cannot. */
+  readonly socketsApplied: () => Promise<void>;
 }
 
 export class Discovery implements Feature {
@@ -50,7 +52,7 @@ export class Discovery implements Feature {
     this.#selection = selection;
     this.#fetcher = fetcher;
     this.#views = views;
-    this.handlers = discoveryHandlers({ ...deps, served, views, applied: () => this.#applied() });
+    this.handlers = discoveryHandlers({ ...deps, served, views, applied: () => this.#applied(deps) });
 
     answerLabelQuestions(deps, ownRows);
     deps.survey.watch((output) => {
@@ -90,8 +92,9 @@ export class Discovery implements Feature {
   }
 
   /** Resolves when a change of the settings is in effect, and the newly approved hosts have had time to answer. */
-  async #applied(): Promise<void> {
+  async #applied({ socketsApplied }: DiscoveryDeps): Promise<void> {
     await this.#copying.applied();
     await this.#fetcher.pending();
+    await socketsApplied();
   }
 }

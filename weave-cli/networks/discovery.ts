@@ -5,7 +5,7 @@ import { note, type OutputOptions, print } from "../output.ts";
 import { labelled, table } from "../render.ts";
 
 /** The path at which the printed Compose lines mount the socket's directory. */
-const mountPoint = "/var/run/discovery";
+const mountPoint = "/discovery";
 
 export async function add(network: string, options: OutputOptions): Promise<void> {
   const answer = await new WeaveClient().call("PUT /v1/discovery/{network}", { network });

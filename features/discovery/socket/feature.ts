@@ -1,4 +1,5 @@
 /** Serves each listing as a read-only subset of Docker's API (README.md). */
+import type { Controller } from "../../../base/controller.ts";
 import { Revision } from "../../../base/input.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { Feature, FeatureContext } from "../../feature.ts";
@@ -16,7 +17,7 @@ export function discoverySocketFeature(
   listings: Listings,
   paths: SocketPaths,
   platform: DiscoverySocketPlatform,
-): Feature {
+): Feature & Pick<Controller, "applied"> {
   const sockets = platform.openSockets(paths, context.self, context.clock);
   const checks = new Revision();
   const controller = context.controllers.add({
@@ -34,6 +35,7 @@ export function discoverySocketFeature(
   return {
     name: "discovery sockets",
     begin: () => controller.start(),
+    applied: () => controller.applied(),
     close: () => sockets.close(),
     tasks: [{ everyMs: checkEveryMs, run: check }],
     warningKind: "containers",

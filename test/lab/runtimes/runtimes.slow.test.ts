@@ -3,6 +3,7 @@
  * their clients on h2, which is also the gateway to a site. The cells of a row run at the same time.
  */
 import { readFileSync } from "node:fs";
+import type { ContainerInfo } from "dockerode";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { approveName } from "../support/admin.ts";
@@ -153,6 +154,55 @@ for (const [row, cell] of Object.entries(cells))
     for (const [heading, runtime] of Object.entries(runtimes))
       if (cellAt(row, heading) === "yes") test.concurrent(heading, () => cell(columnOf(runtime)));
   });
+
+test("discovery lists the containers of Docker, podman and weave attach with all their labels, and leaks none", async () => {
+  const token = "s3cr3t-t0ken";
+  const flags = `-d --expose 8080 -e PASSWORD=hunter2 -l weave.share-labels=true -l token=${token} -l 'rule=Host(\`a.test\`)'`;
+  const runtimeOf = { "of-attach": "docker", "of-docker": "docker", "of-podman": "podman" };
+  await Promise.all([
+    sh("h2", `docker run --name of-attach --network none ${flags} ${webImage}; weave attach of-attach`),
+    sh("h2", `docker run --name of-docker --network weave ${flags} ${webImage}`),
+    sh("h2", `podman run --name of-podman --network weave ${flags} ${webImage}`),
+    ...["docker", "podman"].map((runtime) =>
+      sh("h2", `${runtime} run --name stray-${runtime} --network none ${flags} ${webImage}`),
+    ),
+  ]);
+  const { directory } = await lab.client("h1").call("PUT /v1/discovery/{network}", { network: "weave" });
+  const listing = () => sh("h1", `curl -sf --unix-socket ${directory}/docker.sock http://docker/containers/json`);
+  expect(await listing()).toBe("[]");
+  await lab.client("h1").call("PUT /v1/discovery/{network}/hosts/{host}", { network: "weave", host: "h2" });
+  await soon(async () => JSON.parse(await listing()).length).toBe(3);
+  const text = await listing();
+  const listed: readonly ContainerInfo[] = JSON.parse(text);
+  for (const [name, runtime] of Object.entries(runtimeOf)) {
+    const [{ Config, Created }] = JSON.parse(await sh("h2", `${runtime} container inspect ${name}`));
+    const container = listed.find(({ Names }) => Names[0]?.includes(name));
+    expect(container?.Labels, name).toMatchObject(Config.Labels);
+    expect(container, name).toMatchObject({ Image: webImage, Created: Math.floor(Date.parse(Created) / 1_000) });
+    expect(container?.Ports, name).toContainEqual({ PrivatePort: 8_080, Type: "tcp" });
+  }
+  expect(text).not.toContain("hunter2");
+  expect(await sh("h1", "weave discovery show weave")).toMatch(
+    /^of-podman +h2 +10\..*^docker-client +h2 +it does not share/ms,
+  );
+
+  // The web server ignores the signal, so the container keeps running.
+  await sh("h2", "docker kill --signal TERM of-attach of-docker");
+  await soon(async () => JSON.parse(await listing()).length).toBe(1);
+
+  await sh("h2", "docker exec of-docker wget -qO- of-podman");
+  for (const host of hosts) {
+    const api = lab.client(host);
+    const views = await Promise.all([api.call("GET /v1/report"), api.call("GET /v1/map"), api.call("GET /v1/flows")]);
+    expect(JSON.stringify(views)).toContain("of-docker");
+    expect(JSON.stringify(views) + (await sh(host, "weave logs"))).not.toContain(token);
+  }
+  const warned = async () =>
+    (await sh("h2", "weave status")).match(/\S+(?= has the label weave\.share-labels)/g)?.sort();
+  await soon(warned).toEqual(["stray-docker", "stray-podman"]);
+  await lab.client("h1").call("DELETE /v1/discovery/{network}", { network: "weave" });
+  await sh("h2", "docker rm -f of-attach of-docker stray-docker; podman rm -f -t0 of-podman stray-podman");
+});
 
 // test/package/podman.test.ts has systemd and Quadlet.
 describe("podman", () => {
