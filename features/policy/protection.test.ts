@@ -1,10 +1,11 @@
 /** Whether policies protect a container. Each case is also checked against the verdicts for a real unrelated client. */
 import { expect, test } from "vitest";
+import { snapshotOf } from "./judge.ts";
 import { Objects } from "./objects/objects.ts";
 import type { Pod } from "./objects/pod.ts";
 import { namespaceOf } from "./objects/read-objects.ts";
 import { endsMeant } from "./policy-view.ts";
-import { protectionOf } from "./protection.ts";
+import { protectionFinder, protectionOf } from "./protection.ts";
 import { relationOf, verdictOn } from "./verdict.ts";
 
 function meshWith({ spec, clusterSpec, ownNetworks }: { spec?: object; clusterSpec?: object; ownNetworks?: object }) {
@@ -71,4 +72,21 @@ test.each([
     expect(verdictOn(relation, { protocol: "TCP", port }).isAllowed).toBe(
       ["tcp/all", `tcp/${port}`].some((text) => protection.openPorts.includes(text)),
     );
+});
+
+test("the result follows a change of policies, and is unknown for an address whose policies this host lacks", () => {
+  const objects = meshWith({ spec: {} });
+  const stateAt = (address: string, cluster?: string) => {
+    const snapshot = snapshotOf(objects);
+    const domains = { at: () => cluster, serving: () => undefined };
+    const host = { addresses: [], egressAddresses: [], publications: [], hasProxy: false, domains };
+    const find = protectionFinder({ mesh: snapshot, kubernetes: snapshot }, () => ({ source: "mesh", objects, host }));
+    return find(address).state;
+  };
+  expect([stateAt("10.32.0.1"), stateAt("10.32.0.1", "prod"), stateAt("10.32.0.2")].join()).toBe(
+    "protected,unknown,unknown",
+  );
+  const none = { namespaces: [], pods: [], policies: [] };
+  objects.change({ set: none, removed: { ...none, policies: ["shop/p"] } });
+  expect(stateAt("10.32.0.1")).toBe("unprotected");
 });

@@ -13,7 +13,7 @@ import { parseBlock, readIp } from "./objects/ip.ts";
 import type { PodSource } from "./objects/objects.ts";
 import { hostLabel } from "./objects/owner-labels.ts";
 import { noNamespace, type Pod } from "./objects/pod.ts";
-import { type Direction, type PodPeer, portMax, protocols, type Rule } from "./objects/policy.ts";
+import { type PodPeer, portMax, protocols, type Rule } from "./objects/policy.ts";
 import { podAt } from "./verdict.ts";
 import type { Viewpoints } from "./viewpoint.ts";
 
@@ -29,8 +29,8 @@ const unknownProtection: ProtectionView = {
 const universalLabels = [hostLabel, "kubernetes.io/metadata.name"];
 
 /**
- * Returns a function that gives the protection of the container with an address, on any host. Each call costs
- * O(policies).
+ * Returns a function that gives the protection of the container with an address, on any host. A call costs
+ * O(policies) if the container or the policies have changed since the last one.
  */
 export function protectionFinder(
   snapshots: Readonly<Record<PodSource, Snapshot>>,
@@ -46,13 +46,26 @@ export function protectionFinder(
     if (typeof cluster === "string") return unknownProtection;
     const pod = podAt(cluster, ip.text);
     const isKnown = pod !== undefined && pod.namespace !== noNamespace && pod.otherDomain === undefined;
-    return isKnown ? protectionOf(pod, cluster) : unknownProtection;
+    return isKnown ? cachedProtectionOf(pod, cluster) : unknownProtection;
   };
 }
 
+/** Each pod's last result, with the inputs that it was computed from. An open map asks for all pods every 2 s. */
+const results = new WeakMap<Pod, { policies: Cluster["policies"]; others: string; protection: ProtectionView }>();
+
+function cachedProtectionOf(pod: Pod, cluster: Cluster): ProtectionView {
+  const { policies, namespaces, podRanges } = cluster;
+  const others = JSON.stringify([namespaces.get(pod.namespace), podRanges]);
+  const last = results.get(pod);
+  if (last?.policies === policies && last.others === others) return last.protection;
+  const protection = protectionOf(pod, cluster);
+  results.set(pod, { policies, others, protection });
+  return protection;
+}
+
 export function protectionOf(pod: Pod, cluster: Cluster): ProtectionView {
-  const idsOn = (direction: Direction) => policiesOn(direction, pod, cluster).map(({ id }) => id);
-  const { rules } = rulesOf("ingress", policiesOn("ingress", pod, cluster));
+  const selecting = policiesOn("ingress", pod, cluster);
+  const { rules } = rulesOf("ingress", selecting);
   const known = rules.filter(({ isForStrangers }) => !isForStrangers);
   const clientsOf = new Map(known.map((rule) => [rule, matchedClients(rule, cluster)]));
   const acceptedBy = (matching: readonly Rule[]) =>
@@ -72,7 +85,9 @@ export function protectionOf(pod: Pod, cluster: Cluster): ProtectionView {
   const openPorts = toUnrelated.flatMap(({ protocol, ranges }) =>
     ranges.map((range) => formatPorts(protocol.toLowerCase(), range)),
   );
-  return { state, ingress: idsOn("ingress"), egress: idsOn("egress"), openPorts, ownNetworks };
+  const ingress = selecting.map(({ id }) => id);
+  const egress = policiesOn("egress", pod, cluster).map(({ id }) => id);
+  return { state, ingress, egress, openPorts, ownNetworks };
 }
 
 interface PortRange {
