@@ -42,7 +42,7 @@ export interface MapOptions {
 
 /** Where `prepare-clone.sh` builds the page. */
 const folder = `${installation}/build/map`;
-const shown = ["GET /v1/map", "GET /v1/members", "GET /v1/routes"] as const;
+const shown = ["GET /v1/map", "GET /v1/members", "GET /v1/routes", "GET /v1/services"] as const;
 const connectionsMax = 64;
 const guardedPortsMax = 16;
 /** How long the map is served after a link was issued: the link's validity plus the lifetime of its session. */

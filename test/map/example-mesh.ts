@@ -9,12 +9,14 @@ import type {
   MappedContainerView,
   MapView,
 } from "../../api/mesh-map.ts";
+import type { ServiceView } from "../../api/services.ts";
 
 /** The answers of a router that the page reads. */
 export interface MeshAnswers {
   readonly map: MapView;
   readonly members: MembersView;
   readonly routes: readonly RouteView[];
+  readonly services: readonly ServiceView[];
 }
 
 export const longName = "monitoring/prometheus-kube-state-metrics-7f9c6d5b8-x2x4q";
@@ -35,6 +37,7 @@ export function exampleMesh(size: number): MeshAnswers {
   return {
     map: { self: idOf(0), time: Date.now(), hosts, flows: [...flows, flowOf([2, 1], [1, 0]), refused, ...siteFlows()] },
     members: { admin: true, members } as unknown as MembersView,
+    services: [],
     routes: [
       {
         network: "192.168.5.0/24",

@@ -1,5 +1,6 @@
 /** A mesh with Compose projects of 15 containers each, for the view by project. The figures are invented. */
 import type { MapFlowView, MappedContainerView, ProtectionView } from "../../api/mesh-map.ts";
+import type { ServiceView } from "../../api/services.ts";
 import { exampleMesh, type MeshAnswers } from "./example-mesh.ts";
 
 const names =
@@ -61,7 +62,23 @@ export function exampleProjects(projects: number): MeshAnswers {
     published: [],
     containers: all.filter((placed) => placed.host === at).map(({ container }) => container),
   }));
-  return { ...rest, map: { ...map, hosts, flows: [...usual, ...refused, ...jobs] } };
+  const api: ServiceView = {
+    name: "api",
+    dnsName: "api.weave.internal",
+    network: "weave",
+    address: "10.48.0.7",
+    health: "degraded",
+    retired: false,
+    replicas: replicasOf("shop", "api").map(({ host, container: { id, addresses, health } }) => ({
+      id,
+      container: id,
+      host: { id: hosts[host]?.id ?? "", name: "" },
+      addresses,
+      state: health === "ok" ? "ready" : "unhealthy",
+    })),
+  };
+  const stopped: ServiceView = { ...api, name: "mail", dnsName: "mail.weave.internal", health: "down", replicas: [] };
+  return { ...rest, services: [api, stopped], map: { ...map, hosts, flows: [...usual, ...refused, ...jobs] } };
 }
 
 function containersOf(project: string, number: number) {

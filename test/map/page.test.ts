@@ -145,6 +145,8 @@ test("the view by project folds replicas and jobs, unfolds them by keyboard, and
     const inShop = (name: string) => page.getByRole("group", { name: "shop" }).getByRole("link", { name });
     await inShop("cache unprotected").waitFor();
     await inShop(":5432 refused").waitFor();
+    await inShop("service 10.48.0.7 3/4 ready").waitFor();
+    await panelOf(page).getByText("mail, on the network weave").waitFor();
     await inShop("12 finished").press("Enter");
     await inShop(markup).waitFor();
     await inShop("api ×4").press("Enter");

@@ -141,9 +141,10 @@ try {
   const more = process.argv[2];
   await using browser = await openBrowser();
   const path = fileURLToPath(new URL("../../docs/guides/map-projects.png", import.meta.url));
-  await photograph(browser, path, { width: 1_440, height: 720 });
+  await photograph(browser, path, { width: 1_440, height: 760 });
   if (more !== undefined) {
     await writeFile(join(more, "projects.json"), JSON.stringify(await lab.client("h1").call("GET /v1/map")));
+    await photograph(browser, join(more, "projects-light.png"), { width: 1_440, height: 900 });
     await photograph(browser, join(more, "projects-dark.png"), { width: 1_440, height: 900, dark: true }, /^api/);
     await photograph(browser, join(more, "projects-phone.png"), { width: 390, height: 844, isPhone: true });
   }

@@ -14,6 +14,7 @@ export function serveMesh(answers: () => MeshAnswers): ServedMesh {
   const { members, routes } = answers();
   const handlers = {
     "GET /v1/map": () => answers().map,
+    "GET /v1/services": () => answers().services,
     "GET /v1/members": () => members,
     "GET /v1/routes": () => ({ mode: null, routes, approvals: [], uses: [], accepted: [], exported: [] }),
   };

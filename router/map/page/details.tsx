@@ -9,7 +9,7 @@ import { rowOf } from "./host-card.tsx";
 import { type Card, faultOf, type Link, type Mesh, type Port, type Service, touches } from "./mesh.ts";
 import type { Path } from "./paths.ts";
 import { linkTo, selected } from "./place.ts";
-import { AboutProject, AboutReplicas, Protections } from "./project-details.tsx";
+import { AboutProject, AboutReplicas, AddressedServices, Protections } from "./project-details.tsx";
 import { Links, List, Summary } from "./summary.tsx";
 
 interface Props {
@@ -109,6 +109,7 @@ function AboutService({ service, mesh }: { readonly service: Service; readonly m
           Traffic: bytesIn === null ? null : `${formatBytes(bytesIn)} in, ${formatBytes(bytesOut ?? 0)} out`,
         }}
       />
+      <AddressedServices containers={[service]} />
       <Protections containers={container ? [service] : []} />
       <Ports
         ports={mesh.ports.filter((port) => port.service === service || (role === "ports" && port.card === card))}

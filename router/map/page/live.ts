@@ -6,6 +6,7 @@ import { signal } from "@preact/signals";
 import type { RoutesView } from "../../../api/announced-routes.ts";
 import type { MembersView } from "../../../api/members.ts";
 import type { MapView } from "../../../api/mesh-map.ts";
+import type { ServiceView } from "../../../api/services.ts";
 import { type Mesh, meshOf } from "./mesh.ts";
 
 export type Standing =
@@ -59,12 +60,13 @@ async function exchangeLink(): Promise<void> {
 /** Fetches the mesh's state once. Returns the delay until the next poll, in milliseconds. */
 async function askMesh(): Promise<number> {
   try {
-    const [view, members, { routes }] = await Promise.all([
+    const [view, members, { routes }, services] = await Promise.all([
       ask<MapView>("/v1/map"),
       ask<MembersView>("/v1/members"),
       ask<RoutesView>("/v1/routes"),
+      ask<readonly ServiceView[]>("/v1/services"),
     ]);
-    mesh.value = meshOf({ view, members, routes });
+    mesh.value = meshOf({ view, members, routes, services });
     if (standing.peek().kind !== "live") standing.value = { kind: "live" };
     return meshPaceMs + meshPaceMsEach * view.hosts.length;
   } catch (error) {

@@ -12,7 +12,7 @@ function host(id: string, paths: readonly Partial<MapPathView>[], rest: object =
 }
 
 function mesh(hosts: readonly MapHostView[], flows: readonly MapFlowView[] = []) {
-  return meshOf({ view: { self: "a", time: 0, hosts, flows }, members: {} as MembersView, routes: [] });
+  return meshOf({ view: { self: "a", time: 0, hosts, flows }, members: {} as MembersView, routes: [], services: [] });
 }
 
 describe("a path", () => {

@@ -9,6 +9,7 @@ import type {
   MapView,
   WorkloadView,
 } from "../../../api/mesh-map.ts";
+import type { ServiceView } from "../../../api/services.ts";
 import { inOrder, type Path, pathsOf, type Tone } from "./paths.ts";
 
 /** A host, a project, the internet, or all other networks outside the mesh. */
@@ -30,6 +31,8 @@ export interface Service {
   readonly card: Card;
   readonly container?: MappedContainerView;
   readonly workload?: WorkloadView | undefined;
+  /** The services of the label `weave.service` that the container is a replica of. */
+  readonly replicaOf?: readonly ServiceView[];
   /** In the view by project, the containers that a row stands for, and the row's name without that of its project. */
   readonly members?: readonly Service[];
   readonly label?: string;
@@ -69,6 +72,7 @@ interface Answers {
   readonly view: MapView;
   readonly members: MembersView;
   readonly routes: readonly RouteView[];
+  readonly services: readonly ServiceView[];
 }
 
 export interface Mesh extends Answers {
@@ -88,7 +92,7 @@ export function meshOf(answers: Answers): Mesh {
   const paths = pathsOf(hosts);
   const cards = hosts
     .toSorted((a, b) => Number(b.id === self) - Number(a.id === self) || inOrder(a, b))
-    .map((host) => cardOf(host, paths.get(host.id) ?? [], answers.routes));
+    .map((host) => cardOf(host, paths.get(host.id) ?? [], answers));
   const internet = outsideCard("internet", "Internet");
   const nearby = outsideCard("nearby", "Other networks");
   const ports = portsOf(cards);
@@ -128,12 +132,20 @@ function rankOf({ role, container }: Service): number {
   return container || role === "name" ? 1 : 2;
 }
 
-function cardOf(host: MapHostView, paths: readonly Path[], allRoutes: readonly RouteView[]): Card {
-  const routes = allRoutes.filter((route) => route.host.id === host.id);
+function cardOf(host: MapHostView, paths: readonly Path[], answers: Answers): Card {
+  const routes = answers.routes.filter((route) => route.host.id === host.id);
+  const replicas = Map.groupBy(
+    answers.services.flatMap((service) =>
+      service.replicas.filter((replica) => replica.host.id === host.id).map(({ id }) => ({ id, service })),
+    ),
+    ({ id }) => id,
+  );
   const card: Card = { id: host.id, name: host.name, host, paths, routes, services: [] };
   for (const container of host.containers) {
     const name = container.name ?? container.names[0]?.split(".")[0] ?? container.id.slice(0, 12);
-    card.services.push({ id: `${host.id}/${container.id}`, name, card, container, workload: container.workload });
+    const replicaOf = replicas.get(container.id)?.map(({ service }) => service) ?? [];
+    const { workload } = container;
+    card.services.push({ id: `${host.id}/${container.id}`, name, card, container, workload, replicaOf });
   }
   return card;
 }
@@ -237,10 +249,17 @@ export function foundIn(cards: readonly Card[], words: string): readonly Service
 }
 
 /** Whether `words` are part of a name or an address of the service, its card or one of its members, in any case. */
-function isAbout({ name, card, container, members = [] }: Service, words: string): boolean {
+function isAbout({ name, card, container, members = [], replicaOf = [] }: Service, words: string): boolean {
   if (members.some((member) => isAbout(member, words))) return true;
   const { addresses = [], names = [], networks = [] } = container ?? {};
-  const texts = [name, card.name, ...addresses, ...names, ...networks];
+  const texts = [
+    name,
+    card.name,
+    ...addresses,
+    ...names,
+    ...networks,
+    ...replicaOf.map(({ address }) => address ?? ""),
+  ];
   return texts.some((text) => text.toLowerCase().includes(words.trim().toLowerCase()));
 }
 

@@ -4,7 +4,14 @@ import { inPixels, outsideRowOf } from "./host-card.tsx";
 import type { Box } from "./layout.ts";
 import { type Card, faultOf, isOpenToVisitors, type Link, type Mesh, type Service } from "./mesh.ts";
 import { linkTo, pointed, selected } from "./place.ts";
-import { containersIn, formatFaults, formatHosts, protectionOf } from "./projects.ts";
+import {
+  addressedServicesOf,
+  containersIn,
+  formatFaults,
+  formatHosts,
+  formatReadiness,
+  protectionOf,
+} from "./projects.ts";
 
 // These sizes are in pixels, and must match `style.css`.
 export const cardWidths = { usual: 300, compact: 276 };
@@ -127,6 +134,11 @@ function rowsOf(row: Service, drawn: Drawn): readonly Row[] {
         { text: label, tags: protection },
         { text: hosts, tags: allowed },
       ];
+  for (const service of addressedServicesOf(row)) {
+    if (drawn.isCompact && service.health === "ok") continue;
+    const tags = [{ text: formatReadiness(service), kind: `remark ${service.health}` }];
+    lines.push({ text: `service ${service.address ?? "without address"}`, tags });
+  }
   if (faults !== "" || refused.length > 0) lines.push({ text: faults, kind: "sick", tags: refused });
   let kind = faults === "" ? "service" : "service sick";
   if (containersIn([row]).length === 0) kind = "service absent";

@@ -5,7 +5,15 @@ import { Facts } from "./facts.tsx";
 import { count } from "./format.ts";
 import { type Card, faultOf, type Mesh, type Service, touches } from "./mesh.ts";
 import { linkTo } from "./place.ts";
-import { containersIn, formatFaults, formatHosts, type Protection, protectionOf } from "./projects.ts";
+import {
+  addressedServicesOf,
+  containersIn,
+  formatFaults,
+  formatHosts,
+  formatReadiness,
+  type Protection,
+  protectionOf,
+} from "./projects.ts";
 import { Links, List } from "./summary.tsx";
 
 export function AboutProject({ card: { id, services }, mesh }: { readonly card: Card; readonly mesh: Mesh }) {
@@ -30,8 +38,14 @@ export function AboutReplicas({ row, children }: { readonly row: Service; readon
   const allHealthy = running.length > 1 ? `all ${running.length} healthy` : "healthy";
   return (
     <>
-      <Facts facts={{ Hosts: formatHosts(row), Health: running.length > 0 ? formatFaults(row) || allHealthy : null }} />
+      <Facts
+        facts={{
+          Hosts: formatHosts(row, members.length),
+          Health: running.length > 0 ? formatFaults(row) || allHealthy : null,
+        }}
+      />
       {hasEnded && <p>These containers made or received a connection in the last hour, and no longer run.</p>}
+      <AddressedServices containers={running} />
       <Protections containers={running} />
       {children}
       <List title={hasEnded ? "Finished containers" : "Containers"}>
@@ -42,6 +56,24 @@ export function AboutReplicas({ row, children }: { readonly row: Service; readon
         ))}
       </List>
     </>
+  );
+}
+
+/** Describes the services of the label `weave.service` that have a replica among some containers. */
+export function AddressedServices({ containers }: { readonly containers: readonly Service[] }) {
+  return (
+    <List title="Service">
+      {addressedServicesOf({ members: containers }).map((service) => (
+        <Facts
+          key={`${service.network} ${service.dnsName}`}
+          facts={{
+            Name: service.dnsName,
+            Address: service.address ?? service.problem ?? "none",
+            Health: `${service.health}, ${formatReadiness(service)}`,
+          }}
+        />
+      ))}
+    </List>
   );
 }
 

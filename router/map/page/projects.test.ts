@@ -38,7 +38,7 @@ function projectsOf(given: readonly Container[], flows: readonly (readonly [numb
     return { from: endOf(from), to: endOf(to), verdict, bytesIn: 1, bytesOut: 1 } as MapFlowView;
   });
   return byProject(
-    meshOf({ view: { self: "a", time: 0, hosts, flows: made }, members: {} as MembersView, routes: [] }),
+    meshOf({ view: { self: "a", time: 0, hosts, flows: made }, members: {} as MembersView, routes: [], services: [] }),
   );
 }
 

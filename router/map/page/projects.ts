@@ -3,6 +3,7 @@
  * each pair of rows. The cards of the internet and of other networks stay as they are. Pure.
  */
 import type { ProtectionView } from "../../../api/mesh-map.ts";
+import type { ServiceView } from "../../../api/services.ts";
 import { count } from "./format.ts";
 import { type Card, faultOf, joined, type Link, type Mesh, type Service } from "./mesh.ts";
 import { inOrder } from "./paths.ts";
@@ -69,9 +70,9 @@ function sortClientsFirst(card: Card, links: readonly Link[]): void {
 
 const kinds: readonly Card["kind"][] = ["compose", "kubernetes", "standalone", "hosts"];
 
-function placeOf({ name, card: host, container, workload, role }: Service, isCrowded: boolean): Place {
+function placeOf({ name, card: host, container, workload, replicaOf, role }: Service, isCrowded: boolean): Place {
   if (role === "host") return { card: { id: "hosts", name: "Hosts", kind: "hosts" }, row: host.name };
-  const row = container === undefined ? "" : (workload?.service ?? name);
+  const row = container === undefined ? "" : (workload?.service ?? replicaOf?.[0]?.name ?? name);
   if (workload !== undefined) {
     const { kind, project } = workload;
     return { card: { id: `${kind}:${project}`, name: project, kind }, row };
@@ -114,6 +115,17 @@ export function formatFaults(row: Service): string {
   ).join(", ");
 }
 
+/** The services of the label `weave.service` that have a replica among a row's members. */
+export function addressedServicesOf({ members = [] }: Folded): readonly ServiceView[] {
+  return [...new Set(members.flatMap(({ replicaOf = [] }) => replicaOf))];
+}
+
+/** Counts the replicas that get new connections, among those that are not stopped: `2/3 ready`. */
+export function formatReadiness({ replicas }: ServiceView): string {
+  const running = replicas.filter(({ state }) => state !== "stopped");
+  return `${running.filter(({ state }) => state === "ready").length}/${running.length} ready`;
+}
+
 export type Protection = ProtectionView["state"];
 
 /** The states of protection, worst first, with their texts. */
@@ -133,7 +145,8 @@ export function protectionOf(row: Folded): { readonly state: Protection; readonl
   const state = (Object.keys(protectionTexts) as Protection[]).find((candidate) => states.includes(candidate));
   if (state === undefined) return undefined;
   const { length } = states.filter((own) => own === state);
-  return { state, text: length === states.length ? protectionTexts[state] : `${length} ${protectionTexts[state]}` };
+  if (length === states.length) return { state, text: protectionTexts[state] };
+  return { state, text: `${length} ${state === "unknown" ? state : protectionTexts[state]}` };
 }
 
 export function unprotectedIn(rows: readonly Service[]): readonly Service[] {

@@ -44,6 +44,16 @@ export function Summary({ mesh, byHost }: { readonly mesh: Mesh; readonly byHost
           </a>
         ))}
       </List>
+      {/* A service whose replicas have all stopped has no row in the graph. */}
+      <List title="Services without a ready replica">
+        {mesh.services
+          .filter(({ health, retired }) => health === "down" && !retired)
+          .map(({ name, network, dnsName }) => (
+            <p key={`${network} ${dnsName}`} class="warning alarm">
+              {name}, on the network {network}
+            </p>
+          ))}
+      </List>
       <List title="Warnings">{warnings.slice(0, warningsMax)}</List>
       {warnings.length > warningsMax && (
         <details class="more">
