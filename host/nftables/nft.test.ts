@@ -31,6 +31,7 @@ import {
   remove,
   removeFromMark,
   set,
+  translateInTurn,
   translateSource,
   translateTo,
   update,
@@ -253,6 +254,11 @@ const natting: readonly (readonly [chain: string, text: string, rule: Rule])[] =
   ],
   ["base1", "udp dport 5 dnat to 192.168.1.2", [match("udp dport", "==", 5), translateTo("192.168.1.2")]],
   ["base1", "udp dport 6 dnat to 192.168.1.2:7", [match("udp dport", "==", 6), translateTo("192.168.1.2", 7)]],
+  [
+    "base1",
+    "dnat to numgen inc mod 2 map { 0 : 192.168.1.2, 1 : 192.168.1.3 }",
+    [translateInTurn(["192.168.1.2", "192.168.1.3"])],
+  ],
   ["base1", "ct direction reply ct mark set 7", [match("ct direction", "==", "reply"), assign("ct mark", 7)]],
 ];
 

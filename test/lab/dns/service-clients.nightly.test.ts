@@ -1,6 +1,7 @@
 /** Each kind of container gets a service address for its first query, and can use it (docs/reference/services.md). */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { containerLab, soon } from "../support/container-lab.ts";
+import { containerLab } from "../support/container-lab.ts";
+import { until } from "../support/mesh-lab.ts";
 import { busyboxImage, podman5Configure, podmanClear } from "../support/runtimes/podman-host.ts";
 
 const fetchWeb = "sh -c 'wget -O- web 2>&1'";
@@ -17,7 +18,7 @@ describe.each([20, 28] as const)("Docker %i", (release) => {
     await sh("docker network create -d weave --ipam-driver null --internal closed");
     await replica("open", "weave");
     await replica("inner", "closed");
-    await soon(() => lab.known("h1", "web")).toMatch(/,/);
+    await until(async () => (await lab.known("h1", "web")).includes(","), { what: "both replicas" });
     await lab.settled("h1");
   }, 280_000);
   afterAll(() => podmanClear(lab, "h1"));
