@@ -49,13 +49,6 @@ describe.each([20, 28] as const)("Docker %i", (release) => {
     expect(await sh(`docker exec late ${fetchWeb}`)).toBe(second);
   });
 
-  test("a container of podman, also after its restart", async () => {
-    await podman5Configure(lab, "h1", lab.folder);
-    await sh(`podman load -qi ${lab.folder}/busybox.tar; podman network create -d weave weave`);
-    await sh(`podman create --name client --network weave ${busyboxImage} ${fetchWeb}`);
-    for (const _ of ["start", "restart"]) expect(await sh("podman start -a client")).toMatch(viaServiceAddress);
-  });
-
   test("a client of the service address gets no IPv6 address, and SRV records lead to the service address", async () => {
     const client = await lab.attach("h1");
     const dig = (member: typeof client | string, words: string) => lab.sh(member, `dig @169.254.67.83 ${words}`);
@@ -73,5 +66,13 @@ describe.each([20, 28] as const)("Docker %i", (release) => {
     await sh("ip route add 247.67.9.0/24 dev eth0");
     await lab.settled("h1");
     expect(await lab.warnings("h1")).toContain("247.67.0.0/16 overlaps this host's network 247.67.9.0/24 on eth0");
+  });
+
+  // This test comes last, because podman's set-up hides the lab's namespaces from the host.
+  test("a container of podman, also after its restart", async () => {
+    await podman5Configure(lab, "h1", lab.folder);
+    await sh(`podman load -qi ${lab.folder}/busybox.tar; podman network create -d weave weave`);
+    await sh(`podman create --name client --network weave ${busyboxImage} ${fetchWeb}`);
+    for (const _ of ["start", "restart"]) expect(await sh("podman start -a client")).toMatch(viaServiceAddress);
   });
 });
