@@ -38,6 +38,7 @@ test("a service is shown with each replica", () => {
 Network:  weave
 Address:  247.67.1.2
 Health:   degraded (1 unreachable, 1 stopped)
+Monitor:  tasks.web.weave.internal resolves to all running replicas
 
 REPLICA     HOST    ADDRESSES  STATE
 shop-web-1  home    10.32.0.2  ready

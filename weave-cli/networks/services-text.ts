@@ -66,6 +66,7 @@ export function serviceText(service: ServiceView): string {
     ["Network:", network],
     ["Address:", address ?? `none, because ${problem}`],
     ["Health:", healthText(service)],
+    ["Monitor:", `tasks.${dnsName} resolves to all running replicas`],
   ]);
   const rows = replicas.map(({ container, host, addresses, state }) => [
     container,

@@ -111,16 +111,18 @@ test("the host's programs and a DNS server in a container get the replicas' own 
 
 test("a replica with its stop signal gets no connections, stays in tasks.NAME, and is shown as stopping", async () => {
   // As the first process of its container, sleep ignores the signal.
-  const { address } = await runClient("job", "--network weave -l weave.service=jobs");
+  const { address } = await runClient("job", "--network weave -l weave.service=worker");
   await sh("docker kill -s TERM job");
-  await soon(() => lab.sh("h2", "weave service show jobs")).toMatch(new RegExp(`^job +h1 +${address} +stopping$`, "m"));
+  await soon(() => lab.sh("h2", "weave service show worker")).toMatch(
+    new RegExp(`^job +h1 +${address} +stopping$`, "m"),
+  );
   await lab.settled("h1");
-  expect(await lab.pings(a, await digIn(a, "jobs"))).toBe(false);
-  expect(await dig(client.enter, "tasks.jobs")).toBe(address);
+  expect(await lab.pings(a, await digIn(a, "worker"))).toBe(false);
+  expect(await dig(client.enter, "tasks.worker")).toBe(address);
   expect(await sh("weave service ls")).toMatch(new RegExp(`^web +weave +${web} +2/2 +h2 +ok$`, "m"));
   expect(await lab.says("h1", "weave dns lookup web")).toContain(`containers resolve it to ${web}`);
   const { features } = (await lab.client("h1").call("GET /v1/status")).router;
-  expect(features["Services"]).toBe("1 of 2 ok; no ready replica: jobs");
+  expect(features["Services"]).toBe("1 of 2 ok; no ready replica: worker");
   await sh("docker rm -f job");
 });
 
