@@ -1,3 +1,4 @@
+/** The allocation of service addresses: collisions, restarts, expiry and quotas. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, cidrContains, parseCidr, parseIpv4 } from "../../base/address.ts";
