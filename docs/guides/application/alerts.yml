@@ -1,0 +1,8 @@
+groups:
+  - name: shop
+    rules:
+      - alert: ReplicaDown
+        expr: up{job="web"} == 0
+        for: 30s
+        annotations:
+          summary: The replica {{ $labels.instance }} does not answer
