@@ -7,6 +7,7 @@ const long = [
   "test/lab/connectivity/idle-bytes",
   "test/lab/commands/alerts",
   "test/lab/applications/applications",
+  "test/lab/applications/services",
   "test/lab/runtimes/reference-dockerd",
   "test/lab/runtimes/reference-runtimes",
   "test/lab/host/two-releases",

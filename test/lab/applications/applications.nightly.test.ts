@@ -8,7 +8,17 @@ import { eventually } from "../support/steps.ts";
 import { Alertmanager } from "./alertmanager/cluster.ts";
 import { type Application, currentRound } from "./application.ts";
 import { Etcd } from "./etcd/cluster.ts";
-import { applicationLab, boot, cutPower, home, hosts, installDocker, office, server } from "./hosts.ts";
+import {
+  applicationLab,
+  archiveApplications,
+  boot,
+  cutPower,
+  home,
+  hosts,
+  installDocker,
+  office,
+  server,
+} from "./hosts.ts";
 import { Nginx } from "./nginx/reverse-proxy.ts";
 import { Postgresql } from "./postgresql/replication.ts";
 
@@ -55,7 +65,7 @@ async function cutAllPower(): Promise<void> {
 }
 
 beforeAll(async () => {
-  await installDocker(lab);
+  await installDocker(lab, await archiveApplications(lab));
   await lab.sh(server, "weave launch");
   for (const host of [home, office]) {
     const invitation = await lab.sh(server, "weave invite");

@@ -24,23 +24,26 @@ export function applicationLab(): ContainerLab {
   return containerLab({ hosts: 4, bare: { nats: { [home]: "port-restricted", [office]: "port-restricted" } } });
 }
 
-/** Starts the internet's DNS server, and Docker with the applications' images on each host. */
-export async function installDocker(lab: ContainerLab): Promise<void> {
+/** Packs the images of the applications in this directory, and returns the archive's path. */
+export async function archiveApplications(lab: ContainerLab): Promise<string> {
+  const { stdout: root } = await run("sh", [join(import.meta.dirname, "programs.sh")], { timeoutMs: 280_000 });
+  const path = "/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin";
+  return archiveImages(lab.folder, "applications", root.trim(), path, {
+    "nginx:latest": ["nginx", "-g", "daemon off;"],
+    "alertmanager:latest": ["prometheus-alertmanager"],
+    "etcd:latest": ["etcd"],
+    "postgres:latest": ["postgres"],
+  });
+}
+
+/** Starts the internet's DNS server, and on each host Docker with the images of `archive`. */
+export async function installDocker(lab: ContainerLab, archive: string): Promise<void> {
   const dnsmasq = [
     "exec dnsmasq -k --log-facility=- --pid-file= --no-resolv --no-hosts --address=/#/",
     `--host-record=www.example.com,${underlayOf(server)} --host-record=pager.example.com,${underlayOf(internet)} 2>&1`,
   ];
   await lab.start(internet, "sh", "-c", dnsmasq.join(" ")).printed("started");
   await lab.useNameServer(internet, underlayOf(internet));
-
-  const { stdout: root } = await run("sh", [join(import.meta.dirname, "programs.sh")], { timeoutMs: 280_000 });
-  const path = "/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin";
-  const archive = await archiveImages(lab.folder, "applications", root.trim(), path, {
-    "nginx:latest": ["nginx", "-g", "daemon off;"],
-    "alertmanager:latest": ["prometheus-alertmanager"],
-    "etcd:latest": ["etcd"],
-    "postgres:latest": ["postgres"],
-  });
   await Promise.all(
     hosts.map(async (host) => {
       await lab.useNameServer(host, underlayOf(internet));

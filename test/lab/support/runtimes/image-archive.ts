@@ -11,6 +11,9 @@ export interface ImageCommand {
   readonly Cmd?: readonly string[];
   /** A numeric user id. Absent: root. */
   readonly User?: string;
+  readonly WorkingDir?: string;
+  /** Absent: SIGTERM. */
+  readonly StopSignal?: string;
 }
 
 /** Packs the folder `root` into `folder/NAME.tar`, and returns that path. `images`: the default command of each image. */
