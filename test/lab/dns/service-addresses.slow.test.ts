@@ -153,12 +153,9 @@ test("a container that flushes its rules gets them back", async () => {
 test("a container whose kernel refuses the rules gets the replicas' own addresses, and the status says so", async () => {
   const pod = await lab.newPod();
   // No other program can change a table while its owner runs.
-  const owner = lab.start(
-    pod,
-    "sh",
-    "-c",
-    "(echo 'add table ip weave_services { flags owner; }'; sleep 60) | exec nft -i",
-  );
+  const input = `${lab.folder}/nft-input`;
+  const command = "add table ip weave_services { flags owner; }";
+  const owner = lab.start(pod, "sh", "-c", `mkfifo ${input}; exec 0<>${input}; echo '${command}' >&0; exec nft -i`);
   await soon(() => lab.sh(pod, "nft list tables")).toContain("weave_services");
   const box = await lab.attach("h1", "", pod);
   expect((await digIn(box, "web")).split("\n").sort()).toEqual([a.address, b.address].sort());
