@@ -154,7 +154,7 @@ test("clients that do not read cannot fill the router's memory", async () => {
   await once(await send(request("/containers/json")), "readable");
   await get("/_ping");
   expect((await text(first)).length).toBeLessThan(9_000_000);
-}, 30_000);
+});
 
 test("a client that has fallen behind with its events is disconnected", async () => {
   const { serve, send } = setUp();
