@@ -20,3 +20,9 @@ export function isLabelKey(text: string): boolean {
 export function isLabelValue(text: string): boolean {
   return text === "" || labelWord.test(text);
 }
+
+/**
+ * Replaces the value of a label that may be secret (features/discovery/README.md#labels-and-policies). It is a valid
+ * value, so it passes wherever labels do.
+ */
+export const hiddenValue = "weave.hidden";

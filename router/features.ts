@@ -113,11 +113,11 @@ export function featuresOf(
     table,
   );
   const isExposed = new ExposedFlag(context.store);
-  const isSelected: SelectedLabels["isSelected"] = {
-    get: () => lateSelectedLabels.get().isSelected.get(),
-    watch: (changed) => lateSelectedLabels.get().isSelected.watch(changed),
+  const testedKeys: HostPolicy["testedKeys"] = {
+    get: () => latePolicy.get().testedKeys.get(),
+    watch: (changed) => latePolicy.get().testedKeys.watch(changed),
   };
-  const record = new HostRecord({ ...context, isExposed, isSelected }, table, storedNames, stored);
+  const record = new HostRecord({ ...context, isExposed, testedKeys }, table, storedNames, stored);
   const directory = new Directory(context, record);
   const containers = new Containers(
     { ...context, networks, table, record, stored, storedNames },
@@ -253,7 +253,7 @@ export function featuresOf(
       ...context,
       directory,
       hosts: () => overview.hosts(),
-      isSelected: (key) => selectedLabels.has(key),
+      testedKeys,
       routes: () => routes.elections().map(({ network, gateway }) => ({ network, gateway: gateway.host })),
       servicesAt: (address) =>
         services.table

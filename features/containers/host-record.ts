@@ -39,8 +39,8 @@ type Deps = Pick<
   "self" | "values" | "share" | "ipam" | "confinement" | "watchValues" | "revisions" | "controllers" | "clock"
 > & {
   readonly isExposed: Input<boolean>;
-  /** Tells whether a policy on any host may test the label with a key. */
-  readonly isSelected: Input<(key: string) => boolean>;
+  /** The label keys that the mesh's policies test. */
+  readonly testedKeys: Input<ReadonlySet<string>>;
 };
 
 /** The source of the record's entries for stopped containers, which keep their DNS names. */
@@ -107,7 +107,7 @@ export class HostRecord {
         entries: this.#revision,
         ofHost: derived({ ipam, isExposed: deps.isExposed }, () => entriesOfHost(deps), haveSameTexts),
         networks: derived({ members }, () => deps.confinement()?.map(({ number }) => number), isDeepStrictEqual),
-        isSelected: deps.isSelected,
+        testedKeys: deps.testedKeys,
         foreignPages,
       },
       apply: () => {
@@ -259,13 +259,13 @@ export class HostRecord {
     return this.entries().flatMap((entry) => (!entry.isWithheld && isGranted(entry) ? this.#publicPartOf(entry) : []));
   }
 
-  /** Removes the labels that may be secret from the entry of a container that shares its labels through discovery. */
+  /** Hides the label values that may be secret in the entry of a container that shares its labels through discovery. */
   #publicPartOf(entry: RecordEntry): RecordEntry {
     const { sharing, labelled } = entry;
     if (sharing === undefined || labelled === undefined) return entry;
     return {
       ...entry,
-      labelled: { ...labelled, labels: publicLabelsOf(labelled.labels, this.#deps.isSelected.get()) },
+      labelled: { ...labelled, labels: publicLabelsOf(labelled.labels, this.#deps.testedKeys.get()) },
     };
   }
 }

@@ -118,7 +118,7 @@ test("too many names of a stopped container are a warning, and so are too many e
   const { context, table, isExposed } = twoHosts().home;
   const warningsFor = (entries: readonly RecordEntry[]) =>
     new HostRecord(
-      { ...context, isExposed, isSelected: new Variable(() => true) },
+      { ...context, isExposed, testedKeys: new Variable(new Set<string>()) },
       table,
       { entries: () => [] },
       { entries: () => entries, watch: () => {} },

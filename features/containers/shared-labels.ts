@@ -1,6 +1,6 @@
 /**
  * The label `weave.share-labels`, and the details of such a container that discovery gives to other hosts
- * (features/discovery/README.md). Its labels may hold secrets, so most of them stay out of the host's record. Pure.
+ * (features/discovery/README.md). Its labels may hold secrets, so most values stay out of the host's record. Pure.
  */
 import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
@@ -8,6 +8,7 @@ import type { Labels } from "../../api/policy-types.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { mapOf, wholeNumber } from "../../base/json/schema.ts";
+import { hiddenValue } from "../../base/labels.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { containerIdPattern } from "../../host/containers/attachment.ts";
 import { composeProject, composeService } from "../../host/runtimes/container-labels.ts";
@@ -85,9 +86,10 @@ export function unsharedWarning(name: string): string {
 const namingKeys: ReadonlySet<string> = new Set([composeProject, composeService, "app", "app.kubernetes.io/name"]);
 
 /**
- * Returns the policy labels of a sharing container that every member may see. A token or a password can be a valid
- * label in Kubernetes' syntax, so a label is public only if it names the workload or a policy tests its key.
+ * Returns the policy labels of a sharing container as every member may see them. A token or a password can be a valid
+ * label in Kubernetes' syntax, so a value is hidden unless it names the workload or a policy of the mesh tests its key.
  */
-export function publicLabelsOf(labels: Labels, isSelected: (key: string) => boolean): Labels {
-  return Object.fromEntries(Object.entries(labels).filter(([key]) => namingKeys.has(key) || isSelected(key)));
+export function publicLabelsOf(labels: Labels, testedKeys: ReadonlySet<string>): Labels {
+  const isPublic = (key: string) => namingKeys.has(key) || testedKeys.has(key);
+  return Object.fromEntries(Object.entries(labels).map(([key, value]) => [key, isPublic(key) ? value : hiddenValue]));
 }

@@ -34,7 +34,7 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
       settings: () => ({ range: parseCidr("10.32.0.0/12") as Cidr }) as ReturnType<typeof host.context.settings>,
       directory: host.directory,
       hosts: () => [],
-      isSelected: () => true,
+      testedKeys: { get: () => new Set<string>() },
       routes: () => [],
       resolvedNames: () => [],
       servicesAt: () => [],

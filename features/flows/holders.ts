@@ -38,8 +38,8 @@ export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam
   readonly platform: FlowsPlatform;
   readonly directory: DirectoryView;
   readonly endpoints: EndpointsView<EndpointRow>;
-  /** Whether a policy on any host may test the label with this key. */
-  readonly isSelected: (key: string) => boolean;
+  /** The label keys that the mesh's policies test. */
+  readonly testedKeys: { get(): ReadonlySet<string> };
   /** Returns the subnet routes to networks behind gateway hosts, including the default route. */
   routes(): readonly { readonly network: Cidr; readonly gateway: PeerKey }[];
   /** Returns the names of the services that have a replica at this address, without the mesh's domain. */
@@ -227,8 +227,8 @@ export class Holders {
       const owned = withOwner(shown, { hostName: this.#hostName });
       return { ...named, namespace, labels: owned, ...(row.resolvers?.length && { resolvers: row.resolvers }) };
     };
-    // Flows are stored, sent to admins and shown in the map, so they get no label that may be secret.
-    if (sharesLabels(row)) return withLabels(publicLabelsOf(labels, this.#deps.isSelected));
+    // Flows are stored, sent to admins and shown in the map, so they get no value that may be secret.
+    if (sharesLabels(row)) return withLabels(publicLabelsOf(labels, this.#deps.testedKeys.get()));
     return getOrCreate(this.#holdersByRow, row, () => withLabels(labels));
   }
 

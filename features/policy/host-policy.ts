@@ -4,6 +4,7 @@
  * known and its rules are in force. While the router is down, the rules stay in the kernel.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
 import type {
   PolicyAppliedView,
@@ -16,7 +17,7 @@ import type {
 import { anonymousClient, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
 import { BackgroundJobs } from "../../base/background-jobs.ts";
-import { derived } from "../../base/input.ts";
+import { derived, type Input } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -81,6 +82,8 @@ export class HostPolicy {
   /** Keeps the rules with `domainNames` in step with the DNS responses. */
   readonly resolvedRules: ResolvedRules;
   readonly policies: DomainPolicies;
+  /** The label keys that the mesh's policies test. Only an admin can add one. */
+  readonly testedKeys: Input<ReadonlySet<string>>;
   readonly #deps: PolicyDeps;
   readonly #cluster: ClusterDomain;
   readonly #mesh: MeshDomain;
@@ -102,6 +105,11 @@ export class HostPolicy {
         this.#cluster.hasAgent && !this.#cluster.isKnown ? undefined : this.#cluster.objects.policies,
       ),
     };
+    this.testedKeys = derived(
+      { policies: this.policies.mesh },
+      ({ policies }) => new Set(keysTestedBy([...policies.values()].flatMap(podPeersOf))),
+      isDeepStrictEqual,
+    );
     this.#established = deps.platform.establishedOf({
       clock: deps.clock,
       event: deps.event,
@@ -134,11 +142,7 @@ export class HostPolicy {
     this.#cluster.readStored();
     watchValues((names) => this.#readValues(names));
     revisions.members.watch(() => this.#cluster.readName());
-    const selected = derived(
-      { policies: this.policies.mesh },
-      ({ policies }) => new Set(keysTestedBy([...policies.values()].flatMap(podPeersOf))),
-    );
-    const handovers = new AddressHandovers(this.#deps.clock, (key) => selected.get().has(key));
+    const handovers = new AddressHandovers(this.#deps.clock, (key) => this.testedKeys.get().has(key));
     directory.watch((change) => {
       if (this.#meshRules.isFiltering && handovers.read(change)) this.#connectionCheck.schedule();
       this.#mesh.readDirectory(change);

@@ -1,11 +1,10 @@
 /**
  * Tracks the label keys by which policies anywhere in the mesh select containers. A re-created container keeps its
- * address only if it agrees with its predecessor on all of these labels (ipam-crdt/README.md#leases). A container that
- * shares its labels through discovery publishes few others (features/containers/shared-labels.ts).
+ * address only if it agrees with its predecessor on all of these labels (ipam-crdt/README.md#leases).
  */
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
-import { derived, type Input, Revision } from "../../base/input.ts";
+import { derived, type Input } from "../../base/input.ts";
 import { jsonIn } from "../../base/json/values.ts";
 import { isLabelKey } from "../../base/labels.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -55,13 +54,6 @@ export class SelectedLabels implements Feature {
    * `quarantineMs` after its last policy has gone, because other hosts may still enforce that policy.
    */
   readonly #until: Map<string, Millis>;
-  /** Advances when a key has begun or ceased to count. */
-  readonly #revision = new Revision();
-  /** `has`, as an input for a controller. */
-  readonly isSelected: Input<(key: string) => boolean> = derived(
-    { revision: this.#revision },
-    () => (key: string) => this.has(key),
-  );
 
   constructor(deps: Deps, policies: DomainPolicies) {
     this.#deps = deps;
@@ -116,7 +108,6 @@ export class SelectedLabels implements Feature {
     for (const key of current) this.#until.set(key, never);
     const keys = [...this.#until.keys()].toSorted();
     if (isDeepStrictEqual(keys, this.#stored())) return;
-    this.#revision.advance();
     this.#deps.store.write([{ key: storeKey, value: Buffer.from(JSON.stringify(keys)) }]);
   }
 

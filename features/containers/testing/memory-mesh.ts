@@ -138,7 +138,7 @@ export class MemoryMesh {
     );
     const isExposed = new ExposedFlag(context.store);
     const record = new HostRecord(
-      { ...context, isExposed, isSelected: new Variable(() => true) },
+      { ...context, isExposed, testedKeys: new Variable(new Set<string>()) },
       table,
       storedNames,
       containers,

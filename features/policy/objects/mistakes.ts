@@ -114,6 +114,9 @@ function covers(earlier: Rule, later: Rule): boolean {
   if (!hasAllAddresses && later.domainNames?.some((pattern) => !earlier.domainNames?.includes(pattern))) return false;
   const hasPeers = later.peers?.every((peer) =>
     earlier.peers?.some((earlierPeer) => {
+      // With an owner label, a Deny rule is wider only by hidden values, which is no reason to write it after the other.
+      if (peer.kind === "pods" && peer.otherDomains === "selected")
+        return deniedPeerOf(earlierPeer).text === deniedPeerOf(peer).text;
       if (peer.kind !== "block" || earlierPeer.kind !== "block")
         return [peer.text, deniedPeerOf(peer).text].includes(earlierPeer.text);
       return IpSet.of([earlierPeer.block]).covers(peer.block);

@@ -3,7 +3,7 @@
 import type { Labels, Protocol } from "../../../api/policy-types.ts";
 import type { DomainPattern } from "../../../base/domain-pattern.ts";
 import type { IpRange } from "../../../base/ip.ts";
-import { requiresOwner } from "./owner-labels.ts";
+import { clusterLabel, hostLabel, requiresOwner } from "./owner-labels.ts";
 import type { Pod } from "./pod.ts";
 import { type Selector, selects } from "./selector.ts";
 
@@ -110,12 +110,19 @@ export function podPeerOf(namespaces: PodPeer["namespaces"], pods: Selector): Po
 }
 
 /**
- * Widens a peer of a Deny rule to all endpoints of other policy domains, unless it selects by an owner label. Another
- * domain chooses its own namespaces and labels, and must not be able to escape the rule through them.
+ * Widens a peer of a Deny rule to labels whose values are hidden. Unless the peer selects by an owner label, it is also
+ * widened to all endpoints of other policy domains. Another domain chooses its own namespaces and labels, and must not
+ * be able to escape the rule through them.
  */
 export function deniedPeerOf(peer: Peer): Peer {
-  if (peer.kind === "block" || peer.otherDomains === "selected") return peer;
-  return { ...peer, text: `${peer.text} and other policy domains`, otherDomains: "all" };
+  if (peer.kind === "block" || peer.pods.matchesHidden || testsOnlySelectedOwners(peer)) return peer;
+  const otherDomains = peer.otherDomains === "selected" ? "selected" : "all";
+  return { ...peer, text: `denied ${peer.text}`, pods: { ...peer.pods, matchesHidden: true }, otherDomains };
+}
+
+/** The values of owner labels are never hidden. */
+function testsOnlySelectedOwners({ otherDomains, pods }: PodPeer): boolean {
+  return otherDomains === "selected" && pods.requirements.every(({ key }) => key === hostLabel || key === clusterLabel);
 }
 
 export function blockPeerOf(block: IpRange, except: readonly IpRange[] = []): BlockPeer {

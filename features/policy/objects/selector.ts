@@ -3,11 +3,14 @@
  * `NotIn` and `DoesNotExist` hold if the label is absent (apimachinery, labels.Requirement).
  */
 import type { LabelExpression, LabelSelector, Labels } from "../../../api/policy-types.ts";
+import { hiddenValue } from "../../../base/labels.ts";
 
 export interface Selector {
   readonly requirements: readonly Requirement[];
   /** A canonical text, which is equal for selectors that have the same requirements in any order. */
   readonly text: string;
+  /** Whether `In` and `NotIn` hold for a hidden value. They do only in a Deny rule, so that every rule fails closed. */
+  readonly matchesHidden?: true;
 }
 
 interface Requirement {
@@ -25,8 +28,8 @@ export function selectorOf({ matchLabels = {}, matchExpressions = [] }: LabelSel
   return { requirements, text: text.sort().join() };
 }
 
-export function selects({ requirements }: Selector, labels: Labels): boolean {
-  return requirements.every((requirement) => holds(requirement, labels));
+export function selects({ requirements, matchesHidden }: Selector, labels: Labels): boolean {
+  return requirements.every((requirement) => holds(requirement, labels) ?? matchesHidden === true);
 }
 
 /** Lists the labels that a selector requires, as `key=value`. The placeholder `VALUE` stands for any value. */
@@ -36,13 +39,14 @@ export function requiredLabels({ requirements }: Selector): readonly string[] {
     .map(({ key, values: [value = "VALUE"] }) => `${key}=${value}`);
 }
 
-function holds({ key, operator, values }: Requirement, labels: Labels): boolean {
+/** Returns undefined if the result depends on a hidden value. */
+function holds({ key, operator, values }: Requirement, labels: Labels): boolean | undefined {
   const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
   switch (operator) {
     case "In":
-      return value !== undefined && values.has(value);
+      return value === hiddenValue ? undefined : value !== undefined && values.has(value);
     case "NotIn":
-      return value === undefined || !values.has(value);
+      return value === hiddenValue ? undefined : value === undefined || !values.has(value);
     case "Exists":
       return value !== undefined;
     case "DoesNotExist":

@@ -1,10 +1,14 @@
 /** Discovery between real routers in virtual time: trust, secrecy, hostile hosts and restarts. */
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../../base/bytes.ts";
+import { hiddenValue } from "../../../base/labels.ts";
 import type { Crypto } from "../../../crypto/crypto.ts";
 import { realCrypto } from "../../../crypto/primitives.ts";
+import { wholeOf } from "../../../features/policy/compiler/rule-set.ts";
+import { clusterSelectedLabels } from "../../../features/policy/selected-labels.ts";
 import { labelQuestionsPerSecondMax } from "../../../gossip/survey/label-messages.ts";
 import { confinedNetwork } from "../confinements.ts";
+import { passes } from "../features/truth.ts";
 import { inOwnTask } from "../promises.ts";
 import { type DiscoveryHost, type DiscoveryMesh, discoveryMesh } from "./discovery-mesh.ts";
 
@@ -107,9 +111,76 @@ test(
     proxy.awaited(proxy.router.features.policy.apply([policy]));
     world.run(1_000);
     const entry = other.router.features.directory.all().find(({ name }) => name === "api");
-    expect(entry?.labelled?.labels).toEqual({ app: "web", tier: "gold-tier" });
+    expect(entry?.labelled?.labels).toEqual({ app: "web", tier: "gold-tier", token: hiddenValue });
     expect([isOnWire(token), other.stores(token)]).toEqual([false, false]);
   }, realCrypto),
+);
+
+test(
+  "a member that claims to select every label learns no value",
+  story(([, , other], { world }) => {
+    const name = clusterSelectedLabels.nameOf({ host: other.key });
+    other.awaited(other.router.context.share(name, utf8Encode(JSON.stringify(["*", "token"]))));
+    world.run(1_000);
+    expect(other.stores(token)).toBe(false);
+  }),
+);
+
+const tokenIs = (operator: string, ...values: readonly string[]) => ({
+  matchExpressions: [{ key: "token", operator, ...(values.length > 0 && { values }) }],
+});
+const allowing = (podSelector: object) => ({
+  apiVersion: "networking.k8s.io/v1",
+  kind: "NetworkPolicy",
+  metadata: { namespace: "default", name: "db" },
+  spec: { podSelector: { matchLabels: { app: "db" } }, ingress: [{ from: [{ podSelector }] }] },
+});
+const denying = (podSelector: object) => ({
+  apiVersion: "policy.networking.k8s.io/v1alpha2",
+  kind: "ClusterNetworkPolicy",
+  metadata: { name: "db" },
+  spec: {
+    tier: "Admin",
+    priority: 1,
+    subject: { pods: { podSelector: { matchLabels: { app: "db" } } } },
+    ingress: [{ action: "Deny", from: [{ pods: { podSelector } }] }],
+  },
+});
+
+test(
+  "policies fail closed while a label's value is hidden, and follow it once its host has published it",
+  story(([proxy, home], { world }) => {
+    proxy.run("db", undefined, { app: "db" });
+    const addressOf = (name: string) =>
+      proxy.router.features.directory.all().find((entry) => entry.name === name)?.addresses[0] as string;
+    const isAllowedBy = (policy: ReturnType<typeof allowing | typeof denying>) => {
+      proxy.awaited(proxy.router.features.policy.apply([policy]));
+      world.run(1_000);
+      return passes(wholeOf(proxy.site.machine.policyRules.values()), addressOf("web"), addressOf("db"));
+    };
+    home.site.host.kill();
+    const closed = [tokenIs("NotIn", token), tokenIs("DoesNotExist"), tokenIs("In", "other")].map(allowing);
+    expect([...closed, allowing(tokenIs("Exists"))].map(isAllowedBy)).toEqual([false, false, false, true]);
+    const onHome = { ...tokenIs("In", token), matchLabels: { "weave.host": "h2" } };
+    const denials = [tokenIs("In", token), onHome, tokenIs("In", "other")].map(denying);
+    expect(denials.map(isAllowedBy)).toEqual([false, false, false]);
+
+    home.site.host.start();
+    world.run(5_000);
+    expect(denials.map(isAllowedBy)).toEqual([false, false, true]);
+  }),
+);
+
+test(
+  "a restarting router does not hide a label that a policy tests",
+  story(([proxy, home], { world, runChecking }) => {
+    proxy.awaited(proxy.router.features.policy.apply([allowing(tokenIs("Exists"))]));
+    world.run(1_000);
+    const entry = () => proxy.router.features.directory.all().find(({ name }) => name === "web");
+    home.site.host.kill();
+    home.site.host.start();
+    runChecking(5_000, () => expect(entry()?.labelled?.labels["token"]).toBe(token));
+  }),
 );
 
 test(
