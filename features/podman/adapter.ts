@@ -25,7 +25,7 @@ import {
 import { atMost } from "../../host/serialize.ts";
 import type { ContainerSpec, ContainerSummary, RuntimeAdapter } from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
-import { sharedDetailsOf } from "../containers/shared-labels.ts";
+import { sharedDetailsOf, shareLabel } from "../containers/shared-labels.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { NetworkJson } from "./call.ts";
 
@@ -300,9 +300,10 @@ export class PodmanAdapter implements RuntimeAdapter {
   }
 }
 
-/** Whether events must be followed for the container. A replica of a service is also unhealthy while it is paused. */
+/** Whether events must be followed for the container. A replica is also unhealthy while it is paused. */
 function mayChangeHealth({ isRunning, isPaused, pod, health, labels }: InspectedContainer): boolean {
-  return (isRunning || isPaused) && (pod !== undefined || health !== undefined || "weave.service" in labels);
+  const isReplica = "weave.service" in labels || labels[shareLabel] === "true";
+  return (isRunning || isPaused) && (pod !== undefined || health !== undefined || isReplica);
 }
 
 function parseNetwork(sent: Fields): KnownNetwork {

@@ -30,7 +30,7 @@ export function discoverySocketFeature(
   const check = async () => {
     const isServing = listings.get().size > 0;
     if (isServing) checks.advance();
-    warnings = isServing ? mountWarnings(await platform.listDockerContainers(), paths.discovery) : [];
+    warnings = isServing ? mountWarnings(await platform.listMounts(), paths.discovery) : [];
   };
   return {
     name: "discovery sockets",

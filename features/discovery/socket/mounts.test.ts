@@ -9,7 +9,7 @@ test.each([
   ["/run/weave/discovery", true, [/read-write/]],
   ["/var/run/weave/discovery/front/docker.sock", false, [/instead: \/run\/weave\/discovery\/front:\/discovery:ro$/]],
 ])("a mount of %s, writable: %s", (Source, RW, warnings) => {
-  expect(mountWarnings([{ Names: ["/proxy"], Mounts: [{ Source, RW }] }], "/run/weave/discovery")).toEqual(
+  expect(mountWarnings([{ name: "proxy", mounts: [{ Source, RW }] }], "/run/weave/discovery")).toEqual(
     warnings.map((pattern) => expect.stringMatching(pattern)),
   );
 });

@@ -1,19 +1,24 @@
-/** Finds Docker containers that mount a discovery socket in a way that breaks later, or that endangers other clients. */
+/** Finds containers that mount a discovery socket in a way that breaks later, or that endangers other clients. */
 import type { ContainerInfo } from "dockerode";
-import { parseListed, type Sent } from "../../../host/runtimes/runtime-container.ts";
+import type { Sent } from "../../../host/runtimes/runtime-container.ts";
 import { socketName } from "./socket-file.ts";
+
+/** A running container of Docker or podman. */
+export interface Mounting {
+  readonly name: string;
+  readonly mounts: Sent<ContainerInfo>["Mounts"];
+}
 
 /**
  * Returns a warning for each such mount.
- * @param containers the response to Docker's `GET /containers/json`
  * @param root the parent of the networks' directories
  */
-export function mountWarnings(containers: readonly Sent<ContainerInfo>[], root: string): readonly string[] {
-  return containers.flatMap((container) =>
-    (container.Mounts ?? []).flatMap(({ Source, RW }) => {
+export function mountWarnings(containers: readonly Mounting[], root: string): readonly string[] {
+  return containers.flatMap(({ name, mounts }) =>
+    (mounts ?? []).flatMap(({ Source, RW }) => {
       const source = (Source ?? "").replace(/^\/var\/run\//, "/run/").replace(/\/$/, "");
       if (source !== root && !source.startsWith(`${root}/`)) return [];
-      const subject = `the container ${parseListed(container).name} mounts ${source}`;
+      const subject = `the container ${name} mounts ${source}`;
       const [network, file] = source.slice(root.length + 1).split("/");
       if (file === socketName)
         return `${subject}, and will lose this socket after weave stop or a reboot. Mount the directory instead: ${root}/${network}:/discovery:ro`;

@@ -159,12 +159,13 @@ test("discovery lists the containers of Docker, podman and weave attach with all
   const token = "s3cr3t-t0ken";
   const flags = `-d --expose 8080 -e PASSWORD=hunter2 -l weave.share-labels=true -l token=${token} -l 'rule=Host(\`a.test\`)'`;
   const runtimeOf = { "of-attach": "docker", "of-docker": "docker", "of-podman": "podman" };
+  const served = await lab.client("h2").call("PUT /v1/discovery/{network}", { network: "weave" });
   await Promise.all([
     sh("h2", `docker run --name of-attach --network none ${flags} ${webImage}; weave attach of-attach`),
     sh("h2", `docker run --name of-docker --network weave ${flags} ${webImage}`),
     sh("h2", `podman run --name of-podman --network weave ${flags} ${webImage}`),
     ...["docker", "podman"].map((runtime) =>
-      sh("h2", `${runtime} run --name stray-${runtime} --network none ${flags} ${webImage}`),
+      sh("h2", `${runtime} run --name stray-${runtime} --network none -v ${served.directory}:/d ${flags} ${webImage}`),
     ),
   ]);
   const { directory } = await lab.client("h1").call("PUT /v1/discovery/{network}", { network: "weave" });
@@ -197,10 +198,10 @@ test("discovery lists the containers of Docker, podman and weave attach with all
     expect(JSON.stringify(views)).toContain("of-docker");
     expect(JSON.stringify(views) + (await sh(host, "weave logs"))).not.toContain(token);
   }
-  const warned = async () =>
-    (await sh("h2", "weave status")).match(/\S+(?= has the label weave\.share-labels)/g)?.sort();
-  await soon(warned).toEqual(["stray-docker", "stray-podman"]);
-  await lab.client("h1").call("DELETE /v1/discovery/{network}", { network: "weave" });
+  const warned = async (pattern: RegExp) => (await sh("h2", "weave status")).match(pattern)?.sort();
+  for (const pattern of [/\S+(?= has the label weave\.share-labels)/g, /\S+(?= mounts \S+ read-write)/g])
+    await soon(() => warned(pattern)).toEqual(["stray-docker", "stray-podman"]);
+  for (const host of hosts) await lab.client(host).call("DELETE /v1/discovery/{network}", { network: "weave" });
   await sh("h2", "docker rm -f of-attach of-docker stray-docker; podman rm -f -t0 of-podman stray-podman");
 });
 
