@@ -35,7 +35,7 @@ export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof disco
       assertServable(deps, network);
       const changed = await change(network, served.get().get(network) ?? []);
       const view = views.network(network);
-      const absent = `there is no network ${network} yet. Its containers are listed as soon as it exists; weave network ls lists the networks`;
+      const absent = `the network ${network} does not exist yet. Its containers will be listed once it does. To check the name, run weave network ls`;
       return { ...view, changed, warnings: view.exists ? [] : [absent] };
     },
     "DELETE /v1/discovery/{network}": async ({ network }) => ({ changed: await change(network, undefined) }),
@@ -73,11 +73,11 @@ export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof disco
 /** @throws NETWORK_INVALID, DISCOVERY_REFUSED */
 function assertServable({ confinement }: Deps, network: string): void {
   if (!isNetworkName(network)) {
-    const text = `${JSON.stringify(network)} is not a valid name for a network. weave network ls lists the networks`;
+    const text = `${JSON.stringify(network)} is not a valid network name. weave network ls lists the networks`;
     throw apiError("NETWORK_INVALID", text, { network });
   }
   if (!grantsNetwork(confinement(), numberOf(network)))
-    throw refusal(network, `this host may not use the network ${network}. Run weave host confine on an admin`);
+    throw refusal(network, `this host may not use the network ${network}. An admin can change that with weave host confine`);
 }
 
 /** Binds an approval to the key of the host that a user names. @throws DISCOVERY_REFUSED, PEER_UNKNOWN, PEER_AMBIGUOUS */
@@ -88,7 +88,7 @@ function approvalOf(deps: Deps, host: string, network: string) {
     throw refusal(network, `cannot approve ${host}: it is not a member. weave host ls lists the members`);
   const { name, terms } = member;
   if (!deps.mayUseNetwork(key, numberOf(network)))
-    throw refusal(network, `cannot approve ${name}: it may not use ${network}. Run weave host confine on an admin`);
-  const risk = `${name} is confined, but its labels now configure the programs that read this socket. Root on ${name} can take over any site of your proxy, and make the proxy connect to anything that it reaches, including networks that ${name} may not use. To undo this, run weave discovery revoke ${name} ${network}`;
+    throw refusal(network, `cannot approve ${name}: it may not use ${network}. An admin can change that with weave host confine`);
+  const risk = `${name} is confined, but its labels now configure the programs that read this socket. Root on ${name} can take over any site of your proxy, and make the proxy connect to anything that the proxy can reach, including networks that ${name} may not use. To undo this, run weave discovery revoke ${name} ${network}`;
   return { approval: { key, name }, warnings: terms.networks === undefined || key === deps.self ? [] : [risk] };
 }

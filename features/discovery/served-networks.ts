@@ -11,7 +11,7 @@ import type { FeatureContext } from "../feature.ts";
 
 export interface Approval {
   readonly key: PeerKey;
-  /** The host's name at the time of the approval. It serves only messages, after the host has left the mesh. */
+  /** The host's name at the time of the approval. Messages use it after the host has left the mesh. */
   readonly name: string;
 }
 
@@ -59,9 +59,9 @@ export class ServedNetworks implements Input<Served> {
     if (isDeepStrictEqual(approvals, this.get().get(network))) return false;
     const refusal = (text: string) => apiError("DISCOVERY_REFUSED", text, { network });
     if (!this.get().has(network) && this.get().size >= servedNetworksMax)
-      throw refusal(`this host serves ${servedNetworksMax} networks already. Remove one with weave discovery rm`);
+      throw refusal(`this host already serves ${servedNetworksMax} networks. Remove one with weave discovery rm`);
     if (approvals !== undefined && approvals.length > approvalsMax)
-      throw refusal(`${network} has ${approvalsMax} approved hosts already. Remove one with weave discovery revoke`);
+      throw refusal(`${network} already has ${approvalsMax} approved hosts. Remove one with weave discovery revoke`);
     this.#store.write([{ key: keyPrefix + network, value: approvals && utf8Encode(JSON.stringify(approvals)) }]);
     this.#served.set(this.#read());
     return true;

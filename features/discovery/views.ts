@@ -24,7 +24,7 @@ export interface ViewDeps extends Pick<FeatureContext, "self" | "members" | "may
   readonly reachable: Input<ReadonlySet<PeerKey>>;
 }
 
-const overLimit = `have reached the limit of ${bytesPerHostMax / 1_024 / 1_024} MiB, so further containers are not listed. Remove ${shareLabel} from some`;
+const overLimit = `have reached the limit of ${bytesPerHostMax / 1_024 / 1_024} MiB, so further containers are not listed. Remove ${shareLabel} from some of them`;
 
 export class DiscoveryViews {
   readonly #deps: ViewDeps;
@@ -94,9 +94,9 @@ export class DiscoveryViews {
       case "not-offered":
         return `it is not running yet, or ${host} cannot share its labels. See weave status on ${host}`;
       case "not-fetched":
-        return `${host} has not sent its labels yet. If this lasts, see weave status on both hosts`;
+        return `${host} has not sent its labels yet. If this persists, run weave status on both hosts`;
       case "unreachable":
-        return `${host} is unreachable, and has not sent its labels. Start ${host}, or see weave status`;
+        return `${host} is unreachable, and has not sent its labels. Check that ${host} is online`;
       case "over-limit":
         return `the labels of the containers on ${host} ${overLimit}`;
     }
@@ -122,7 +122,7 @@ export class DiscoveryViews {
     const silent = fetcher
       .overdue()
       .map(nameOf)
-      .map((name) => `${name} does not send the labels of its containers to discovery. See weave status on ${name}`);
+      .map((name) => `${name} does not answer requests for the labels of its containers, so discovery cannot list some of them. Run weave status on ${name}`);
     const full = [...selection.wanted.get().keys()]
       .filter((host) => copies.isFull(host))
       .map((host) => `the labels of the containers on ${nameOf(host)} ${overLimit}`);

@@ -49,7 +49,7 @@ function warn({ json }: OutputOptions, warnings: readonly string[]): void {
 function setUpText({ network, directory }: DiscoveryView): string {
   return [
     `Serving the containers of ${network} at ${directory}/docker.sock`,
-    "Give the proxy these lines in its Compose file, in place of Docker's socket:",
+    "In the proxy's Compose file, replace the mount of Docker's socket with these lines:",
     "",
     "    volumes:",
     `      - ${directory}:${mountPoint}:ro`,
@@ -57,7 +57,7 @@ function setUpText({ network, directory }: DiscoveryView): string {
     `      DOCKER_HOST: unix://${mountPoint}/docker.sock`,
     "",
     `Traefik needs --providers.docker.endpoint=unix://${mountPoint}/docker.sock instead of the variable.`,
-    "Give each container that the proxy should see the label weave.share-labels=true.",
+    "Add the label weave.share-labels=true to each container that the proxy should see.",
     `To list another host's containers too, run weave discovery approve HOST ${network}`,
   ].join("\n");
 }
@@ -67,7 +67,7 @@ function approvedText({ approved }: DiscoveryView): string {
 }
 
 function networksText(views: readonly DiscoveryView[]): string {
-  if (views.length === 0) return "this host serves no network. Add one with weave discovery add NETWORK";
+  if (views.length === 0) return "this host does not serve any networks. Add one with weave discovery add NETWORK";
   const rows = views.map((view) => [
     view.network,
     view.exists ? String(view.listed) : "no such network",
@@ -95,7 +95,7 @@ function networkText(view: DiscoveryView & { readonly containers: readonly Disco
     .map(({ name, host, reason }) => [name, host, reason ?? ""]);
   return [
     heading,
-    listed.length > 0 ? table([["LISTED", "HOST", "ADDRESSES", "NOTE"], ...listed]) : "No container is listed.",
+    listed.length > 0 ? table([["LISTED", "HOST", "ADDRESSES", "NOTE"], ...listed]) : "No containers are listed.",
     ...(others.length > 0 ? [table([["NOT LISTED", "HOST", "REASON"], ...others])] : []),
   ].join("\n\n");
 }

@@ -26,7 +26,7 @@ export class EventCursor {
     this.#passes = eventTest(parseFilters(query.get("filters") ?? ""));
     this.#sinceUnixMs = since ?? 0;
     this.untilUnixMs = parseTime(query, "until") ?? Number.POSITIVE_INFINITY;
-    if (this.#sinceUnixMs > this.untilUnixMs) throw new Refusal(400, "the time `since` is after the time `until`");
+    if (this.#sinceUnixMs > this.untilUnixMs) throw new Refusal(400, "`since` must not be after `until`");
     const latest = catalog.change(catalog.nextChange - 1);
     const repeatsLatest = latest !== undefined && unixMs - latest.unixMs <= repeatMs;
     this.#next = since === undefined ? catalog.nextChange - Number(repeatsLatest) : catalog.oldestChange;

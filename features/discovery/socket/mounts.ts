@@ -21,7 +21,7 @@ export function mountWarnings(containers: readonly Mounting[], root: string): re
       const subject = `the container ${name} mounts ${source}`;
       const [network, file] = source.slice(root.length + 1).split("/");
       if (file === socketName)
-        return `${subject}, and will lose this socket after weave stop or a reboot. Mount the directory instead: ${root}/${network}:/discovery:ro`;
+        return `${subject}, so it will lose the socket after weave stop or a reboot. Mount the directory instead: ${root}/${network}:/discovery:ro`;
       return RW
         ? `${subject} read-write, so it can replace the socket that other containers use. Add :ro to the mount`
         : [];

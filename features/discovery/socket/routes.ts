@@ -20,7 +20,7 @@ export function route(catalog: Catalog, method: string, target: string, unixMs: 
   // The fields that this socket serves are the same in all versions of the API.
   const path = versioned.replace(/^\/v\d+\.\d+(?=\/)/, "");
   if (method !== "GET" && method !== "HEAD")
-    throw new Refusal(403, `weave's discovery socket is read-only, so it denies ${method} ${path}`);
+    throw new Refusal(403, `weave's discovery socket is read-only: ${method} ${path} is not allowed`);
   const query = new URLSearchParams(search);
   const filters = () => parseFilters(query.get("filters") ?? "");
 

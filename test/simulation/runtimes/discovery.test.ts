@@ -252,7 +252,7 @@ test(
     expect(proxy.listed().find(({ name }) => name === "good")?.addresses).toHaveLength(1);
     expect(proxy.stores("forged")).toBe(false);
     expect(proxy.router.features.discovery.warnings()).toEqual([
-      expect.stringContaining("h3 does not send the labels"),
+      expect.stringContaining("h3 does not answer requests for the labels"),
     ]);
   }),
 );
