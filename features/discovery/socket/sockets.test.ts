@@ -15,7 +15,6 @@ import { get as httpGet, type IncomingMessage } from "node:http";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { text } from "node:stream/consumers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { runPaths } from "../../../api/paths.ts";
 import { systemClock } from "../../../host/system/clock.ts";
@@ -34,8 +33,7 @@ function setUp() {
   });
   const directory = `${paths.discovery}/front`;
   const socketPath = `${directory}/docker.sock`;
-  const serve = (containers: readonly ListedContainer[], isKnown = true) =>
-    sockets.serve(new Map([["front", listingOf(containers, isKnown)]]));
+  const serve = (containers: readonly ListedContainer[]) => sockets.serve(new Map([["front", listingOf(containers)]]));
   const open = (path: string) =>
     new Promise<IncomingMessage>((resolve, reject) =>
       httpGet({ socketPath, path, agent: false }, resolve).on("error", reject),
@@ -57,12 +55,13 @@ const request = (path: string) => `GET ${path} HTTP/1.1\r\n\r\n`;
 const closed = (client: Socket) => new Promise((resolve) => client.resume().once("close", resolve));
 
 test("a request waits until the listing is known", async () => {
-  const { serve, get } = setUp();
-  serve([], false);
-  const response = get("/containers/json");
-  expect(await Promise.race([response, sleep(100, "waiting")])).toBe("waiting");
+  const { paths, sockets, serve, send } = setUp();
+  sockets.serve(new Map(Object.entries({ front: listingOf([], false), back: listingOf([]) })));
+  const waiting = await send("GET /containers/json HTTP/1.1\r\nConnection: close\r\n\r\n");
+  // A later request on another socket is answered, so the server has had time for the first one too.
+  await text(connect(`${paths.discovery}/back/docker.sock`).end("GET /_ping HTTP/1.0\r\n\r\n"));
   serve([listed("home", "web")]);
-  expect(await response).toContain("/web@home");
+  expect(await text(waiting)).toContain("/web@home");
 });
 
 test("directories that Docker has created are reused and protected, and outlast the socket", async () => {
