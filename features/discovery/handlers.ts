@@ -77,7 +77,10 @@ function assertServable({ confinement }: Deps, network: string): void {
     throw apiError("NETWORK_INVALID", text, { network });
   }
   if (!grantsNetwork(confinement(), numberOf(network)))
-    throw refusal(network, `this host may not use the network ${network}. An admin can change that with weave host confine`);
+    throw refusal(
+      network,
+      `this host may not use the network ${network}. An admin can change that with weave host confine`,
+    );
 }
 
 /** Binds an approval to the key of the host that a user names. @throws DISCOVERY_REFUSED, PEER_UNKNOWN, PEER_AMBIGUOUS */
@@ -88,7 +91,10 @@ function approvalOf(deps: Deps, host: string, network: string) {
     throw refusal(network, `cannot approve ${host}: it is not a member. weave host ls lists the members`);
   const { name, terms } = member;
   if (!deps.mayUseNetwork(key, numberOf(network)))
-    throw refusal(network, `cannot approve ${name}: it may not use ${network}. An admin can change that with weave host confine`);
+    throw refusal(
+      network,
+      `cannot approve ${name}: it may not use ${network}. An admin can change that with weave host confine`,
+    );
   const risk = `${name} is confined, but its labels now configure the programs that read this socket. Root on ${name} can take over any site of your proxy, and make the proxy connect to anything that the proxy can reach, including networks that ${name} may not use. To undo this, run weave discovery revoke ${name} ${network}`;
   return { approval: { key, name }, warnings: terms.networks === undefined || key === deps.self ? [] : [risk] };
 }

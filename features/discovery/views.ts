@@ -122,7 +122,10 @@ export class DiscoveryViews {
     const silent = fetcher
       .overdue()
       .map(nameOf)
-      .map((name) => `${name} does not answer requests for the labels of its containers, so discovery cannot list some of them. Run weave status on ${name}`);
+      .map(
+        (name) =>
+          `${name} does not answer requests for the labels of its containers, so discovery cannot list some of them. Run weave status on ${name}`,
+      );
     const full = [...selection.wanted.get().keys()]
       .filter((host) => copies.isFull(host))
       .map((host) => `the labels of the containers on ${nameOf(host)} ${overLimit}`);
