@@ -1,6 +1,7 @@
 /** Tests which endpoints a selector matches, and which facts of the directory make an endpoint a subject or a peer. */
 import { expect, test } from "vitest";
 import type { LabelExpression, Labels, PodObject } from "../../api/policy-types.ts";
+import { hiddenValue } from "../../base/labels.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
 import type { DirectoryEntry } from "../containers/directory.ts";
@@ -87,6 +88,32 @@ testVariants(
 testVariants("a peer of all namespaces matches only known ones", matches, { ...matching, namespaces: {} }, true, [
   ["namespace", "unknown", false],
 ]);
+
+const hidden = { ...matching, labels: { app: hiddenValue } as Labels };
+
+testVariants("only a Deny rule matches a hidden value", matches, hidden, false, [
+  ["operator", "NotIn", false],
+  ["operator", "Exists", true],
+  ["operator", "DoesNotExist", false],
+  ["isDenied", true, true],
+]);
+testVariants("a Deny rule matches a hidden value", matches, { ...hidden, isDenied: true }, true, [
+  ["operator", "NotIn", true],
+  ["operator", "DoesNotExist", false],
+  ["labels", { app: "db" }, false],
+]);
+
+test("a Deny rule with an owner label has a peer of its own only if it tests another label too", () => {
+  for (const key of ["weave.host", "weave.cluster"]) {
+    const ofOwner = podPeerOf("shop", selectorOf({ matchLabels: { [key]: "home" } }));
+    expect(deniedPeerOf(ofOwner)).toBe(ofOwner);
+    const ofApp = podPeerOf("shop", selectorOf({ matchLabels: { [key]: "home", app: "web" } }));
+    const denied = deniedPeerOf(ofApp);
+    expect(denied).toMatchObject({ otherDomains: "selected", pods: { matchesHidden: true } });
+    expect(denied.text).not.toBe(ofApp.text);
+    expect(deniedPeerOf(denied)).toBe(denied);
+  }
+});
 
 const ofOtherDomain = { ...matching, key: "weave.cluster", values: ["red"], foreign: { team: "sales" } };
 
