@@ -30,14 +30,20 @@ interface ServicesDeps extends FeatureContext, ViewDeps {
 }
 
 const remedy = "Choose another range with weave set service-range=CIDR";
-const checkEveryMs: Millis = 3_000;
+/**
+ * The interval of the liveness checks. A dead host can take 12.25 s from a check to become unreachable
+ * (mesh/README.md#pings-and-roll-calls), and new connections must avoid it within 15 s.
+ */
+export const checkHostsEveryMs: Millis = 2_000;
+const repairEveryMs: Millis = 3_000;
 const expireEveryMs: Millis = 600_000;
 
 export class Services implements Feature {
   readonly name = "Services";
   readonly warningKind = "names";
   readonly tasks: readonly Task[] = [
-    { everyMs: checkEveryMs, run: () => this.#check() },
+    { everyMs: checkHostsEveryMs, run: async () => this.#checkHosts() },
+    { everyMs: repairEveryMs, run: () => this.#repairClients() },
     { everyMs: expireEveryMs, run: async () => this.#expire() },
   ];
   readonly handlers = { "GET /v1/services": () => serviceViewsOf(this.#table.get(), this.#deps) };
@@ -170,18 +176,21 @@ export class Services implements Feature {
   }
 
   /**
-   * Asks for a liveness check of the hosts to which local clients may send new connections, and restores the rules in
-   * containers that can remove them. DNS queries trigger both too, but a client such as nginx asks only once.
+   * Asks for a liveness check of the hosts to which local clients may send new connections. DNS queries trigger
+   * such checks too, but a client such as nginx asks only once.
    */
-  async #check(): Promise<void> {
-    const table = this.#table.get();
-    if (table.all.length === 0) return;
-    const used = table.all.filter(({ address }) => address !== undefined && this.#clients.isHeld(address));
+  #checkHosts(): void {
+    const used = this.#table.get().all.filter(({ address }) => address !== undefined && this.#clients.isHeld(address));
     const replicas = used
       .flatMap((service) => service.replicas)
       .filter((replica) => replicaStateOf(replica) === "ready");
     const hosts = new Set(replicas.map(({ host }) => host).filter((host) => host !== this.#deps.self));
     if (hosts.size > 0) this.#deps.check(shuffled(this.#deps.random, [...hosts]));
+  }
+
+  /** Restores the rules in the containers that can remove them. */
+  async #repairClients(): Promise<void> {
+    if (this.#table.get().all.length === 0) return;
     for (const { hostInterface, networkStack } of this.#deps.endpoints.all())
       if (networkStack !== "plain") await this.#translation.repair(hostInterface);
   }

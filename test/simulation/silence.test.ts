@@ -5,6 +5,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { Millis } from "../../base/time.ts";
+import { checkHostsEveryMs } from "../../features/services/feature.ts";
 import { alike, worldOf } from "./by-hand.ts";
 import type { Host } from "./host.ts";
 import type { Affliction } from "./link.ts";
@@ -95,7 +96,7 @@ describe("a dead host is noticed", () => {
   });
 });
 
-test("false alarms soon stop disturbing other hosts, and a dead host is still noticed", () => {
+test("false alarms soon stop disturbing other hosts, and a dead host is still noticed in 15 s", () => {
   const { world, run, hosts } = idleMesh(4, "full");
   const calls = () => hosts[3].router?.status().mesh.counters["roll-call"];
   const check = (forMs: Millis) => {
@@ -112,8 +113,14 @@ test("false alarms soon stop disturbing other hosts, and a dead host is still no
   }
   expect(calls()).toBeGreaterThanOrEqual(20);
   expect(calls()).toBeLessThanOrEqual(25);
+  // A host with clients of a service checks at this interval. The worst time for the power cut is just after an answer.
+  for (let round = 0; round < 5; round++) check(checkHostsEveryMs);
+  const answeredAfterMs = 300;
+  check(answeredAfterMs);
   hosts[1].powerCut(false);
-  check(17_000);
+  let elapsedMs = checkHostsEveryMs - answeredAfterMs;
+  run(elapsedMs);
+  for (; elapsedMs < 15_000; elapsedMs += checkHostsEveryMs) check(Math.min(checkHostsEveryMs, 15_000 - elapsedMs));
   expect(reaches(hosts[0], hosts[1])).toBe(false);
 });
 
