@@ -1,6 +1,7 @@
 /** The operations that services need from the machine, in addition to the writes into containers' namespaces. */
 import type { Cidr } from "../../base/address.ts";
 import { listSockets } from "../../host/containers/container-sockets.ts";
+import { hasServiceRules } from "../../host/containers/service-rules.ts";
 import { dnsPort } from "../../host/filter/dns-ports.ts";
 import {
   countConnections,
@@ -11,8 +12,6 @@ import {
 import type { TableSpec } from "../../host/kernel/state.ts";
 import { tableChanges } from "../../host/kernel/tables.ts";
 import { commit } from "../../host/nftables/kernel.ts";
-import { hasTable } from "../../host/nftables/listing.ts";
-import type { Table } from "../../host/nftables/transaction.ts";
 import { type OverlappingRoute, routesOverlapping } from "../../host/underlay/route.ts";
 
 export interface ServicesPlatform {
@@ -20,7 +19,8 @@ export interface ServicesPlatform {
   forgetFlows(isMeant: (flow: Destination) => boolean, netns: string): Promise<void>;
   /** Turns a table that has the contents of `known` into `wanted`. @throws HOST_NFTABLES_REFUSED */
   changeTable(known: TableSpec, wanted: TableSpec, netns: string): Promise<void>;
-  hasTable(table: Table, netns: string): Promise<boolean>;
+  /** Whether the network namespace still has the rules that translate service addresses. */
+  hasRules(netns: string): Promise<boolean>;
   /** Whether a program in the network namespace receives DNS queries from outside the namespace. */
   servesDns(netns: string): Promise<boolean>;
   /** Returns the host's routes and addresses that overlap a range. */
@@ -34,7 +34,7 @@ export const realServicesPlatform: ServicesPlatform = {
     if ((await countConnections(netns)) > 0) await forgetByDestination(isMeant, netns);
   },
   changeTable: (known, wanted, netns) => commit(tableChanges(known, wanted), netns),
-  hasTable,
+  hasRules: hasServiceRules,
   async servesDns(netns) {
     const isLoopback = (address: string) => address.startsWith("127.") || address === "::1";
     const sockets = await listSockets(netns, ipProtocols.UDP);

@@ -28,7 +28,7 @@ interface Plan {
   readonly networks: readonly ClientNetwork[];
   /** See `translationTable`. */
   readonly firstTurn: number;
-  /** Counts how often the container has removed the table, so that each removal changes the plan. */
+  /** Counts how often the container has removed the rules, so that each removal changes the plan. */
   readonly losses: number;
 }
 
@@ -243,13 +243,13 @@ export class Translation implements NamespaceOwner<Plan> {
   }
 
   /**
-   * Schedules a write if the container has removed the table. Containers with CAP_NET_ADMIN often run
+   * Schedules a write if the container has removed the rules. Containers with CAP_NET_ADMIN often run
    * `nft flush ruleset` at their start. Never rejects.
    */
   async repair(port: string): Promise<void> {
     try {
       const netns = await this.namespaceOf(port);
-      if (netns === undefined || (await this.#deps.platform.hasTable(servicesTable, netns))) return;
+      if (netns === undefined || (await this.#deps.platform.hasRules(netns))) return;
     } catch {
       return ignoreError("service-client-is-checked-again");
     }

@@ -15,5 +15,14 @@ export const serviceRouteMetric = 6784;
 export async function serviceRulesIn(netns: string): Promise<"in-force" | "lost" | "none"> {
   const routes = await listRoutes({ family: "IPv4", table: mainTable, protocol: ownProtocol }, netns);
   if (!routes.some(({ metric }) => metric === serviceRouteMetric)) return "none";
-  return (await listRules(servicesTableId, netns)).length > 0 ? "in-force" : "lost";
+  return (await hasServiceRules(netns)) ? "in-force" : "lost";
+}
+
+/**
+ * Whether the table still has its rules. `nft flush table` leaves the table and its chains, so this looks into the
+ * chain that every connection passes, which has a single rule.
+ * @throws HOST_NAMESPACE_INVALID, HOST_NFTABLES_REFUSED
+ */
+export async function hasServiceRules(netns: string): Promise<boolean> {
+  return (await listRules({ ...servicesTableId, chain: "balancing" }, netns)).length > 0;
 }

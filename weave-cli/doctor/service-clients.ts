@@ -22,7 +22,7 @@ export async function serviceClientFindings(report: ReportView): Promise<readonl
         "service-addresses",
         `a program has removed the rules of the table ${servicesTableId.name} inside these containers: ${[...names.lost].toSorted().join(", ")}`,
         "their connections to services fail",
-        "stop that program from flushing nftables, and restart the containers",
+        "stop that program from flushing nftables. A container gets its rules back when it next resolves a service's name, or restarts",
       ),
     ];
   const count = names["in-force"].size;

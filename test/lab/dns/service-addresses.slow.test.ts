@@ -148,6 +148,13 @@ test("a container that flushes its rules gets them back", async () => {
   await lab.sh(box, "nft delete table ip weave_services");
   await soon(() => lab.sh(box, "nft list tables")).toContain("weave_services");
   expect(await ask(enterBox(box), `udp ${web} 2`)).toBe(`1 a ${box.address}, 1 b ${box.address}`);
+  // An ordinary container cannot flush its rules, so the router looks for them only when it asks for a service.
+  await sh(`${client.enter} nft flush table ip weave_services`);
+  await soon(async () => {
+    await dig(client.enter, "web");
+    return sh(`${client.enter} nft list table ip weave_services`);
+  }).toContain("dnat");
+  expect(await ask(client.enter, `tcp ${web} 2`)).toBe(`1 a ${client.address}, 1 b ${client.address}`);
 });
 
 test("a container whose kernel refuses the rules gets the replicas' own addresses, and the status says so", async () => {

@@ -2,6 +2,7 @@
  * The platform of a simulated router (`router/platform.ts`). Calls that change what the rules judge lead to the model
  * of the kernel. The others answer as a plain host does: one without other networks, listeners or traffic.
  */
+
 import { formatIpv4, type Ipv4 } from "../../../base/address.ts";
 import { assert } from "../../../base/assert.ts";
 import { ipOf } from "../../../base/ip.ts";
@@ -11,6 +12,7 @@ import { noInterfaces } from "../../../features/host-access/forwarding-interface
 import { memoryPolicyPlatform } from "../../../features/policy/testing/memory-platform.ts";
 import { returnRoutesTable } from "../../../features/publish/return-route-rules.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "../../../features/subnet-routes/gateway-routes.ts";
+import { servicesTableId } from "../../../host/containers/service-rules.ts";
 import { hostError } from "../../../host/error.ts";
 import type { DockerApi } from "../../../host/runtimes/docker.ts";
 import type { PodmanProgram } from "../../../host/runtimes/podman.ts";
@@ -104,7 +106,7 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
       forgetFlows: () => inKernel(() => {}),
       changeTable: (_known, wanted, netns) =>
         machine.veths.containerKernel(inKernel).writeInside(netns, "services", { tables: [wanted] }),
-      hasTable: ({ name }, netns) => inKernel(() => machine.veths.namespaceAt(netns)?.tables.has(name) ?? false),
+      hasRules: (netns) => inKernel(() => machine.veths.namespaceAt(netns)?.tables.has(servicesTableId.name) ?? false),
       servesDns: async () => false,
       routesOverlapping: none,
       unixMs,
