@@ -70,13 +70,13 @@ test("a name that is both an alias and a service is published once, as a service
   expect(() => home.names.ofSettings({ services: ["*.web"] })).toThrow("a service cannot be a wildcard");
 });
 
-test("an allowlist's entry tasks.NAME permits all replicas, unless it could be a public name", async () => {
+test("an allowlist's entry tasks.NAME permits all replicas, unless NAME has a dot", async () => {
   const { home, office } = twoHosts();
   await home.put(rowOf("db", "10.32.0.1"));
   await office.put(rowOf("db", "10.40.0.1", { isUnhealthy: true }));
-  await office.put(rowOf("com", "10.40.0.2"));
+  await office.put(rowOf("example.com", "10.40.0.2"));
   const permitted = (name: string) => home.dns.replicasOf(name, [rowOf("client", "10.32.0.9")]);
-  expect([permitted("tasks.db"), permitted("tasks.com")]).toEqual([["10.32.0.1", "10.40.0.1"], []]);
+  expect([permitted("tasks.db"), permitted("tasks.example.com")]).toEqual([["10.32.0.1", "10.40.0.1"], []]);
 });
 
 test("a name that loses gives a warning on its host, is marked in the list, and is not in reverse look-ups", async () => {

@@ -1,7 +1,6 @@
 /** An index of all DNS name records of the mesh, with look-ups by name and by address in constant time. */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Input, Revision } from "../../base/input.ts";
-import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { RecordEntry } from "../containers/record-entry.ts";
 import { isShortTasksName, withoutTasks } from "./tasks-name.ts";
 
@@ -191,7 +190,9 @@ export class NameIndex {
               this.#tasks(whole, network)?.filter(mayHidePublicName) ??
               this.#byName.find(keyOf(whole, network), mayHidePublicName),
           ),
-          preferred(networks.map((network) => this.#shortTasks(name, domain, network))) ?? [],
+          preferred(
+            isShortTasksName(name) ? networks.map((network) => this.#tasks(`${name}.${domain}`, network)) : [],
+          ) ?? [],
         ];
         return noted(found.find((records) => records.length > 0) ?? []);
       },
@@ -242,22 +243,13 @@ export class NameIndex {
   #tasks(name: string, network: number): readonly NameRecord[] | undefined {
     const target = withoutTasks(name);
     const first = target === undefined ? undefined : this.#byName.first(keyOf(target, network));
-    if (first === undefined) return undefined;
+    // A host has no replicas, and one called `home` must not hide the LAN's `tasks.home`.
+    if (first === undefined || first.level === "host") return undefined;
     const level = levels.indexOf(first.level);
     const [registered] = this.#registered(keyOf(name, network)) ?? [];
     if (registered !== undefined && levels.indexOf(registered.level) <= level) return undefined;
     const replicas = this.#byName.inRanks(keyOf(first.name, network), level * ranksInLevel, ranksInLevel);
     return replicas.map((replica) => ({ ...replica, name, isService: false }));
-  }
-
-  /** Looks up `tasks.NAME` without the mesh's domain. If that could be a public name, it needs what such names need. */
-  #shortTasks(name: string, domain: string, network: number): readonly NameRecord[] | undefined {
-    if (withoutTasks(name)?.includes(".") !== false) return undefined;
-    const replicas = this.#tasks(`${name}.${domain}`, network);
-    if (isShortTasksName(name)) return replicas;
-    return replicas?.filter((replica) =>
-      network === defaultNetwork ? replica.level === "approved" : mayHidePublicName(replica),
-    );
   }
 
   #registered(key: string): readonly NameRecord[] | undefined {

@@ -110,17 +110,15 @@ describe("tasks.NAME", () => {
     expect(ask(on(true), "tasks.web", [1])).toBe("7");
   });
 
-  test.each<[string, Partial<NameRecord>, string]>([
-    ["com", {}, "forward"],
-    ["lan", {}, "forward"],
-    ["example.com", { level: "approved" }, "forward"],
-    ["com", { network: 1, isConfined: true }, "forward"],
-    ["app", { level: "approved" }, "1"],
-    ["app", { network: 1 }, "1"],
-  ])("hides a public name only where a container's own name may: %s %j", (name, more, expected) => {
-    const records = [replica(name, 1, more)];
-    expect(ask(records, `tasks.${name}`, [1, 0])).toBe(expected);
-    expect(ask(records, `tasks.${name}.weave.internal`, [1, 0])).toBe("1");
+  test("works for a name that is a top-level domain, and hides no other public name", () => {
+    const records = [replica("app", 1), replica("example.com", 2, { level: "approved" })];
+    expect([ask(records, "tasks.app"), ask(records, "tasks.example.com.weave.internal")]).toEqual(["1", "2"]);
+    for (const name of ["www.tasks.app", "tasks.tasks.app", "other.app", "tasks.example.com"])
+      expect(ask(records, name), name).toBe("forward");
+  });
+
+  test("does not exist for a host", () => {
+    expect(ask([replica("home", 1, { level: "host" })], "tasks.home")).toBe("forward");
   });
 
   test("does not leak a confined host's replicas into tasks.NAME.NETWORK", () => {
