@@ -1,6 +1,7 @@
 /** Service addresses: one address for all replicas of a name, translated inside each client (README.md). */
 import { type Cidr, cidrsOverlap, formatCidr } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input, Revision, Variable } from "../../base/input.ts";
 import { withReading } from "../../base/metric.ts";
 import { shuffled } from "../../base/random.ts";
@@ -15,6 +16,7 @@ import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import { keyOf, ServiceAddresses } from "./addresses.ts";
 import { ServiceClients } from "./clients.ts";
 import type { ServicesPlatform } from "./platform.ts";
+import { replicaAddressesMax, withinReplicaLimit } from "./replica-limit.ts";
 import { ServiceNames, type ServiceNamesDeps } from "./service-names.ts";
 import { declaredIn, ServiceTable, tableOf } from "./service-table.ts";
 import { serviceMetrics, serviceViewsOf, statusLineOf, type ViewDeps } from "./service-views.ts";
@@ -61,6 +63,8 @@ export class Services implements Feature {
   readonly #controllers: readonly Controller[];
   /** The host's routes that overlap the block, as text. They are read only while there are services. */
   #overlappingRoutes: readonly string[] = [];
+  /** The hosts that have too many replicas. */
+  #ignoredHosts: ReadonlySet<PeerKey> = new Set();
 
   constructor(block: Cidr, deps: ServicesDeps) {
     this.block = block;
@@ -130,7 +134,12 @@ export class Services implements Feature {
 
   warnings(): readonly string[] {
     const { all } = this.#table.get();
-    if (all.length === 0) return [];
+    const ignored = Array.from(
+      this.#ignoredHosts,
+      (host) =>
+        `service addresses do not lead to the host ${this.#deps.host(host)?.name ?? host}, because its replicas have more than ${replicaAddressesMax} addresses. Remove containers or services there`,
+    );
+    if (all.length === 0) return ignored;
     const refused = Map.groupBy(
       all.filter(({ problem }) => problem !== undefined),
       ({ problem }) => problem,
@@ -149,12 +158,14 @@ export class Services implements Feature {
       (other) =>
         `${this.#overlapText(other)}. Clients of services cannot reach the addresses that are in both. ${remedy}`,
     );
-    return [...withoutAddress, ...overlaps, ...this.#translation.warnings()];
+    return [...ignored, ...withoutAddress, ...overlaps, ...this.#translation.warnings()];
   }
 
   /** @throws STORE_FULL, after it has updated the services that have an address already */
   #update(rangeProblem: string | undefined): void {
-    const { index, platform } = this.#deps;
+    const { platform } = this.#deps;
+    const { index, ignoredHosts } = withinReplicaLimit(this.#deps.index, this.#addresses.all.values());
+    this.#ignoredHosts = ignoredHosts;
     const declared = declaredIn(index);
     if (rangeProblem !== undefined) {
       this.#publish(tableOf(index, declared, new Map(), () => rangeProblem));

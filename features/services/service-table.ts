@@ -63,10 +63,11 @@ export class ServiceTable {
   }
 }
 
-type Index = Pick<NameIndex, "serviceRecords" | "winnersOf">;
+/** The part of the DNS index from which the table is built. */
+export type ServiceIndex = Pick<NameIndex, "serviceRecords" | "winnersOf">;
 
 /** Returns the names for which a record of the winning level has the label. O(records with the label). */
-export function declaredIn(index: Index): readonly Declared[] {
+export function declaredIn(index: ServiceIndex): readonly Declared[] {
   return [...Map.groupBy(index.serviceRecords, keyOf).values()].flatMap((records) => {
     const { network, name } = records[0] as NameRecord;
     const hosts = index.winnersOf(name, network).flatMap(({ isService, host }) => (isService ? host : []));
@@ -79,7 +80,7 @@ export function declaredIn(index: Index): readonly Declared[] {
  * @param problemOf explains why the service with this `keyOf` has no address
  */
 export function tableOf(
-  index: Index,
+  index: ServiceIndex,
   declared: readonly Declared[],
   allocations: ReadonlyMap<string, Allocation>,
   problemOf: (key: string) => string | undefined,
