@@ -134,7 +134,7 @@ export class Selection {
     const { host, hostName, id, name = id, addresses, names, isUnhealthy, isStopping = false } = entry;
     const { labels, image, createdAt, startedAt, hasHealthCheck } = details;
     const suffix = `.${this.#deps.domain}`;
-    const checked = isUnhealthy ? "unhealthy" : "healthy";
+    const unlessUnhealthy = hasHealthCheck ? "healthy" : "none";
     return {
       host,
       hostName,
@@ -148,7 +148,7 @@ export class Selection {
       image,
       createdAt,
       startedAt,
-      health: hasHealthCheck ? checked : "none",
+      health: isUnhealthy ? "unhealthy" : unlessUnhealthy,
       isStopping,
       isReachable: this.#deps.reachable.get().has(host),
     };

@@ -187,6 +187,16 @@ test("discovery lists the containers of Docker, podman and weave attach with all
     /^of-podman +h2 +10\..*^docker-client +h2 +it does not share/ms,
   );
 
+  // The container has no health check, and must still leave the rotation while it cannot answer.
+  await sh("h2", "docker pause of-docker");
+  try {
+    await soon(listing).not.toContain("/of-docker@h2");
+  } finally {
+    // With cgroup v1 a frozen process cannot be killed, so the lab could not remove it.
+    await sh("h2", "docker unpause of-docker");
+  }
+  await soon(listing).toContain("/of-docker@h2");
+
   // The web server ignores the signal, so the container keeps running.
   await sh("h2", "docker kill --signal TERM of-attach of-docker");
   await soon(async () => JSON.parse(await listing()).length).toBe(1);
