@@ -10,6 +10,7 @@ import type { WeaveError } from "../../base/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { isServed } from "../../base/unix-socket.ts";
 import { holderSocketOf, tapSocketOf } from "../../datapath/process-client.ts";
+import { removeSocketFiles } from "../../features/discovery/socket/socket-file.ts";
 import { readText } from "../../host/files/text-file.ts";
 
 export function announce(paths: RunPaths): void {
@@ -47,12 +48,13 @@ export function clearLeftOver(paths: RunPaths): void {
 
 /**
  * Removes all files when the host leaves the mesh, including a token that a launch stored. Only the empty lock file
- * stays. If it were deleted, a waiting launch would lock the deleted file and the next launch a new one, so both would
- * run at once.
+ * stays, and the empty directories of discovery, which containers may have mounted. If the lock file were deleted, a
+ * waiting launch would lock the deleted file and the next launch a new one, so both would run at once.
  */
 export async function clearRunDirectory(paths: RunPaths): Promise<void> {
   const { datapathSocket, mapKey, failure, datapathFlags, token } = paths;
   for (const file of [mapKey, failure, datapathFlags, token]) rmSync(file, { force: true });
+  removeSocketFiles(paths);
   // If the datapath process has survived, keep its socket: the `weave` command finds the process by it, and reports it.
   if (await isServed(datapathSocket)) return;
   rmSync(datapathSocket, { force: true });

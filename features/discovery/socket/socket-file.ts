@@ -8,6 +8,7 @@ import {
   chmodSync,
   closeSync,
   constants,
+  existsSync,
   fchmodSync,
   fchownSync,
   fstatSync,
@@ -15,6 +16,7 @@ import {
   lstatSync,
   mkdirSync,
   openSync,
+  readdirSync,
   renameSync,
   rmdirSync,
   rmSync,
@@ -90,6 +92,13 @@ export class SocketFile {
     const path = `${directory.path}/${socketName}`;
     if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) rmSync(path, { force: true });
   }
+}
+
+/** Removes the sockets of all networks, when the host leaves the mesh. */
+export function removeSocketFiles(paths: SocketPaths): void {
+  for (const network of existsSync(paths.discovery) ? readdirSync(paths.discovery) : [])
+    new SocketFile(paths, network).remove();
+  rmSync(paths.discoveryBindings, { recursive: true, force: true });
 }
 
 /** Opens a directory that is not a symbolic link. The returned path leads to it even if it is renamed meanwhile. */

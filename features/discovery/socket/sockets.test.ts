@@ -21,6 +21,7 @@ import { systemClock } from "../../../host/system/clock.ts";
 import type { ListedContainer } from "../listing.ts";
 import { listed, listingOf, self } from "../testing/listings.ts";
 import { connectionsMax, streamsMax } from "./server.ts";
+import { removeSocketFiles } from "./socket-file.ts";
 import { Sockets } from "./sockets.ts";
 
 function setUp() {
@@ -99,6 +100,15 @@ test("the socket is restored after a container has tampered with it, and no symb
   symlinkSync(root, directory);
   expect(() => serve([])).toThrow(directory);
   expect(modeOf(root)).toBe("700");
+});
+
+test("leaving the mesh removes the sockets, and keeps the directories that containers have mounted", () => {
+  const { root, paths, sockets, serve } = setUp();
+  removeSocketFiles(paths);
+  serve([]);
+  sockets.close();
+  removeSocketFiles(paths);
+  expect(readdirSync(root, { recursive: true })).toEqual(["discovery", "discovery/front"]);
 });
 
 test("a network's name may be longer than the path of a socket", () => {
