@@ -1,6 +1,8 @@
 /** The rules for containers. The truth is in the models of the runtimes and of the kernel; no rule takes its expectation from a row. */
+
 import { formatIpv4 } from "../../../base/address.ts";
 import { ipOf } from "../../../base/ip.ts";
+import { hiddenValue } from "../../../base/labels.ts";
 import { isKept } from "../../../features/containers/owners.ts";
 import { numberOf } from "../../../features/networks/network.ts";
 import { type RuleSet, wholeOf } from "../../../features/policy/compiler/rule-set.ts";
@@ -203,7 +205,7 @@ function* wrongListings(
       yield `discovery lists [${listed.join()}] on ${network}, and not [${expected.join()}]`;
   }
   for (const { name, labelled } of reader.features.directory.all())
-    if (labelled?.labels["token"] !== undefined) yield `the directory has a secret label of ${name}`;
+    if ((labelled?.labels["token"] ?? hiddenValue) !== hiddenValue) yield `the directory has a secret label of ${name}`;
 }
 
 function* leaks(
