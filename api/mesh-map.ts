@@ -61,7 +61,11 @@ const ProtectionView = v.object({
 });
 
 export type MappedContainerView = Json<typeof MappedContainerView>;
-const MappedContainerView = v.object({ ...MapContainerView.entries, workload, protection: ProtectionView });
+const MappedContainerView = v.object({
+  ...MapContainerView.entries,
+  workload,
+  protection: v.optional(about(ProtectionView, "Present if the request asks for it.")),
+});
 
 /** The fields that all lists of hosts have. */
 export const ListedHostView = v.object({
@@ -263,6 +267,13 @@ const MapFlowView = v.object({
   ...v.omit(FlowView, ["packetsOut", "packetsIn", "firstMs", "answered"]).entries,
   from: about(MapFlowEndView, "The end that started the flow, as far as the router knows."),
   to: MapFlowEndView,
+});
+
+export const MapRequest = v.object({
+  protection: v.optional(
+    about(v.boolean(), "Also evaluate how policies protect each container, which takes longer in a large mesh."),
+    false,
+  ),
 });
 
 export type MapView = Json<typeof MapView>;

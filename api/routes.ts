@@ -55,6 +55,7 @@ import {
   FlowsRequest,
   FlowsView,
   MapLinkView,
+  MapRequest,
   MapView,
   ProbesRequest,
 } from "./mesh-map.ts";
@@ -302,6 +303,7 @@ export const routes = {
   },
   "GET /v1/map": {
     summary: "Get the map of the whole mesh. For the next 30 s the router asks other hosts to describe themselves",
+    request: MapRequest,
     answer: MapView,
   },
   "POST /v1/map/link": {

@@ -173,7 +173,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       describeSelf: () => map.describeSelf(),
       overview,
     }),
-    "GET /v1/map": () => map.view(),
+    "GET /v1/map": (request) => map.view(request),
     "GET /v1/events": () => (take) => log.subscribe(take),
 
     "GET /v1/ring": async (_request, signal) => {

@@ -124,7 +124,7 @@ test("the map has all hosts, what they said and how old that is, with containers
     containers: [db],
   });
   // Two hosts have never said that they enforce their policies.
-  expect(map.hosts.map(({ containers }) => containers[0]?.protection.state).join()).toBe(
+  expect(map.hosts.map(({ containers }) => containers[0]?.protection?.state).join()).toBe(
     "protected,protected,unknown,unknown,protected",
   );
 });

@@ -1,6 +1,6 @@
 /**
  * The whole mesh as this router sees it: its own topology and directory, and the latest descriptions from the other
- * hosts (`gossip/survey/`). This file does no I/O. Cost: O(hosts + descriptions + containers × policies).
+ * hosts (`gossip/survey/`). This file does no I/O. Cost: O(hosts + descriptions + containers).
  */
 
 import type { MapFlowView, MapHostView, MappedContainerView, MapView, ProtectionView } from "../../api/mesh-map.ts";
@@ -26,8 +26,8 @@ export interface MapFacts {
   readonly descriptions: SurveyStatus["descriptions"];
   readonly overview: Pick<Overview, "hosts" | "containers">;
   readonly directory: Pick<DirectoryView, "of">;
-  /** Returns how the policies that this host knows protect the container with an address. */
-  protectionAt(address: string): ProtectionView;
+  /** Returns how the policies that this host knows protect the container with an address. Undefined: not asked for. */
+  readonly protectionAt: ((address: string) => ProtectionView) | undefined;
 }
 
 /** A host's id, with that host's description of itself. */
@@ -91,7 +91,8 @@ function containersOf(
     // The directory has only the addresses that the host owns, so a host cannot claim another container's protection.
     const entry = entries.get(container.id)?.find(({ addresses }) => addresses.length > 0);
     const workload = workloadOf(container.name ?? "", entry?.labelled?.labels);
-    const protection = facts.protectionAt(entry?.addresses[0] ?? "");
+    const protection = facts.protectionAt?.(entry?.addresses[0] ?? "");
+    if (protection === undefined) return { ...container, workload };
     // A host that is not ready may have failed to enforce the policies, and one that is down may have older ones.
     const isCertain = host.downSince === null && (said?.ready === true || protection.state === "unprotected");
     return { ...container, workload, protection: isCertain ? protection : { ...protection, state: "unknown" } };

@@ -1,8 +1,11 @@
 /** Provides the map of the mesh, and describes this host for the maps of other hosts. */
-import type { MapView } from "../../api/mesh-map.ts";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { MapView, ProtectionView } from "../../api/mesh-map.ts";
 import { cached } from "../../base/cached.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
+import type { DirectoryView } from "../../features/containers/directory.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyInput, SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { RouterStatus } from "../status/router-status.ts";
@@ -16,12 +19,14 @@ export interface MapParts {
   now(): Millis;
   facts(): Promise<SelfFacts>;
   readonly overview: MapFacts["overview"];
-  readonly directory: MapFacts["directory"];
-  protections(): MapFacts["protectionAt"];
+  readonly directory: Pick<DirectoryView, "of" | "all">;
+  protections(): (address: string) => ProtectionView;
 }
 
 /** How long this host's own description is cached, because several pages and commands may ask at the same time. */
 const freshMs: Millis = 200;
+/** The number of containers whose protection is evaluated before the router turns to its other work. */
+const evaluatedAtOnce = 100;
 
 export function meshMap(parts: MapParts) {
   const { overview, directory } = parts;
@@ -34,11 +39,12 @@ export function meshMap(parts: MapParts) {
   return {
     describeSelf,
     /** Returns the current view, and keeps asking other hosts for a while. */
-    async view(): Promise<MapView> {
+    async view({ protection }: { readonly protection: boolean }): Promise<MapView> {
       parts.feed({ kind: "look" });
+      const protectionAt = protection ? await evaluateProtections(parts) : undefined;
       const own = await describeRecently();
       const { descriptions } = parts.survey();
-      const facts = { own, descriptions, overview, directory, protectionAt: parts.protections() };
+      const facts = { own, descriptions, overview, directory, protectionAt };
       return mapView(parts.status(), { time: Date.now(), now: parts.now(), ...facts });
     },
     /** Describes this host for other hosts that ask. It bypasses the cache, which may lack the latest change. */
@@ -47,4 +53,22 @@ export function meshMap(parts: MapParts) {
       if (description !== undefined) parts.feed({ kind: "description", description });
     },
   };
+}
+
+/**
+ * Evaluates the protection of all containers, and returns a function that looks it up by address. After a change of
+ * policies that takes about a second for 5,000 containers, so the work is split, and DNS queries do not wait for it.
+ */
+export async function evaluateProtections(
+  parts: Pick<MapParts, "directory" | "protections">,
+): Promise<(address: string) => ProtectionView> {
+  const evaluate = parts.protections();
+  const results = new Map<string, ProtectionView>();
+  const protectionAt = (address: string) => getOrCreate(results, address, () => evaluate(address));
+  const addresses = parts.directory.all().flatMap((entry) => (entry.kind === "container" && entry.addresses[0]) || []);
+  for (const [at, address] of addresses.entries()) {
+    if (at > 0 && at % evaluatedAtOnce === 0) await nextTurn();
+    protectionAt(address);
+  }
+  return protectionAt;
 }

@@ -35,7 +35,7 @@ export function exampleProjects(projects: number): MeshAnswers {
       const servers = replicasOf(project, service);
       const server = servers[at % servers.length];
       if (server === undefined) return [];
-      const { ingress: policies } = server.container.protection;
+      const policies = server.container.protection?.ingress ?? [];
       const port = services.find((candidate) => candidate.service === service)?.port ?? null;
       const traffic = { protocol: "tcp", port, bytesOut: 1_000, bytesIn: 9_000, lastMs: 2_000 };
       const verdict = policies.length > 0 ? "allowed" : "unjudged";

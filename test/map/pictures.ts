@@ -150,7 +150,10 @@ try {
     await photograph(browser, join(more, `phone-${theme}.png`), { width: 390, height: 844, isPhone: true, dark });
   }
   if (more !== undefined)
-    await writeFile(join(more, "map.json"), JSON.stringify(await lab.client("h1").call("GET /v1/map")));
+    await writeFile(
+      join(more, "map.json"),
+      JSON.stringify(await lab.client("h1").call("GET /v1/map", { protection: true })),
+    );
 } finally {
   await down?.();
   await endContainers(folder);

@@ -143,7 +143,10 @@ try {
   const path = fileURLToPath(new URL("../../docs/guides/map-projects.png", import.meta.url));
   await photograph(browser, path, { width: 1_440, height: 760 });
   if (more !== undefined) {
-    await writeFile(join(more, "projects.json"), JSON.stringify(await lab.client("h1").call("GET /v1/map")));
+    await writeFile(
+      join(more, "projects.json"),
+      JSON.stringify(await lab.client("h1").call("GET /v1/map", { protection: true })),
+    );
     await photograph(browser, join(more, "projects-light.png"), { width: 1_440, height: 900 });
     await photograph(browser, join(more, "projects-dark.png"), { width: 1_440, height: 900, dark: true }, /^api/);
     await photograph(browser, join(more, "projects-phone.png"), { width: 390, height: 844, isPhone: true });

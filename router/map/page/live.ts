@@ -61,7 +61,7 @@ async function exchangeLink(): Promise<void> {
 async function askMesh(): Promise<number> {
   try {
     const [view, members, { routes }, services] = await Promise.all([
-      ask<MapView>("/v1/map"),
+      ask<MapView>("/v1/map?protection=true"),
       ask<MembersView>("/v1/members"),
       ask<RoutesView>("/v1/routes"),
       ask<readonly ServiceView[]>("/v1/services"),

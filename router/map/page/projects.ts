@@ -141,7 +141,7 @@ export const protectionTexts: Readonly<Record<Protection, string>> = {
  * text has a count if the replicas differ. Undefined if the row has no running container.
  */
 export function protectionOf(row: Folded): { readonly state: Protection; readonly text: string } | undefined {
-  const states = containersIn([row]).map(({ container }) => container?.protection.state);
+  const states = containersIn([row]).map(({ container }) => container?.protection?.state);
   const state = (Object.keys(protectionTexts) as Protection[]).find((candidate) => states.includes(candidate));
   if (state === undefined) return undefined;
   const { length } = states.filter((own) => own === state);
@@ -150,7 +150,7 @@ export function protectionOf(row: Folded): { readonly state: Protection; readonl
 }
 
 export function unprotectedIn(rows: readonly Service[]): readonly Service[] {
-  return containersIn(rows).filter(({ container }) => container?.protection.state === "unprotected");
+  return containersIn(rows).filter(({ container }) => container?.protection?.state === "unprotected");
 }
 
 /** With more links between cards than this, their wires cannot be followed if all are drawn at once. */

@@ -92,6 +92,8 @@ test("a container is marked as unprotected exactly while an unrelated one can re
   expect(await canPing()).toBe(true);
   await inGraph(/^h3c1 unprotected/).press("Enter");
   await shows("Policies", "default/all");
+  // `weave trace` reads the map too, and must not pay for the marks.
+  expect(JSON.stringify(await lab.client("h1").call("GET /v1/map"))).not.toContain('"protection"');
   await page.getByRole("link", { name: "Hosts" }).click();
 });
 

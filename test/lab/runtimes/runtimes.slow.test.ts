@@ -204,7 +204,11 @@ test("discovery lists the containers of Docker, podman and weave attach with all
   await sh("h2", "docker exec of-docker wget -qO- of-podman");
   for (const host of hosts) {
     const api = lab.client(host);
-    const views = await Promise.all([api.call("GET /v1/report"), api.call("GET /v1/map"), api.call("GET /v1/flows")]);
+    const views = await Promise.all([
+      api.call("GET /v1/report"),
+      api.call("GET /v1/map", { protection: true }),
+      api.call("GET /v1/flows"),
+    ]);
     expect(JSON.stringify(views)).toContain("of-docker");
     expect(JSON.stringify(views) + (await sh(host, "weave logs"))).not.toContain(token);
   }
