@@ -145,6 +145,18 @@ test("for random rules and responses", async () => {
   await fc.assert(property, { numRuns: 40 });
 });
 
+test("only its exact name permits a container of the mesh, even if another rule lists that name", () => {
+  const replica = { name: "db.mesh.example.org", address: "10.32.0.9" as Ip, isInMesh: true };
+  const [client = ""] = clients.a;
+  const outcomes = [replica.name, "*.example.org"].map((pattern) => {
+    const objects = objectsOf();
+    setRules(objects, [{ action: "Accept", to: [{ domainNames: [pattern] }] }], []);
+    objects.resolved = new Map([[client, [replica]]]);
+    return passes(objects, { from: "pods", source: client, target: replica.address, protocol: "tcp", port: 80 });
+  });
+  expect(outcomes).toEqual([true, false]);
+});
+
 test("a cluster refuses domainNames, and so does any other action than Accept", () => {
   const rule = { action: "Accept", to: [{ domainNames: ["example.com"] }] };
   expect(setRules(objectsOf("kubernetes"), [rule], [])).toMatchObject([

@@ -132,7 +132,7 @@ export class ResolvedAddresses {
       const key = interfaces.map(({ network, priority }) => `${network} ${priority}`).join();
       const named = getOrCreate(byNetworks, key, () =>
         this.#meshNames.flatMap((name) =>
-          responses.replicasOf(name, interfaces).map((address) => ({ name, address: address as Ip })),
+          responses.replicasOf(name, interfaces).map((address) => ({ name, address: address as Ip, isInMesh: true })),
         ),
       );
       for (const client of named.length > 0 ? clients : []) found.set(client, named);

@@ -55,7 +55,7 @@ export function dryRunOf(
         : [readIp(from.address) ?? []].flat();
     const names = [
       ...namesOf(connection, change.after.podRanges),
-      ...meshNamesOf(to).map((name) => ({ name, address: server.text as Ip })),
+      ...meshNamesOf(to).map((name) => ({ name, address: server.text as Ip, isInMesh: true })),
     ];
     const judge = (objects: Cluster, client: NumberedIp) =>
       decide(objects, connection, { from: client, to: server }, names);

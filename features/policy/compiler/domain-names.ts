@@ -19,8 +19,9 @@ import { decidingWithoutPort } from "./tiers.ts";
 
 const setOf = ({ id }: Rule, family: IpFamily) => nameOf(`resolved${version[family]}`, id);
 
-export function hasName({ domainNames = [] }: Rule, { name }: NamedAddress): boolean {
-  return domainNames.some((pattern) => matchesDomain(pattern, name));
+/** Whether the rule permits the address. A wildcard permits no container, because any member can register names. */
+export function hasName({ domainNames = [] }: Rule, { name, isInMesh }: NamedAddress): boolean {
+  return domainNames.some((pattern) => (isInMesh ? pattern === name : matchesDomain(pattern, name)));
 }
 
 /**

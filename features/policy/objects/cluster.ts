@@ -9,6 +9,8 @@ import type { Policy } from "./policy.ts";
 export interface NamedAddress {
   readonly name: string;
   readonly address: Ip;
+  /** Whether the address is a replica of a mesh name. */
+  readonly isInMesh?: boolean;
 }
 
 export interface Cluster {
