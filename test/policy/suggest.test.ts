@@ -265,6 +265,7 @@ describe("a suggestion", () => {
       policyTypes: ["Ingress", "Egress"],
     });
     expect(text).toContain("because they have no label: plain.");
+    expect(text).toMatch(/--label app=NAME.*cannot select weave\.service/s);
     expect(text).toContain("# Not permitted: udp/514 from web, because the server never accepted or answered it.");
   });
 

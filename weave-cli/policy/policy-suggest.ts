@@ -12,6 +12,9 @@ import { askingHosts, recordsTimeoutMs } from "./policy-dry-run.ts";
 /** The most items of a list that a comment in the output shows. `--json` has all items. */
 const itemsShown = 10;
 
+const labelRemedy =
+  "Give each one a label, such as --label app=NAME, and run this command again. Policies cannot select weave.service or weave.name.";
+
 /**
  * Why a flow gets no rule. The reasons that break a working connection come first, so that the flows of a port scan
  * cannot push such connections out of the shortened list.
@@ -45,7 +48,7 @@ function warningsOf({ hosts, services, unlabelled }: PolicySuggestionView): read
       : [`some flows of ${abridged(breaking, itemsShown)} are not permitted. The file's comments say why`]),
     ...(unlabelled.length === 0
       ? []
-      : [`no policy for containers without labels: ${abridged(unlabelled, itemsShown)}`]),
+      : [`no policy for containers without labels: ${abridged(unlabelled, itemsShown)}. ${labelRemedy}`]),
   ];
 }
 
@@ -84,7 +87,7 @@ function headComments(view: PolicySuggestionView): readonly string[] {
     ...about(
       unlabelled,
       `No policy selects these containers, because they have no label: ${listed(unlabelled)}.`,
-      "Give each one a label, such as --label app=NAME, and run this command again.",
+      labelRemedy,
     ),
     ...otherClusters.map(
       (name) => `The pods of ${clusterName(name)} get no policy here. Ask for a namespace that has only these pods.`,
