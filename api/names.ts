@@ -18,7 +18,7 @@ export const RegisteredName = v.object({
       "The container's health check has not passed. Its addresses are used only if no healthy container has the name.",
     ),
   ),
-  stopping: v.optional(about(v.boolean(), "The container is a service's replica, and has got its stop signal.")),
+  stopping: v.optional(about(v.boolean(), "The container is a service's replica, and has received its stop signal.")),
   service: v.optional(
     about(v.boolean(), "The container declares the name as a service. `GET /v1/services` has the service's address."),
   ),

@@ -999,6 +999,12 @@ paths:
   /v1/map:
     get:
       summary: Get the map of the whole mesh. For the next 30 s the router asks other hosts to describe themselves
+      parameters:
+        - name: protection
+          in: query
+          required: false
+          description: Also evaluate how policies protect each container, which takes longer in a large mesh.
+          schema: {type: boolean, default: false}
       responses:
         "200":
           description: Success
@@ -1311,7 +1317,7 @@ paths:
                       description: "`down`: no replica is ready. `degraded`: some are ready, and some are unhealthy or unreachable."
                     retired:
                       type: boolean
-                      description: No container has the label any more. The address is kept in case one returns.
+                      description: No container has the label any longer. The address stays reserved for future replicas.
                     replicas:
                       type: array
                       items:
@@ -2743,7 +2749,7 @@ paths:
                       name.
                   stopping:
                     type: boolean
-                    description: The container is a service's replica, and has got its stop signal.
+                    description: The container is a service's replica, and has received its stop signal.
                   service:
                     type: boolean
                     description: The container declares the name as a service. `GET /v1/services` has the service's address.
@@ -3340,7 +3346,7 @@ components:
             name.
         stopping:
           type: boolean
-          description: The container is a service's replica, and has got its stop signal.
+          description: The container is a service's replica, and has received its stop signal.
         service:
           type: boolean
           description: The container declares the name as a service. `GET /v1/services` has the service's address.
@@ -4332,7 +4338,8 @@ components:
                     items: {type: string}
                     description: The container's networks that belong to Docker or podman, where policies do not apply.
                 required: [state, ingress, egress, openPorts, ownNetworks]
-            required: [id, name, addresses, networks, names, health, bytesIn, bytesOut, protection]
+                description: Present if the request asks for it.
+            required: [id, name, addresses, networks, names, health, bytesIn, bytesOut]
           description: As the host last published them, also if it is away.
         cutOff:
           type: array
@@ -4419,6 +4426,14 @@ components:
           type: boolean
           description: "`GET /v1/published` on that host names a problem. Docker's ports are not checked."
       required: [address, hostPorts, ports, name, target, dead]
+    MapRequest:
+      type: object
+      properties:
+        protection:
+          type: boolean
+          description: Also evaluate how policies protect each container, which takes longer in a large mesh.
+          default: false
+      required: []
     MapView:
       type: object
       properties:
@@ -4673,7 +4688,7 @@ components:
                   name.
               stopping:
                 type: boolean
-                description: The container is a service's replica, and has got its stop signal.
+                description: The container is a service's replica, and has received its stop signal.
               service:
                 type: boolean
                 description: The container declares the name as a service. `GET /v1/services` has the service's address.
@@ -5349,7 +5364,7 @@ components:
             name.
         stopping:
           type: boolean
-          description: The container is a service's replica, and has got its stop signal.
+          description: The container is a service's replica, and has received its stop signal.
         service:
           type: boolean
           description: The container declares the name as a service. `GET /v1/services` has the service's address.

@@ -25,7 +25,7 @@ const ServiceView = v.object({
     v.picklist(["ok", "degraded", "down"]),
     "`down`: no replica is ready. `degraded`: some are ready, and some are unhealthy or unreachable.",
   ),
-  retired: about(v.boolean(), "No container has the label any more. The address is kept in case one returns."),
+  retired: about(v.boolean(), "No container has the label any longer. The address stays reserved for future replicas."),
   replicas: v.array(ReplicaView),
 });
 

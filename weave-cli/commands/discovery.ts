@@ -28,7 +28,7 @@ export function addCommands(program: Command): void {
     summary: "List the served networks and their approved hosts",
     examples: [["discovery ls", ""]],
     terms: {
-      title: "Notes on approved hosts",
+      title: "States of approved hosts",
       entries: [
         ["unreachable", "this host has no connection to it"],
         ["confined", "it may not use the network, so its containers are not listed"],

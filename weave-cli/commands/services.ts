@@ -43,9 +43,9 @@ export function addCommands(program: Command): void {
       entries: [
         ["ready", "it gets new connections"],
         ["unhealthy", "its health check fails or has not passed yet, or it is paused"],
-        ["stopping", "it has got its stop signal, and keeps its open connections"],
+        ["stopping", "it has received its stop signal, and keeps its open connections"],
         ["unreachable", "its host is offline, or this host cannot reach it"],
-        ["stopped", "the container exists, but does not run"],
+        ["stopped", "the container exists, but is not running"],
       ],
     },
     examples: [

@@ -134,7 +134,7 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
     ...Object.entries(failures).map(([address, reason]) => `  ! not served at ${address}: ${reason}`),
     ...(rows.length === 0 ? [] : ["", table([headings, ...rows])]),
     ...(names.some(({ service }) => service)
-      ? ["", "Containers resolve a service to one address of its own, which weave service ls shows."]
+      ? ["", "In containers, the name of a service resolves to its service address. weave service ls shows it."]
       : []),
     ...(approved.length === 0 ? [] : ["", table([["APPROVED NAME", "HOST"], ...approved])]),
   ].join("\n");

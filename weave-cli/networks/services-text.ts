@@ -78,7 +78,7 @@ export function serviceText(service: ServiceView): string {
     facts,
     ...(rows.length === 0 ? [] : [table([["REPLICA", "HOST", "ADDRESSES", "STATE"], ...rows])]),
     ...(retired
-      ? ["No container has this name in its label weave.service. The address is kept in case one returns."]
+      ? ["No container has this name in its label weave.service. The address stays reserved for future replicas."]
       : []),
   ].join("\n\n");
 }

@@ -84,7 +84,7 @@ async function traceName(client: WeaveClient, ends: Ends, request: Request): Pro
   );
 }
 
-/** Returns the result for a service, followed by those of its replicas. Returns undefined if the target is no service. */
+/** Returns the result for a service, followed by those of its replicas. Returns undefined for any other target. */
 async function traceService(
   client: WeaveClient,
   ends: Ends,
