@@ -44,7 +44,7 @@ jobs:
           persist-credentials: false
           # With tags, for the tests against the previous release.
           fetch-depth: 0
-      # Go builds Docker 29, Tailscale and Kubernetes' own tests. micromamba installs Kubernetes, Gitea and actionlint.
+      # Go builds Docker 29, Tailscale, Caddy and Kubernetes' own tests. micromamba installs Kubernetes, Traefik, Gitea and actionlint.
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
           go-version: "1.26"
