@@ -13,6 +13,7 @@ import { dockerDnsSetUps } from "../features/docker/testing/dns-trials.ts";
 import { gatewaySetUps } from "../features/host-access/testing/gateway-trials.ts";
 import { reversePathSetUps } from "../features/networks/testing/reverse-path-trials.ts";
 import { compiledSetUps } from "../features/policy/testing/compiled-trials.ts";
+import { translationSetUps } from "../features/services/testing/translation-trials.ts";
 import { clientSetUps } from "../features/subnet-routes/testing/client-trials.ts";
 import { ownPortSetUps } from "../router/testing/own-port-trials.ts";
 
@@ -29,6 +30,7 @@ test.each([
   ...sandboxSetUps,
   ...dnsPortSetUps,
   ...allowlistSetUps,
+  ...translationSetUps,
 ])("$name", async ({ open, trials }) => {
   await using bench = await open();
   expect(await bench.failures(trials)).toEqual([]);

@@ -20,6 +20,7 @@ import { compiledSetUps } from "../../../features/policy/testing/compiled-trials
 import { guardSetUps } from "../../../features/policy/testing/guard-trials.ts";
 import { forwardingSetUps } from "../../../features/publish/testing/forwarding-trials.ts";
 import { returnSetUps } from "../../../features/publish/testing/return-trials.ts";
+import { translationSetUps } from "../../../features/services/testing/translation-trials.ts";
 import { clientSetUps } from "../../../features/subnet-routes/testing/client-trials.ts";
 import { routeSetUps } from "../../../features/subnet-routes/testing/route-trials.ts";
 import { egressSetUps } from "../../../host/testing/egress-trials.ts";
@@ -288,6 +289,15 @@ const subjects: readonly Subject[] = [
     },
   },
   { name: "DNS in a container", setUps: sandboxSetUps, harmless: {} },
+  {
+    name: "service addresses",
+    setUps: translationSetUps,
+    harmless: {
+      "the next rule refuses TCP too, and the bench does not tell its ICMP error from a reset": [
+        /^rejected: \[meta l4proto tcp tcp reset no_gateway\]$/,
+      ],
+    },
+  },
 ];
 
 describe.each(subjects)("$name", ({ setUps, harmless }) => {
