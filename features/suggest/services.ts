@@ -165,14 +165,15 @@ function describe(groups: readonly Group[]): readonly (readonly [Group, Workload
  * with fewer labels survives more changes of the service.
  */
 function selectorFor(group: Group, matchedBy: (labels: Labels) => ReadonlySet<Group>): LabelSelector {
-  const { identity } = group;
+  const { identity, members } = group;
   const naming = namingLabelOf(identity);
   const short = naming && Object.fromEntries([naming]);
   if (short !== undefined && matchedBy(short).size === 1) return { matchLabels: short };
   // Any other service that has all these labels also has a label that this service lacks. Require that label to be
-  // absent.
+  // absent. The identity leaves out hidden values, so the containers themselves must lack the key.
+  const isAbsent = (key: string) => members.every(({ labels = {} }) => !Object.hasOwn(labels, key));
   const absentKeys = [...matchedBy(identity)].flatMap((matched) => {
-    const further = Object.keys(matched.identity).filter((key) => !Object.hasOwn(identity, key));
+    const further = Object.keys(matched.identity).filter(isAbsent);
     return further.find((key) => key === composeService) ?? further[0] ?? [];
   });
   const matchExpressions = [...new Set(absentKeys)]
