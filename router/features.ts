@@ -300,7 +300,12 @@ export function featuresOf(
     socketsDirectory: paths.discovery,
     socketsApplied: () => lateDiscoverySockets.get().applied(),
   });
-  const discoverySockets = discoverySocketFeature(context, discovery.listings, paths, platform.discoverySocket);
+  const discoverySockets = discoverySocketFeature(
+    { ...context, endpoints: table },
+    discovery.listings,
+    paths,
+    platform.discoverySocket,
+  );
   lateDiscoverySockets.set(discoverySockets);
   const meshFile = new MeshFileFeature({
     ...context,

@@ -8,8 +8,10 @@ test.each([
   ["/run/weave/discovery/front/", true, [/^the container proxy mounts \S+front read-write.*Add :ro/]],
   ["/run/weave/discovery", true, [/read-write/]],
   ["/var/run/weave/discovery/front/docker.sock", false, [/instead: \/run\/weave\/discovery\/front:\/discovery:ro$/]],
+  ["/run/weave/discovery/frnot", false, [/does not serve frnot\. Run weave discovery add frnot, or correct/]],
+  ["/run/weave/discovery/back/docker.sock", false, [/weave discovery add back/, /Mount the directory/]],
 ])("a mount of %s, writable: %s", (Source, RW, warnings) => {
-  expect(mountWarnings([{ name: "proxy", mounts: [{ Source, RW }] }], "/run/weave/discovery")).toEqual(
-    warnings.map((pattern) => expect.stringMatching(pattern)),
-  );
+  expect(
+    mountWarnings([{ name: "proxy", mounts: [{ Source, RW }] }], "/run/weave/discovery", new Set(["front"])),
+  ).toEqual(warnings.map((pattern) => expect.stringMatching(pattern)));
 });

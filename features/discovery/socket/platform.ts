@@ -1,4 +1,5 @@
 /** Everything that the discovery sockets need from the machine. */
+import { existsSync, readdirSync } from "node:fs";
 import type { ContainerInfo } from "dockerode";
 import { ignoring } from "../../../base/error.ts";
 import type { PeerKey } from "../../../base/host-id.ts";
@@ -14,12 +15,15 @@ import { Sockets } from "./sockets.ts";
 
 export interface DiscoverySocketPlatform {
   openSockets(paths: SocketPaths, self: PeerKey, clock: Clock): Pick<Sockets, "serve" | "close">;
+  /** Lists the networks that have a directory. Docker creates one for a container that mounts it. */
+  listDirectories(paths: SocketPaths): readonly string[];
   /** Lists the running containers of Docker and podman. @throws HOST_COMMAND_FAILED */
   listMounts(): Promise<readonly Mounting[]>;
 }
 
 export const realDiscoverySocketPlatform: DiscoverySocketPlatform = {
   openSockets: (paths, self, clock) => new Sockets(paths, self, clock),
+  listDirectories: ({ discovery }) => (existsSync(discovery) ? readdirSync(discovery) : []),
   listMounts: async () => [...(await listDockerMounts()), ...(await listPodmanMounts())],
 };
 

@@ -60,7 +60,7 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
       unixMs,
       uptimeMs: () => world.skippedMs + world.time.now,
     },
-    discoverySocket: { openSockets: () => ({ serve() {}, close() {} }), listMounts: none },
+    discoverySocket: { openSockets: () => ({ serve() {}, close() {} }), listDirectories: () => [], listMounts: none },
     dns: new MemoryDnsPlatform(machine.journals),
     docker: { ...dockerPlatform(site, router), unixMs },
     flows: {
