@@ -30,6 +30,7 @@ const DiscoveredContainerView = v.object({
   state: about(
     v.picklist([
       "listed",
+      "other-network",
       "no-label",
       "not-approved",
       "no-address",
@@ -58,7 +59,7 @@ export const discoveryRoutes = {
   "GET /v1/discovery/{network}": {
     summary: "List a served network's containers, and say why any of them is left out",
     request: v.object({ network }),
-    answer: v.object({ ...DiscoveryView.entries, containers: v.array(DiscoveredContainerView) }),
+    answer: v.object({ ...DiscoveryView.entries, containers: v.array(DiscoveredContainerView), warnings }),
     errors: ["DISCOVERY_UNKNOWN"],
   },
   "PUT /v1/discovery/{network}": {

@@ -1991,14 +1991,15 @@ paths:
                         host: {type: string, description: The name of the container's host.}
                         addresses: {type: array, items: {type: string}}
                         state:
-                          enum: [listed, no-label, not-approved, no-address, not-offered, not-fetched, unreachable, over-limit]
+                          enum: [listed, other-network, no-label, not-approved, no-address, not-offered, not-fetched, unreachable, over-limit]
                           type: string
                           description: "`listed`, or why the container is not."
                         reason:
                           anyOf: [{type: string}, {type: "null"}]
                           description: Why the container is not listed and what to do, or why it may get no requests.
                       required: [name, id, host, addresses, state, reason]
-                required: [network, exists, directory, listed, approved, containers]
+                  warnings: {type: array, items: {type: string}}
+                required: [network, exists, directory, listed, approved, containers, warnings]
         default:
           description: Failure, DISCOVERY_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}

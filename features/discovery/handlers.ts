@@ -30,6 +30,7 @@ export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof disco
     "GET /v1/discovery/{network}": ({ network }) => ({
       ...views.network(network),
       containers: views.containers(network),
+      warnings: views.warningsFor(network),
     }),
     "PUT /v1/discovery/{network}": async ({ network }) => {
       assertServable(deps, network);

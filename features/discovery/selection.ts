@@ -31,6 +31,8 @@ export interface SelectionDeps extends Pick<FeatureContext, "self" | "revisions"
   readonly reachable: Input<ReadonlySet<PeerKey>>;
 }
 
+export type StateOnNetwork = Exclude<DiscoveredContainerView["state"], "other-network">;
+
 export class Selection {
   readonly wanted: Input<Wanted>;
   readonly listings: Listings;
@@ -61,8 +63,20 @@ export class Selection {
     return Array.from(Map.groupBy(all, ({ id }) => id).values(), mergeInterfaces).sort((a, b) => compare(a.id, b.id));
   }
 
+  /** Returns the sharing containers of trusted hosts that are not on the network, each as its entries on other networks. */
+  containersOutside(network: string): readonly (readonly DirectoryEntry[])[] {
+    const number = numberOf(network);
+    return this.#trusted(network).flatMap((host) => {
+      const all = this.#deps.directory.of(host).filter(({ kind }) => kind === "container");
+      return [...Map.groupBy(all, ({ id }) => id).values()].filter(
+        (entries) =>
+          entries.some(({ sharing }) => sharing !== undefined) && entries.every((entry) => entry.network !== number),
+      );
+    });
+  }
+
   /** Returns whether a container on a served network is listed, and if not, why. */
-  stateOf(entry: DirectoryEntry, network: string): DiscoveredContainerView["state"] {
+  stateOf(entry: DirectoryEntry, network: string): StateOnNetwork {
     const { copies, reachable } = this.#deps;
     if (entry.sharing === undefined) return "no-label";
     if (!this.#trusted(network).includes(entry.host)) return "not-approved";

@@ -3,17 +3,20 @@ import type { ApprovedHostView, DiscoveredContainerView, DiscoveryView } from ".
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Input } from "../../base/input.ts";
 import { abridged, compare } from "../../base/lists.ts";
+import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { DirectoryEntry } from "../containers/directory.ts";
 import { detailsBytesMax, jsonBytesOf, shareLabel } from "../containers/shared-labels.ts";
 import type { FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
 import { numberOf } from "../networks/network.ts";
 import type { SharingRows } from "./label-answers.ts";
 import { bytesPerHostMax, type LabelCopies } from "./label-copies.ts";
 import type { LabelFetcher } from "./label-fetcher.ts";
-import type { Selection } from "./selection.ts";
+import type { Selection, StateOnNetwork } from "./selection.ts";
 import type { Approval, ServedNetworks } from "./served-networks.ts";
 
-export interface ViewDeps extends Pick<FeatureContext, "self" | "members" | "mayUseNetwork"> {
+export interface ViewDeps extends Pick<FeatureContext, "self" | "members" | "mayUseNetwork" | "confinement"> {
+  readonly networks: Pick<Networks, "find">;
   /** The directory that has a subdirectory for each served network. */
   readonly socketsDirectory: string;
   readonly served: ServedNetworks;
@@ -63,7 +66,7 @@ export class DiscoveryViews {
     return { name, key, state: reachable.get().has(key) ? "reachable" : "unreachable" };
   }
 
-  /** Returns the containers of all hosts on a served network, whether they are listed or not. */
+  /** Returns the containers of all hosts on a served network, whether they are listed or not, and those that may be missing from it. */
   containers(network: string): readonly DiscoveredContainerView[] {
     const { self, members, selection } = this.#deps;
     if (!this.network(network).exists) return [];
@@ -75,10 +78,24 @@ export class DiscoveryViews {
         const state = selection.stateOf(entry, network);
         return { name, id, host, addresses, state, reason: this.#reasonFor(state, entry, network) };
       });
-    return views.sort((a, b) => compare(a.host, b.host) || compare(a.name, b.name));
+    return [...views, ...this.#containersOutside(network)].sort(
+      (a, b) => compare(a.host, b.host) || compare(a.name, b.name),
+    );
   }
 
-  #reasonFor(state: DiscoveredContainerView["state"], entry: DirectoryEntry, network: string): string | null {
+  #containersOutside(network: string): readonly DiscoveredContainerView[] {
+    const { selection, networks, mayUseNetwork } = this.#deps;
+    return selection.containersOutside(network).flatMap((entries) => {
+      const { id, name = id, host, hostName } = entries[0] as DirectoryEntry;
+      // A confined host cannot connect the container, and has a warning of its own.
+      if (!mayUseNetwork(host, numberOf(network))) return [];
+      const names = new Set(entries.map(({ network: number }) => networks.find(number)?.name ?? "another network"));
+      const reason = `it is only on ${[...names].sort().join(", ")}. Connect it to ${network}`;
+      return { name, id, host: hostName, addresses: [], state: "other-network", reason };
+    });
+  }
+
+  #reasonFor(state: StateOnNetwork, entry: DirectoryEntry, network: string): string | null {
     const { hostName: host } = entry;
     switch (state) {
       case "listed":
@@ -108,17 +125,29 @@ export class DiscoveryViews {
     return abridged(this.all().map(textOf), 5) || undefined;
   }
 
+  /** Returns a warning for each trusted host, including this one, that can no longer contribute to a served network. */
+  warningsFor(network: string): readonly string[] {
+    if (!grantsNetwork(this.#deps.confinement(), numberOf(network)))
+      return [
+        `this host may not use the network ${network}, so discovery lists no containers on it. An admin can change that with weave host confine. Otherwise run weave discovery rm ${network}`,
+      ];
+    return this.network(network).approved.flatMap(({ name, state }) => {
+      const problem = `discovery does not list the containers of ${name} on ${network}`;
+      const revoke = `Otherwise run weave discovery revoke ${name} ${network}`;
+      if (state === "confined")
+        return `${problem}, because ${name} may not use that network. An admin can change that with weave host confine. ${revoke}`;
+      if (state === "removed")
+        return `${problem}, because ${name} has been removed from the mesh. If that was a mistake, an admin can run weave host rm --undo ${name}. ${revoke}`;
+      if (state === "replaced")
+        return `${problem}, because a host with another key has taken that name. If you trust it, run weave discovery approve ${name} ${network}. ${revoke}`;
+      return [];
+    });
+  }
+
   warnings(): readonly string[] {
-    const { members, selection, copies, fetcher, ownRows } = this.#deps;
+    const { members, served, selection, copies, fetcher, ownRows } = this.#deps;
     const nameOf = (key: PeerKey) => members().hosts.find(({ peer }) => peer === key)?.name ?? key;
-    const replaced = this.all().flatMap(({ network, approved }) =>
-      approved
-        .filter(({ state }) => state === "replaced")
-        .map(
-          ({ name }) =>
-            `discovery does not list the containers of ${name} on ${network}, because a host with another key has taken that name. If you trust it, run weave discovery approve ${name} ${network}. Otherwise run weave discovery revoke ${name} ${network}`,
-        ),
-    );
+    const ofNetworks = [...served.get().keys()].flatMap((network) => this.warningsFor(network));
     const silent = fetcher
       .overdue()
       .map(nameOf)
@@ -135,6 +164,6 @@ export class DiscoveryViews {
         ? `discovery does not list the container ${row.name}, because its labels and exposed ports exceed ${detailsBytesMax / 1_024} KiB. Expose fewer ports`
         : [],
     );
-    return [...replaced, ...silent, ...full, ...oversized];
+    return [...ofNetworks, ...silent, ...full, ...oversized];
   }
 }

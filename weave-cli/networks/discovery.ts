@@ -18,7 +18,9 @@ export async function list(options: OutputOptions): Promise<void> {
 }
 
 export async function show(network: string, options: OutputOptions): Promise<void> {
-  print(options, await new WeaveClient().call("GET /v1/discovery/{network}", { network }), networkText);
+  const answer = await new WeaveClient().call("GET /v1/discovery/{network}", { network });
+  print(options, answer, networkText);
+  warn(options, answer.warnings);
 }
 
 export async function remove(networks: readonly string[], options: OutputOptions): Promise<void> {

@@ -38,6 +38,12 @@ const idOf = ({ docker }: DiscoveryHost, name: string) => docker.containers.get(
 const stateOf = (proxy: DiscoveryHost, name: string) =>
   proxy.show().containers.find((view) => view.name === name)?.state;
 
+/** Checks that `weave status` and `weave discovery show` have this warning, and no other. */
+function expectWarning(host: DiscoveryHost, pattern: RegExp): void {
+  expect(host.router.features.discovery.warnings()).toEqual([expect.stringMatching(pattern)]);
+  expect(host.show().warnings).toEqual([expect.stringMatching(pattern)]);
+}
+
 /** Makes the host send what `rewrite` returns in place of each page of labels, or nothing. */
 function tamperWithAnswers({ router }: DiscoveryHost, rewrite: (page: readonly object[]) => unknown): void {
   const { survey } = router.context;
@@ -86,6 +92,24 @@ test(
     expect([proxy.names(), proxy.stores("of-h2")]).toEqual([["intruder@h3", "own@h1", "third@h3"], false]);
     proxy.stopServing();
     expect(proxy.stores("of-h3")).toBe(false);
+  }),
+);
+
+test(
+  "a trusted host's sharing container that is only on another network is shown with that reason",
+  story(([proxy, home, other], { world }) => {
+    proxy.awaited(proxy.router.api["POST /v1/networks"]({ name: "back" }, new AbortController().signal));
+    world.run(1_000);
+    home.run("astray", labels, { networks: ["back"] });
+    home.run("both", labels, { networks: ["back", "weave"] });
+    home.run("private", undefined, { networks: ["back"] });
+    other.run("untrusted", labels, { networks: ["back"] });
+    world.run(1_000);
+    expect(proxy.show().containers).toMatchObject([
+      { name: "astray", state: "other-network", reason: "it is only on back. Connect it to weave" },
+      { name: "both", state: "listed" },
+      { name: "web", state: "listed" },
+    ]);
   }),
 );
 
@@ -193,10 +217,12 @@ test(
     world.run(5_000);
     expect([other.names(), other.stores(token), answersTo(other, home, "web")]).toEqual([[], false, 0]);
     expect(() => proxy.approve("h3")).toThrow("it may not use weave");
+    expectWarning(other, /^this host may not use the network weave.*weave host confine.*weave discovery rm weave$/);
 
     world.operator.confinements.set(home.site.host, confinedNetwork);
     world.run(5_000);
     expect([proxy.names(), proxy.stores(token), proxy.show().approved[0]?.state]).toEqual([[], false, "confined"]);
+    expectWarning(proxy, /h2 may not use .*weave host confine.*weave discovery revoke h2 weave$/);
   }),
 );
 
@@ -326,6 +352,7 @@ test(
     world.operator.start({ kind: "eject", host: host.index, releaseSeconds: 0 });
     world.run(2_000);
     expect([proxy.names(), proxy.stores(token), proxy.show().approved[0]?.state]).toEqual([[], false, "removed"]);
+    expectWarning(proxy, /h2 has been removed .*weave discovery revoke h2 weave$/);
     world.operator.replace(host, proxy.site.host);
     home.docker.containers.clear();
     world.launch(host);
