@@ -63,6 +63,11 @@ export class ContainerNames {
   ofSettings({ names = [], services = [] }: NameSettings): readonly RowName[] {
     const wildcard = services.find((text) => text.startsWith("*"));
     if (wildcard !== undefined) throw invalid(wildcard, "a service cannot be a wildcard. Use a name such as web");
+    const reserved = services.find((text) =>
+      /^tasks\.[^.]+\.?$/.test(text.toLowerCase().replace(`.${this.domain}`, "")),
+    );
+    if (reserved !== undefined)
+      throw invalid(reserved, "tasks.NAME lists the replicas of NAME. Use another name for the service, such as web");
     const alias = (text: string): RowName => ({
       name: checkedName(text, this.domain),
       source: "settings",

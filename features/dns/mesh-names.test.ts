@@ -70,11 +70,19 @@ test("a name that is both an alias and a service is published once, as a service
   expect(() => home.names.ofSettings({ services: ["*.web"] })).toThrow("a service cannot be a wildcard");
 });
 
+test("a service cannot be called tasks.NAME", () => {
+  const { names } = twoHosts().home;
+  for (const name of ["tasks.web", `Tasks.web.${domain}`])
+    expect(() => names.ofSettings({ services: [name] })).toThrow("tasks.NAME lists the replicas of NAME");
+  expect(names.ofSettings({ services: ["tasks", `tasks.${domain}`] })).toHaveLength(2);
+});
+
 test("an allowlist's entry tasks.NAME permits all replicas, unless NAME has a dot", async () => {
   const { home, office } = twoHosts();
   await home.put(rowOf("db", "10.32.0.1"));
   await office.put(rowOf("db", "10.40.0.1", { isUnhealthy: true }));
   await office.put(rowOf("example.com", "10.40.0.2"));
+  await office.put(rowOf("tasks.db", "10.40.0.3"));
   const permitted = (name: string) => home.dns.replicasOf(name, [rowOf("client", "10.32.0.9")]);
   expect([permitted("tasks.db"), permitted("tasks.example.com")]).toEqual([["10.32.0.1", "10.40.0.1"], []]);
 });

@@ -229,8 +229,9 @@ export class MeshNames {
     const whole = name.includes(".") && !isShortTasksName(name) ? name : `${name}.${domain}`;
     const found = (whole.endsWith(`.${domain}`) ? seen.named(whole) : undefined) ?? [];
     // The records of `tasks.NAME` are not in the index, and are all replicas already.
-    const indexed = found[0] === undefined ? [] : this.server.index.replicasOf(found[0]);
-    return (indexed.length > 0 ? indexed : found).flatMap(({ addresses }) => addresses);
+    const [first] = found;
+    const replicas = first === undefined || first.isTask ? found : this.server.index.replicasOf(first);
+    return replicas.flatMap(({ addresses }) => addresses);
   }
 
   /**

@@ -25,6 +25,8 @@ export interface NameRecord extends Pick<RecordEntry, "network" | "addresses" | 
    * client's other networks.
    */
   readonly isConfined?: boolean;
+  /** Whether this is a replica's copy for `tasks.NAME`. It is unrelated to any record that is registered as that name. */
+  readonly isTask?: boolean;
 }
 
 type Name = RecordEntry["names"][number];
@@ -177,24 +179,28 @@ export class NameIndex {
       return records;
     };
     return {
-      named: (name) => noted(preferred(networks.map((network) => this.#named(name, network)))),
+      named: (name) => {
+        const tasks = preferred(networks.map((network) => this.#tasks(name, network)));
+        const registered = preferred(networks.map((network) => this.#registered(keyOf(name, network))));
+        return noted(tasksOrRegistered(tasks, registered));
+      },
       outside: (name, domain) => {
         const qualified = networks.flatMap((network) => {
           const suffix = `.${this.#deps.networkName(network)?.toLowerCase() ?? ""}`;
           return name.endsWith(suffix) ? { whole: `${name.slice(0, -suffix.length)}.${domain}`, network } : [];
         });
-        const found = [
+        const registered = [
           ...networks.map((network) => this.#byName.find(keyOf(name, network))),
-          ...qualified.map(
-            ({ whole, network }) =>
-              this.#tasks(whole, network)?.filter(mayHidePublicName) ??
-              this.#byName.find(keyOf(whole, network), mayHidePublicName),
-          ),
-          preferred(
-            isShortTasksName(name) ? networks.map((network) => this.#tasks(`${name}.${domain}`, network)) : [],
-          ) ?? [],
-        ];
-        return noted(found.find((records) => records.length > 0) ?? []);
+          ...qualified.map(({ whole, network }) => this.#byName.find(keyOf(whole, network), mayHidePublicName)),
+        ].find((records) => records.length > 0);
+        const short = isShortTasksName(name)
+          ? networks.map((network) => this.#tasks(`${name}.${domain}`, network))
+          : [];
+        const tasks = [
+          ...qualified.map(({ whole, network }) => this.#tasks(whole, network)?.filter(mayHidePublicName)),
+          preferred(short.filter((records) => records?.some(mayHidePublicName))),
+        ].find((records) => records?.length);
+        return noted(tasksOrRegistered(tasks, registered) ?? []);
       },
       isOwn: (address) => this.#deps.isOwn(address),
       at: (address) => {
@@ -238,7 +244,7 @@ export class NameIndex {
 
   /**
    * Returns the replicas of NAME for `tasks.NAME`, renamed to that. Returns undefined for any other name, and if
-   * somebody has registered the name itself with at least the precedence of NAME.
+   * somebody has registered the name itself with a higher precedence than NAME.
    */
   #tasks(name: string, network: number): readonly NameRecord[] | undefined {
     const target = withoutTasks(name);
@@ -247,9 +253,9 @@ export class NameIndex {
     if (first === undefined || first.level === "host") return undefined;
     const level = levels.indexOf(first.level);
     const [registered] = this.#registered(keyOf(name, network)) ?? [];
-    if (registered !== undefined && levels.indexOf(registered.level) <= level) return undefined;
+    if (registered !== undefined && levels.indexOf(registered.level) < level) return undefined;
     const replicas = this.#byName.inRanks(keyOf(first.name, network), level * ranksInLevel, ranksInLevel);
-    return replicas.map((replica) => ({ ...replica, name, isService: false }));
+    return replicas.map((replica) => ({ ...replica, name, isService: false, isTask: true }));
   }
 
   #registered(key: string): readonly NameRecord[] | undefined {
@@ -295,8 +301,19 @@ function preferred(found: readonly (readonly NameRecord[] | undefined)[]): reado
 }
 
 /**
- * Whether a record may answer for `NAME.NETWORK`. With a network such as `dev` or `app` that is also a public name,
- * which a confined host may take only with an admin's approval.
+ * Chooses between the replicas for `tasks.NAME` and the records that are registered as that name. The latter need a
+ * higher level, or else any member could blind a monitor. Between two networks, a confined host comes last as usual.
+ */
+function tasksOrRegistered(tasks: readonly NameRecord[] | undefined, registered: readonly NameRecord[] | undefined) {
+  const [task, rival] = [tasks?.[0], registered?.[0]];
+  if (task === undefined || rival === undefined) return tasks ?? registered;
+  const ranked = levels.indexOf(rival.level) < levels.indexOf(task.level) ? [registered, tasks] : [tasks, registered];
+  return task.network === rival.network ? ranked[0] : preferred(ranked);
+}
+
+/**
+ * Whether a record may answer for `NAME.NETWORK` or `tasks.NAME`. With a network or a name such as `dev` or `app` these
+ * are also public names, which a confined host may take only with an admin's approval.
  */
 function mayHidePublicName({ isConfined, level }: NameRecord): boolean {
   return !isConfined || level === "approved";

@@ -107,7 +107,7 @@ describe("tasks.NAME", () => {
   test("follows the order of networks, in which a confined host comes last", () => {
     const on = (isConfined: boolean) => [...web, replica("web", 7, { network: 1, isConfined })];
     expect([ask(on(false), "tasks.web", [1, 0]), ask(on(true), "tasks.web", [1, 0])]).toEqual(["7", "1,2,3,4"]);
-    expect(ask(on(true), "tasks.web", [1])).toBe("7");
+    expect(ask(on(true), "tasks.web.weave.internal", [1])).toBe("7");
   });
 
   test("works for a name that is a top-level domain, and hides no other public name", () => {
@@ -125,9 +125,29 @@ describe("tasks.NAME", () => {
     expect(ask([replica("web", 1), replica("web", 2, { isConfined: true })], "tasks.web.weave")).toBe("1");
   });
 
-  test("yields to a registered name or a wildcard, unless NAME has a higher precedence", () => {
+  test.each([0, 1])("is not hidden by a container of that name on network %i", (network) => {
+    const forms = ["tasks.web", "tasks.web.weave", "tasks.web.weave.internal"];
+    const literals = [...forms, "*.web.weave.internal"].map((name) => replica("", 8, { name, network }));
+    for (const name of forms) expect(ask([...web, ...literals], name, [1, 0]), name).toBe("1,2,3,4");
+  });
+
+  test("of a confined host hides no name of another network", () => {
+    const records = [replica("web", 1, { network: 1, isConfined: true }), replica("tasks.web", 8)];
+    expect(ask(records, "tasks.web.weave.internal", [1, 0])).toBe("8");
+  });
+
+  test("has a short form only if a replica may hide a public name, and then lists all replicas", () => {
+    const confined = replica("org", 1, { isConfined: true });
+    expect([ask([confined], "tasks.org"), ask([confined], "tasks.org.weave.internal")]).toEqual(["forward", "1"]);
+    expect(ask([confined, replica("org", 2)], "tasks.org")).toBe("1,2");
+    expect(ask([{ ...confined, level: "approved" }], "tasks.org")).toBe("1");
+  });
+
+  test("yields to a registered name or a wildcard only if that has a higher precedence", () => {
     const name = "tasks.web.weave.internal";
-    expect(ask([...web, replica("tasks.web", 8)], name)).toBe("8");
+    expect(ask([...web, replica("tasks.web", 8, { level: "approved" })], name)).toBe("8");
+    expect(ask([...web, replica("", 8, { name: "tasks.web", level: "approved" })], "tasks.web")).toBe("8");
+    expect(ask([replica("tasks.web", 8)], name)).toBe("8");
     expect(ask([...web, replica("*.web", 8, { level: "approved" })], name)).toBe("8");
     expect(ask([replica("web", 1, { level: "approved" }), replica("tasks.web", 8)], name)).toBe("1");
   });

@@ -58,6 +58,7 @@ export class ServiceNames implements NamesOverlay {
    */
   #translated(records: readonly NameRecord[], findRetired: () => Service | undefined) {
     const [first] = records;
+    if (first?.isTask) return undefined;
     const service = first === undefined ? findRetired() : this.#table.named(first);
     if (service === undefined) return undefined;
     this.isUsed = true;
