@@ -16,7 +16,7 @@ import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import { keyOf, ServiceAddresses } from "./addresses.ts";
 import { ServiceClients } from "./clients.ts";
 import type { ServicesPlatform } from "./platform.ts";
-import { replicaAddressesMax, withinReplicaLimit } from "./replica-limit.ts";
+import { type IgnoredIn, replicaAddressesMax, withinReplicaLimit } from "./replica-limit.ts";
 import { ServiceNames, type ServiceNamesDeps } from "./service-names.ts";
 import { declaredIn, ServiceTable, tableOf } from "./service-table.ts";
 import { serviceMetrics, serviceViewsOf, statusLineOf, type ViewDeps } from "./service-views.ts";
@@ -64,7 +64,7 @@ export class Services implements Feature {
   /** The host's routes that overlap the block, as text. They are read only while there are services. */
   #overlappingRoutes: readonly string[] = [];
   /** The hosts that have too many replicas. */
-  #ignoredHosts: ReadonlySet<PeerKey> = new Set();
+  #ignoredHosts: ReadonlyMap<PeerKey, IgnoredIn> = new Map();
 
   constructor(block: Cidr, deps: ServicesDeps) {
     this.block = block;
@@ -136,8 +136,8 @@ export class Services implements Feature {
     const { all } = this.#table.get();
     const ignored = Array.from(
       this.#ignoredHosts,
-      (host) =>
-        `service addresses do not lead to the host ${this.#deps.host(host)?.name ?? host}, because its replicas have more than ${replicaAddressesMax} addresses. Remove containers or services there`,
+      ([host, ignoredIn]) =>
+        `${ignoredIn === "all" ? "service addresses" : "the addresses of services that only other hosts have labelled"} do not lead to the host ${this.#deps.host(host)?.name ?? host}, because its replicas have more than ${replicaAddressesMax} addresses. Remove containers or services there`,
     );
     if (all.length === 0) return ignored;
     const refused = Map.groupBy(

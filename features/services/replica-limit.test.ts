@@ -26,7 +26,11 @@ function outcome(count: number, recordAt: (at: number) => NameRecord, allocated:
   all.add(record("home", "web", true, ["10.32.0.1"]));
   for (let at = 0; at < count; at++) all.add(recordAt(at));
   const { index, ignoredHosts } = withinReplicaLimit(all, allocated);
-  return { ignored: [...ignoredHosts], services: declaredIn(index).length, ofWeb: index.winnersOf("web", 0).length };
+  return {
+    ignored: [...ignoredHosts.keys()],
+    services: declaredIn(index).length,
+    ofWeb: index.winnersOf("web", 0).length,
+  };
 }
 
 const onlyHome = { ignored: ["greedy"], services: 1, ofWeb: 1 };
@@ -45,4 +49,16 @@ test("replicas without the label count too, in another host's service and in a r
   expect(outcome(half + 1, of("web"))).toEqual(onlyHome);
   expect(outcome(half + 1, of("old"), [{ network: 0, name: "old" }])).toEqual(onlyHome);
   expect(outcome(half + 1, of("ordinary")).ignored).toEqual([]);
+});
+
+test("another member's labels do not take a host out of the services that it has labelled itself", () => {
+  const all = new NameIndex({ isOwn: () => true, networkName: () => "weave" });
+  all.add(record("home", "web", true, ["10.32.0.1"]));
+  all.add(record("home", "web", false, ["10.32.0.2"]));
+  for (let at = 0; at < replicaAddressesMax / 2; at++) all.add(record("home", "job", false, twoAddresses(at)));
+  all.add(record("hostile", "job", true, []));
+  const { index, ignoredHosts } = withinReplicaLimit(all, []);
+  expect([index.winnersOf("web", 0).length, index.winnersOf("job", 0).length]).toEqual([2, 1]);
+  expect(declaredIn(index).map(({ name }) => name)).toEqual(["web", "job"]);
+  expect([...ignoredHosts]).toEqual([["home", "unlabelled"]]);
 });
