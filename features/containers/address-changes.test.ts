@@ -98,6 +98,7 @@ test("the notice outlasts a launch and a re-creation, is hidden while the contai
 test.each([
   ["a container with another name", { name: "blog" }],
   ["a throw-away container", { isThrowAway: true }],
+  ["a replica of a service", { names: [{ name: "web.weave.internal", source: "settings", isService: true } as const] }],
   ["another network", { network: 7 }],
   ["another subnet", { addresses: [parseAddressWithPrefix("10.39.7.1/24") as Cidr] }],
 ])("there is no notice for %s", async (_, more) => {

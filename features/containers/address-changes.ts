@@ -69,6 +69,8 @@ export function changeNoticesOf(
 function describeChange(row: EndpointRow, last: LastAddress | undefined, unixMs: number, defersStarts: boolean) {
   if (last?.change === undefined || row.inside === undefined) return undefined;
   const { from, atMs, cause, isSameContainer } = last.change;
+  // The clients of a replica use the service address, which has not changed.
+  if (row.names.some(({ isService }) => isService)) return undefined;
   if (row.isThrowAway && !isSameContainer) return undefined;
   if (Math.abs(unixMs - atMs) >= reportedForMs || !row.addresses.some(({ address }) => address === last.address))
     return undefined;
