@@ -69,12 +69,18 @@ function healthOf({ ready, replicas }: Service): ServiceView["health"] {
 export function statusLineOf(table: ServiceTable, zone: Pick<ViewDeps, "domain">): string | undefined {
   const services = table.all.filter(({ isRetired }) => !isRetired);
   if (services.length === 0) return undefined;
-  const { ok = [], degraded = [], down = [] } = Object.groupBy(services, healthOf);
+  const stateOf = (service: Service) =>
+    service.address === undefined && healthOf(service) !== "down" ? "unaddressed" : healthOf(service);
+  const { ok = [], degraded = [], down = [], unaddressed = [] } = Object.groupBy(services, stateOf);
   const listed = (some: readonly Service[], label: string) => {
     const names = some.map(({ name }) => withoutDomain(name, zone));
     return names.length === 0 ? [] : [`${label}: ${abridged(names, namesShownMax, ", ")}`];
   };
-  const problems = [...listed(down, "no ready replica"), ...listed(degraded, "degraded")];
+  const problems = [
+    ...listed(down, "no ready replica"),
+    ...listed(unaddressed, "no service address"),
+    ...listed(degraded, "degraded"),
+  ];
   return [`${ok.length} of ${services.length} ok`, ...problems].join("; ");
 }
 

@@ -63,11 +63,22 @@ export async function set(words: readonly string[], options: SetOptions): Promis
     );
   if (running !== undefined) await assertRestartable();
   const restarted = running !== undefined && !(await runsAs(orders));
+  const advice = serviceRangeAdvice(readSettings(), orders.configuration);
   if (restarted) await restart(orders, running.router, json);
   else storeWithProxy(orders.configuration);
+  if (advice !== undefined && (running !== undefined || hasIdentity())) note(`weave: ${advice}`);
   print({ json }, { changed: restarted || !isStored, restarted }, () =>
     running ? `stored in ${configFile}, and in effect` : `stored in ${configFile} for the next start of the router`,
   );
+}
+
+/** Returns what the user must do if two texts of weave.conf have different service ranges. */
+export function serviceRangeAdvice(before: string, after: string): string | undefined {
+  const option = "service-range";
+  const fallback = launchOptions.find(({ name }) => name === option)?.fallback;
+  const rangeIn = (text: string) => storedValue(option, text) ?? fallback;
+  if (rangeIn(before) === rangeIn(after)) return undefined;
+  return "all services get new addresses on this host. Restart the containers here that use services, because the old addresses stop working";
 }
 
 /** @throws CONFIG_INVALID */
