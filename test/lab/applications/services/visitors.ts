@@ -27,15 +27,18 @@ export interface Load {
 }
 
 const workers = 10;
+/** The group id that hey runs with. It tells hey's connections from those that a test makes beside the load. */
+const loadGroup = 4_242;
 let loadsStarted = 0;
 
 /** Starts hey against a port of the server, and returns when its requests flow. */
 export async function startLoad(lab: ContainerLab, port: number, requestsPerSecond: number): Promise<Load> {
   // hey reports only at its end, so the kernel counts its connections. Only a connection's first packet is unconfirmed.
-  const firstPackets = `tcp dport ${port} ct status & confirmed == 0`;
+  const firstPackets = `meta skgid ${loadGroup} tcp dport ${port} ct status & confirmed == 0`;
   const made = await counting(lab, internet, `load${++loadsStarted}`, "output priority 0", firstPackets);
   const flags = ["-z", "1h", "-c", `${workers}`, "-q", `${requestsPerSecond / workers}`, "-disable-keepalive"];
-  const hey = lab.start(internet, await installHey(), ...flags, siteAt(port));
+  const inGroup = [`--regid=${loadGroup}`, "--clear-groups"];
+  const hey = lab.start(internet, "setpriv", ...inGroup, await installHey(), ...flags, siteAt(port));
   const reach = (requests: number) =>
     until(async () => (await made()) >= requests, { what: `${requests} requests`, timeoutMs: 600_000, everyMs: 500 });
   await reach(workers);
