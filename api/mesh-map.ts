@@ -118,7 +118,7 @@ export const MapHostView = v.object({
     "Milliseconds since the host last described itself. Null if it never did; then `version` and the fields after `containers` are empty.",
   ),
   version: v.nullable(v.string()),
-  containers: about(v.array(MappedContainerView), "As the host last published them, also if it is away."),
+  containers: about(v.array(MappedContainerView), "As the host last published them, even if it is unreachable now."),
   cutOff: about(
     v.array(v.object({ address: v.string(), reason: v.string() })),
     "The host drops all packets of the containers with these addresses.",

@@ -4341,7 +4341,7 @@ components:
                 required: [state, ingress, egress, openPorts, ownNetworks]
                 description: Present if the request asks for it.
             required: [id, name, addresses, networks, names, health, bytesIn, bytesOut]
-          description: As the host last published them, also if it is away.
+          description: As the host last published them, even if it is unreachable now.
         cutOff:
           type: array
           items:

@@ -35,7 +35,7 @@ export interface ListedContainer {
   /** When the container was created and last started, in milliseconds since 1970 by its host's clock. */
   readonly createdAt: number;
   readonly startedAt: number;
-  /** It is `unhealthy` also while it is paused, and until its first check has passed. Otherwise `none` without a check. */
+  /** A container is `unhealthy` while it is paused, too, and until its first check has passed. `none`: it has no check. */
   readonly health: "none" | "healthy" | "unhealthy";
   /** Whether it has received its stop signal. */
   readonly isStopping: boolean;

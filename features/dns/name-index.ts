@@ -244,7 +244,7 @@ export class NameIndex {
 
   /**
    * Returns the replicas of NAME for `tasks.NAME`, renamed to that. Returns undefined for any other name, and if
-   * somebody has registered the name itself with a higher precedence than NAME.
+   * the name itself is registered with a higher precedence than NAME.
    */
   #tasks(name: string, network: number): readonly NameRecord[] | undefined {
     const target = withoutTasks(name);

@@ -57,7 +57,7 @@ function containerNamesOn(host: PeerKey, deps: ViewDeps): ReadonlyMap<string, st
   return new Map(containers.map(({ id, name, names }) => [id, name ?? withoutDomain(names[0]?.name ?? id, deps)]));
 }
 
-/** Replicas that are stopping or stopped do not degrade a service, because somebody has asked for that. */
+/** Replicas that are stopping or stopped do not degrade a service, because a user has stopped them. */
 function healthOf({ ready, replicas }: Service): ServiceView["health"] {
   if (ready.length === 0) return "down";
   return replicas.map(replicaStateOf).some((state) => state === "unhealthy" || state === "unreachable")

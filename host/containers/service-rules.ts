@@ -4,7 +4,7 @@ import { listRules } from "../nftables/listing.ts";
 
 /** The nftables table inside a client of services. */
 export const servicesTableId = { family: "ip", name: "weave_services" } as const;
-/** The metric by which the route to the service range is recognized, also after the range has been changed. */
+/** The metric by which the route to the service range is recognized, even after the range has been changed. */
 export const serviceRouteMetric = 6784;
 
 /**

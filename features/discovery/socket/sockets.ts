@@ -33,7 +33,7 @@ export class Sockets {
     this.#self = self;
     this.#throttle = new Throttle(clock);
     this.#held = HeldSockets.at(paths.datapathSocket);
-    // Take them now, because sockets that nobody has taken are closed soon after the DNS server has begun.
+    // Take them now, because unclaimed sockets are closed soon after the DNS server has begun.
     const take = () => this.#held.take(ownNetnsIdentity, "unix");
     for (let descriptor = take(); descriptor !== undefined; descriptor = take()) {
       const [, , name = ""] = loadAddon().describeSocket(descriptor).split(" ");
