@@ -237,7 +237,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "respond: isStream -> false": "Only short responses are cached, and they are the same by TCP and by UDP.",
     "respond: key === undefined -> false": "The cache has nothing under an undefined key.",
     "respond: kept !== undefined -> false": shortcut,
-    "respond: key !== undefined && answer.answers.length <= 1 -> false": shortcut,
+    "respond: key !== undefined && answer.answers.length <= 1 && !overlay?.isUsed -> false": shortcut,
     "respond: answer.answers.length <= 1 -> true":
       "The same client would get the same addresses, only without shuffling.",
     "#find: this.#keptRevision !== this.#index.revision.get() -> true": shortcut,
