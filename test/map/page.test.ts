@@ -185,7 +185,7 @@ test("a hidden page sends no requests", () =>
     });
     await page.clock.runFor(60_000);
     expect(asked).toBe(0);
-    const next = page.waitForRequest(/\/v1\/map$/);
+    const next = page.waitForRequest(/\/v1\/map\?/);
     await hide(false);
     await next;
   }));
