@@ -10,7 +10,7 @@ interface Table {
 /** All tables of commands, in the order in which the help lists them. */
 const tables: readonly Table[] = [
   {
-    everyday: ["launch", "join", "invite", "connect", "set", "stop", "reset", "recover"],
+    everyday: ["launch", "join", "invite", "connect", "set", "stop", "reset"],
     load: () => import("./mesh.ts"),
   },
   { everyday: ["host"], load: () => import("./hosts.ts") },
