@@ -1345,6 +1345,1594 @@ paths:
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/decisions:
+    post:
+      summary: Decide whether new connections may pass. Asks the other hosts for their facts, and sends no probe
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                connections:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      from:
+                        oneOf:
+                          - type: object
+                            properties: {kind: {const: container}, address: {type: string, minLength: 1, maxLength: 4096}}
+                            required: [kind, address]
+                          - type: object
+                            properties:
+                              kind: {const: host}
+                              host:
+                                type: string
+                                minLength: 1
+                                maxLength: 4096
+                                description: The host on which the program runs.
+                            required: [kind, host]
+                          - type: object
+                            properties:
+                              kind: {const: outside}
+                              address: {type: string, minLength: 1, maxLength: 4096}
+                              host:
+                                type: string
+                                minLength: 1
+                                maxLength: 4096
+                                description: The host at which its packets arrive.
+                              interface:
+                                type: string
+                                minLength: 1
+                                maxLength: 4096
+                                description: "The interface on which they arrive. Default: the one that leads back."
+                            required: [kind, address, host]
+                      to: {type: string, minLength: 1, maxLength: 4096}
+                      source: {type: string, minLength: 1, maxLength: 4096}
+                      protocol:
+                        enum: [tcp, udp, sctp, icmp, other]
+                        type: string
+                        description: "`icmp` is an echo request of either IP family. `other` is any other protocol without ports, such as GRE."
+                      port:
+                        type: integer
+                        minimum: 1
+                        maximum: 65535
+                        description: Required for tcp, udp and sctp, and ignored otherwise.
+                    required: [from, to, protocol]
+                  maxItems: 20000
+              required: [connections]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  decisions:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        outcome:
+                          oneOf:
+                            - type: object
+                              properties:
+                                verdict: {const: allowed}
+                                dialled:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination before NAT.
+                                server:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination after NAT, as far as the packet got.
+                                client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                translatedBy:
+                                  type: array
+                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  description: The features that rewrote the destination, in order.
+                                hops:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                      entry:
+                                        type: object
+                                        properties:
+                                          kind:
+                                            enum: [container, egress, mesh, host, outside]
+                                            type: string
+                                            description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                              `mesh`: the path from or to another host. `host`: a program on the host.
+                                              `outside`: any other interface."
+                                          name:
+                                            anyOf: [{type: string}, {type: "null"}]
+                                            description: The name of the container, of the other host, or of the interface.
+                                        required: [kind, name]
+                                      exit:
+                                        anyOf:
+                                          - type: object
+                                            properties:
+                                              kind:
+                                                enum: [container, egress, mesh, host, outside]
+                                                type: string
+                                                description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                  `mesh`: the path from or to another host. `host`: a program on the
+                                                  host. `outside`: any other interface."
+                                              name:
+                                                anyOf: [{type: string}, {type: "null"}]
+                                                description: The name of the container, of the other host, or of the interface.
+                                            required: [kind, name]
+                                          - {type: "null"}
+                                        description: Null if the packet was stopped before it had a route.
+                                      source: {type: string, description: The source address with which the packet entered this host.}
+                                      destination: {type: string, description: The destination address after this host's translation.}
+                                      port: {anyOf: [{type: integer}, {type: "null"}]}
+                                    required: [host, entry, exit, source, destination, port]
+                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                policies:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      direction: {enum: [egress, ingress], type: string}
+                                      pod:
+                                        type: string
+                                        description: The container or pod that the policies select, as `namespace/name`.
+                                      allowed: {type: boolean}
+                                      policies:
+                                        type: array
+                                        items: {type: string}
+                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                      rule:
+                                        anyOf: [{type: string}, {type: "null"}]
+                                        description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                    required: [direction, pod, allowed, policies, rule]
+                                  description: The verdict at each end that a policy selects.
+                              required: [verdict, dialled, server, client, translatedBy, hops, policies]
+                            - type: object
+                              properties:
+                                verdict: {const: denied}
+                                reason:
+                                  enum:
+                                    [
+                                      policy_egress,
+                                      policy_ingress,
+                                      egress_label,
+                                      labels_unknown,
+                                      spoofed,
+                                      forged_source,
+                                      misaddressed,
+                                      isolated,
+                                      not_exposed,
+                                      no_gateway,
+                                      private_client,
+                                      local_only,
+                                      loop,
+                                      confined,
+                                      no_route,
+                                      no_address,
+                                      no_receiver,
+                                      no_path
+                                    ]
+                                  type: string
+                                  description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                    `egress_label`: the sender's label weave.egress does not permit it.
+                                    `labels_unknown`: the container is cut off until its labels are known. `spoofed`: a
+                                    container used a source address or a role that it was not given. `forged_source`:
+                                    its source address cannot come from that interface or that program. `misaddressed`:
+                                    it is not for the container or the host that it reached, or is an ICMP error about a
+                                    packet from another address. `isolated`: networks are separate. `not_exposed`: only
+                                    weave expose and routes connect the mesh with a host and its other networks.
+                                    `no_gateway`: no announced route allows it, or a published port or a service has no
+                                    container. `private_client`: a client of a published port has a private address and
+                                    needs --masquerade, or has no return route by its interface. `local_only`: its
+                                    protocol or address must stay on one host or link. `loop`: it would circle, or carry
+                                    a tunnel inside itself. `confined`: an admin has confined a host to other networks
+                                    or routes. `no_route`: the sender or its host has no route to the destination.
+                                    `no_address`: the sender has no address of the destination's IP family.
+                                    `no_receiver`: no container or host has the destination address. `no_path`: the
+                                    other host is not reachable."
+                                host:
+                                  type: object
+                                  properties: {id: {type: string}, name: {type: string}}
+                                  required: [id, name]
+                                  description: The host that stops the packet.
+                                sentence: {type: string}
+                                remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                dialled:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination before NAT.
+                                server:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination after NAT, as far as the packet got.
+                                client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                translatedBy:
+                                  type: array
+                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  description: The features that rewrote the destination, in order.
+                                hops:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                      entry:
+                                        type: object
+                                        properties:
+                                          kind:
+                                            enum: [container, egress, mesh, host, outside]
+                                            type: string
+                                            description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                              `mesh`: the path from or to another host. `host`: a program on the host.
+                                              `outside`: any other interface."
+                                          name:
+                                            anyOf: [{type: string}, {type: "null"}]
+                                            description: The name of the container, of the other host, or of the interface.
+                                        required: [kind, name]
+                                      exit:
+                                        anyOf:
+                                          - type: object
+                                            properties:
+                                              kind:
+                                                enum: [container, egress, mesh, host, outside]
+                                                type: string
+                                                description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                  `mesh`: the path from or to another host. `host`: a program on the
+                                                  host. `outside`: any other interface."
+                                              name:
+                                                anyOf: [{type: string}, {type: "null"}]
+                                                description: The name of the container, of the other host, or of the interface.
+                                            required: [kind, name]
+                                          - {type: "null"}
+                                        description: Null if the packet was stopped before it had a route.
+                                      source: {type: string, description: The source address with which the packet entered this host.}
+                                      destination: {type: string, description: The destination address after this host's translation.}
+                                      port: {anyOf: [{type: integer}, {type: "null"}]}
+                                    required: [host, entry, exit, source, destination, port]
+                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                policies:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      direction: {enum: [egress, ingress], type: string}
+                                      pod:
+                                        type: string
+                                        description: The container or pod that the policies select, as `namespace/name`.
+                                      allowed: {type: boolean}
+                                      policies:
+                                        type: array
+                                        items: {type: string}
+                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                      rule:
+                                        anyOf: [{type: string}, {type: "null"}]
+                                        description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                    required: [direction, pod, allowed, policies, rule]
+                                  description: The verdict at each end that a policy selects.
+                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                            - type: object
+                              properties:
+                                verdict: {const: unknown}
+                                reason:
+                                  enum: [host_facts, enforcement, cluster_policies]
+                                  type: string
+                                  description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
+                                    is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
+                                    cluster whose policies or Services this host does not know."
+                                host:
+                                  type: object
+                                  properties: {id: {type: string}, name: {type: string}}
+                                  required: [id, name]
+                                  description: The host that the missing fact is about.
+                                sentence: {type: string}
+                                remedy: {anyOf: [{type: string}, {type: "null"}]}
+                                expected:
+                                  type: object
+                                  properties:
+                                    reason:
+                                      enum:
+                                        [
+                                          policy_egress,
+                                          policy_ingress,
+                                          egress_label,
+                                          labels_unknown,
+                                          spoofed,
+                                          forged_source,
+                                          misaddressed,
+                                          isolated,
+                                          not_exposed,
+                                          no_gateway,
+                                          private_client,
+                                          local_only,
+                                          loop,
+                                          confined,
+                                          no_route,
+                                          no_address,
+                                          no_receiver,
+                                          no_path
+                                        ]
+                                      type: string
+                                      description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                        `egress_label`: the sender's label weave.egress does not permit it.
+                                        `labels_unknown`: the container is cut off until its labels are known.
+                                        `spoofed`: a container used a source address or a role that it was not given.
+                                        `forged_source`: its source address cannot come from that interface or that
+                                        program. `misaddressed`: it is not for the container or the host that it
+                                        reached, or is an ICMP error about a packet from another address. `isolated`:
+                                        networks are separate. `not_exposed`: only weave expose and routes connect the
+                                        mesh with a host and its other networks. `no_gateway`: no announced route allows
+                                        it, or a published port or a service has no container. `private_client`: a
+                                        client of a published port has a private address and needs --masquerade, or has
+                                        no return route by its interface. `local_only`: its protocol or address must
+                                        stay on one host or link. `loop`: it would circle, or carry a tunnel inside
+                                        itself. `confined`: an admin has confined a host to other networks or routes.
+                                        `no_route`: the sender or its host has no route to the destination.
+                                        `no_address`: the sender has no address of the destination's IP family.
+                                        `no_receiver`: no container or host has the destination address. `no_path`: the
+                                        other host is not reachable."
+                                    host:
+                                      type: object
+                                      properties: {id: {type: string}, name: {type: string}}
+                                      required: [id, name]
+                                      description: The host that stops the packet.
+                                    sentence: {type: string}
+                                    remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                  required: [reason, host, sentence, remedy]
+                                  description: "For `enforcement`: the denial that the host should enforce."
+                                dialled:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination before NAT.
+                                server:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination after NAT, as far as the packet got.
+                                client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                translatedBy:
+                                  type: array
+                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  description: The features that rewrote the destination, in order.
+                                hops:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                      entry:
+                                        type: object
+                                        properties:
+                                          kind:
+                                            enum: [container, egress, mesh, host, outside]
+                                            type: string
+                                            description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                              `mesh`: the path from or to another host. `host`: a program on the host.
+                                              `outside`: any other interface."
+                                          name:
+                                            anyOf: [{type: string}, {type: "null"}]
+                                            description: The name of the container, of the other host, or of the interface.
+                                        required: [kind, name]
+                                      exit:
+                                        anyOf:
+                                          - type: object
+                                            properties:
+                                              kind:
+                                                enum: [container, egress, mesh, host, outside]
+                                                type: string
+                                                description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                  `mesh`: the path from or to another host. `host`: a program on the
+                                                  host. `outside`: any other interface."
+                                              name:
+                                                anyOf: [{type: string}, {type: "null"}]
+                                                description: The name of the container, of the other host, or of the interface.
+                                            required: [kind, name]
+                                          - {type: "null"}
+                                        description: Null if the packet was stopped before it had a route.
+                                      source: {type: string, description: The source address with which the packet entered this host.}
+                                      destination: {type: string, description: The destination address after this host's translation.}
+                                      port: {anyOf: [{type: integer}, {type: "null"}]}
+                                    required: [host, entry, exit, source, destination, port]
+                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                policies:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      direction: {enum: [egress, ingress], type: string}
+                                      pod:
+                                        type: string
+                                        description: The container or pod that the policies select, as `namespace/name`.
+                                      allowed: {type: boolean}
+                                      policies:
+                                        type: array
+                                        items: {type: string}
+                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                      rule:
+                                        anyOf: [{type: string}, {type: "null"}]
+                                        description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                    required: [direction, pod, allowed, policies, rule]
+                                  description: The verdict at each end that a policy selects.
+                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                          description: "If the kernel chooses among several servers, this is the most permissive outcome: allowed, then unknown,
+                            then denied."
+                        alternatives:
+                          type: array
+                          items:
+                            oneOf:
+                              - type: object
+                                properties:
+                                  verdict: {const: allowed}
+                                  dialled:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination before NAT.
+                                  server:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination after NAT, as far as the packet got.
+                                  client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                  translatedBy:
+                                    type: array
+                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    description: The features that rewrote the destination, in order.
+                                  hops:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                        entry:
+                                          type: object
+                                          properties:
+                                            kind:
+                                              enum: [container, egress, mesh, host, outside]
+                                              type: string
+                                              description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                `mesh`: the path from or to another host. `host`: a program on the host.
+                                                `outside`: any other interface."
+                                            name:
+                                              anyOf: [{type: string}, {type: "null"}]
+                                              description: The name of the container, of the other host, or of the interface.
+                                          required: [kind, name]
+                                        exit:
+                                          anyOf:
+                                            - type: object
+                                              properties:
+                                                kind:
+                                                  enum: [container, egress, mesh, host, outside]
+                                                  type: string
+                                                  description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                    `mesh`: the path from or to another host. `host`: a program on the
+                                                    host. `outside`: any other interface."
+                                                name:
+                                                  anyOf: [{type: string}, {type: "null"}]
+                                                  description: The name of the container, of the other host, or of the interface.
+                                              required: [kind, name]
+                                            - {type: "null"}
+                                          description: Null if the packet was stopped before it had a route.
+                                        source: {type: string, description: The source address with which the packet entered this host.}
+                                        destination: {type: string, description: The destination address after this host's translation.}
+                                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                                      required: [host, entry, exit, source, destination, port]
+                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  policies:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        direction: {enum: [egress, ingress], type: string}
+                                        pod:
+                                          type: string
+                                          description: The container or pod that the policies select, as `namespace/name`.
+                                        allowed: {type: boolean}
+                                        policies:
+                                          type: array
+                                          items: {type: string}
+                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                        rule:
+                                          anyOf: [{type: string}, {type: "null"}]
+                                          description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                      required: [direction, pod, allowed, policies, rule]
+                                    description: The verdict at each end that a policy selects.
+                                required: [verdict, dialled, server, client, translatedBy, hops, policies]
+                              - type: object
+                                properties:
+                                  verdict: {const: denied}
+                                  reason:
+                                    enum:
+                                      [
+                                        policy_egress,
+                                        policy_ingress,
+                                        egress_label,
+                                        labels_unknown,
+                                        spoofed,
+                                        forged_source,
+                                        misaddressed,
+                                        isolated,
+                                        not_exposed,
+                                        no_gateway,
+                                        private_client,
+                                        local_only,
+                                        loop,
+                                        confined,
+                                        no_route,
+                                        no_address,
+                                        no_receiver,
+                                        no_path
+                                      ]
+                                    type: string
+                                    description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                      `egress_label`: the sender's label weave.egress does not permit it.
+                                      `labels_unknown`: the container is cut off until its labels are known. `spoofed`:
+                                      a container used a source address or a role that it was not given.
+                                      `forged_source`: its source address cannot come from that interface or that
+                                      program. `misaddressed`: it is not for the container or the host that it reached,
+                                      or is an ICMP error about a packet from another address. `isolated`: networks are
+                                      separate. `not_exposed`: only weave expose and routes connect the mesh with a host
+                                      and its other networks. `no_gateway`: no announced route allows it, or a published
+                                      port or a service has no container. `private_client`: a client of a published port
+                                      has a private address and needs --masquerade, or has no return route by its
+                                      interface. `local_only`: its protocol or address must stay on one host or link.
+                                      `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                      confined a host to other networks or routes. `no_route`: the sender or its host
+                                      has no route to the destination. `no_address`: the sender has no address of the
+                                      destination's IP family. `no_receiver`: no container or host has the destination
+                                      address. `no_path`: the other host is not reachable."
+                                  host:
+                                    type: object
+                                    properties: {id: {type: string}, name: {type: string}}
+                                    required: [id, name]
+                                    description: The host that stops the packet.
+                                  sentence: {type: string}
+                                  remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                  dialled:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination before NAT.
+                                  server:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination after NAT, as far as the packet got.
+                                  client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                  translatedBy:
+                                    type: array
+                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    description: The features that rewrote the destination, in order.
+                                  hops:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                        entry:
+                                          type: object
+                                          properties:
+                                            kind:
+                                              enum: [container, egress, mesh, host, outside]
+                                              type: string
+                                              description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                `mesh`: the path from or to another host. `host`: a program on the host.
+                                                `outside`: any other interface."
+                                            name:
+                                              anyOf: [{type: string}, {type: "null"}]
+                                              description: The name of the container, of the other host, or of the interface.
+                                          required: [kind, name]
+                                        exit:
+                                          anyOf:
+                                            - type: object
+                                              properties:
+                                                kind:
+                                                  enum: [container, egress, mesh, host, outside]
+                                                  type: string
+                                                  description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                    `mesh`: the path from or to another host. `host`: a program on the
+                                                    host. `outside`: any other interface."
+                                                name:
+                                                  anyOf: [{type: string}, {type: "null"}]
+                                                  description: The name of the container, of the other host, or of the interface.
+                                              required: [kind, name]
+                                            - {type: "null"}
+                                          description: Null if the packet was stopped before it had a route.
+                                        source: {type: string, description: The source address with which the packet entered this host.}
+                                        destination: {type: string, description: The destination address after this host's translation.}
+                                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                                      required: [host, entry, exit, source, destination, port]
+                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  policies:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        direction: {enum: [egress, ingress], type: string}
+                                        pod:
+                                          type: string
+                                          description: The container or pod that the policies select, as `namespace/name`.
+                                        allowed: {type: boolean}
+                                        policies:
+                                          type: array
+                                          items: {type: string}
+                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                        rule:
+                                          anyOf: [{type: string}, {type: "null"}]
+                                          description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                      required: [direction, pod, allowed, policies, rule]
+                                    description: The verdict at each end that a policy selects.
+                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                              - type: object
+                                properties:
+                                  verdict: {const: unknown}
+                                  reason:
+                                    enum: [host_facts, enforcement, cluster_policies]
+                                    type: string
+                                    description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
+                                      is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
+                                      cluster whose policies or Services this host does not know."
+                                  host:
+                                    type: object
+                                    properties: {id: {type: string}, name: {type: string}}
+                                    required: [id, name]
+                                    description: The host that the missing fact is about.
+                                  sentence: {type: string}
+                                  remedy: {anyOf: [{type: string}, {type: "null"}]}
+                                  expected:
+                                    type: object
+                                    properties:
+                                      reason:
+                                        enum:
+                                          [
+                                            policy_egress,
+                                            policy_ingress,
+                                            egress_label,
+                                            labels_unknown,
+                                            spoofed,
+                                            forged_source,
+                                            misaddressed,
+                                            isolated,
+                                            not_exposed,
+                                            no_gateway,
+                                            private_client,
+                                            local_only,
+                                            loop,
+                                            confined,
+                                            no_route,
+                                            no_address,
+                                            no_receiver,
+                                            no_path
+                                          ]
+                                        type: string
+                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `labels_unknown`: the container is cut off until its labels are known.
+                                          `spoofed`: a container used a source address or a role that it was not given.
+                                          `forged_source`: its source address cannot come from that interface or that
+                                          program. `misaddressed`: it is not for the container or the host that it
+                                          reached, or is an ICMP error about a packet from another address. `isolated`:
+                                          networks are separate. `not_exposed`: only weave expose and routes connect the
+                                          mesh with a host and its other networks. `no_gateway`: no announced route
+                                          allows it, or a published port or a service has no container.
+                                          `private_client`: a client of a published port has a private address and needs
+                                          --masquerade, or has no return route by its interface. `local_only`: its
+                                          protocol or address must stay on one host or link. `loop`: it would circle, or
+                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
+                                          other networks or routes. `no_route`: the sender or its host has no route to
+                                          the destination. `no_address`: the sender has no address of the destination's
+                                          IP family. `no_receiver`: no container or host has the destination address.
+                                          `no_path`: the other host is not reachable."
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                        description: The host that stops the packet.
+                                      sentence: {type: string}
+                                      remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                    required: [reason, host, sentence, remedy]
+                                    description: "For `enforcement`: the denial that the host should enforce."
+                                  dialled:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination before NAT.
+                                  server:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination after NAT, as far as the packet got.
+                                  client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                  translatedBy:
+                                    type: array
+                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    description: The features that rewrote the destination, in order.
+                                  hops:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                        entry:
+                                          type: object
+                                          properties:
+                                            kind:
+                                              enum: [container, egress, mesh, host, outside]
+                                              type: string
+                                              description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                `mesh`: the path from or to another host. `host`: a program on the host.
+                                                `outside`: any other interface."
+                                            name:
+                                              anyOf: [{type: string}, {type: "null"}]
+                                              description: The name of the container, of the other host, or of the interface.
+                                          required: [kind, name]
+                                        exit:
+                                          anyOf:
+                                            - type: object
+                                              properties:
+                                                kind:
+                                                  enum: [container, egress, mesh, host, outside]
+                                                  type: string
+                                                  description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                    `mesh`: the path from or to another host. `host`: a program on the
+                                                    host. `outside`: any other interface."
+                                                name:
+                                                  anyOf: [{type: string}, {type: "null"}]
+                                                  description: The name of the container, of the other host, or of the interface.
+                                              required: [kind, name]
+                                            - {type: "null"}
+                                          description: Null if the packet was stopped before it had a route.
+                                        source: {type: string, description: The source address with which the packet entered this host.}
+                                        destination: {type: string, description: The destination address after this host's translation.}
+                                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                                      required: [host, entry, exit, source, destination, port]
+                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  policies:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        direction: {enum: [egress, ingress], type: string}
+                                        pod:
+                                          type: string
+                                          description: The container or pod that the policies select, as `namespace/name`.
+                                        allowed: {type: boolean}
+                                        policies:
+                                          type: array
+                                          items: {type: string}
+                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                        rule:
+                                          anyOf: [{type: string}, {type: "null"}]
+                                          description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                      required: [direction, pod, allowed, policies, rule]
+                                    description: The verdict at each end that a policy selects.
+                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                          description: The outcomes for the other servers, such as the replicas of a service.
+                      required: [outcome, alternatives]
+                    description: One for each connection, in the same order.
+                required: [decisions]
+        default:
+          description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS, CONTAINER_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/decisions/ports:
+    post:
+      summary: Decide on all protocols and ports between two ends
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                from:
+                  oneOf:
+                    - type: object
+                      properties: {kind: {const: container}, address: {type: string, minLength: 1, maxLength: 4096}}
+                      required: [kind, address]
+                    - type: object
+                      properties:
+                        kind: {const: host}
+                        host:
+                          type: string
+                          minLength: 1
+                          maxLength: 4096
+                          description: The host on which the program runs.
+                      required: [kind, host]
+                    - type: object
+                      properties:
+                        kind: {const: outside}
+                        address: {type: string, minLength: 1, maxLength: 4096}
+                        host:
+                          type: string
+                          minLength: 1
+                          maxLength: 4096
+                          description: The host at which its packets arrive.
+                        interface:
+                          type: string
+                          minLength: 1
+                          maxLength: 4096
+                          description: "The interface on which they arrive. Default: the one that leads back."
+                      required: [kind, address, host]
+                to: {type: string, minLength: 1, maxLength: 4096}
+                source: {type: string, minLength: 1, maxLength: 4096}
+              required: [from, to]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ranges:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        protocol:
+                          enum: [tcp, udp, sctp, icmp, other]
+                          type: string
+                          description: "`icmp` is an echo request of either IP family. `other` is any other protocol without ports, such as GRE."
+                        firstPort: {anyOf: [{type: integer}, {type: "null"}], description: Null for a protocol without ports.}
+                        lastPort:
+                          anyOf: [{type: integer}, {type: "null"}]
+                          description: The last port of the range, inclusive.
+                        outcome:
+                          oneOf:
+                            - type: object
+                              properties:
+                                verdict: {const: allowed}
+                                dialled:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination before NAT.
+                                server:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination after NAT, as far as the packet got.
+                                client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                translatedBy:
+                                  type: array
+                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  description: The features that rewrote the destination, in order.
+                                hops:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                      entry:
+                                        type: object
+                                        properties:
+                                          kind:
+                                            enum: [container, egress, mesh, host, outside]
+                                            type: string
+                                            description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                              `mesh`: the path from or to another host. `host`: a program on the host.
+                                              `outside`: any other interface."
+                                          name:
+                                            anyOf: [{type: string}, {type: "null"}]
+                                            description: The name of the container, of the other host, or of the interface.
+                                        required: [kind, name]
+                                      exit:
+                                        anyOf:
+                                          - type: object
+                                            properties:
+                                              kind:
+                                                enum: [container, egress, mesh, host, outside]
+                                                type: string
+                                                description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                  `mesh`: the path from or to another host. `host`: a program on the
+                                                  host. `outside`: any other interface."
+                                              name:
+                                                anyOf: [{type: string}, {type: "null"}]
+                                                description: The name of the container, of the other host, or of the interface.
+                                            required: [kind, name]
+                                          - {type: "null"}
+                                        description: Null if the packet was stopped before it had a route.
+                                      source: {type: string, description: The source address with which the packet entered this host.}
+                                      destination: {type: string, description: The destination address after this host's translation.}
+                                      port: {anyOf: [{type: integer}, {type: "null"}]}
+                                    required: [host, entry, exit, source, destination, port]
+                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                policies:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      direction: {enum: [egress, ingress], type: string}
+                                      pod:
+                                        type: string
+                                        description: The container or pod that the policies select, as `namespace/name`.
+                                      allowed: {type: boolean}
+                                      policies:
+                                        type: array
+                                        items: {type: string}
+                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                      rule:
+                                        anyOf: [{type: string}, {type: "null"}]
+                                        description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                    required: [direction, pod, allowed, policies, rule]
+                                  description: The verdict at each end that a policy selects.
+                              required: [verdict, dialled, server, client, translatedBy, hops, policies]
+                            - type: object
+                              properties:
+                                verdict: {const: denied}
+                                reason:
+                                  enum:
+                                    [
+                                      policy_egress,
+                                      policy_ingress,
+                                      egress_label,
+                                      labels_unknown,
+                                      spoofed,
+                                      forged_source,
+                                      misaddressed,
+                                      isolated,
+                                      not_exposed,
+                                      no_gateway,
+                                      private_client,
+                                      local_only,
+                                      loop,
+                                      confined,
+                                      no_route,
+                                      no_address,
+                                      no_receiver,
+                                      no_path
+                                    ]
+                                  type: string
+                                  description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                    `egress_label`: the sender's label weave.egress does not permit it.
+                                    `labels_unknown`: the container is cut off until its labels are known. `spoofed`: a
+                                    container used a source address or a role that it was not given. `forged_source`:
+                                    its source address cannot come from that interface or that program. `misaddressed`:
+                                    it is not for the container or the host that it reached, or is an ICMP error about a
+                                    packet from another address. `isolated`: networks are separate. `not_exposed`: only
+                                    weave expose and routes connect the mesh with a host and its other networks.
+                                    `no_gateway`: no announced route allows it, or a published port or a service has no
+                                    container. `private_client`: a client of a published port has a private address and
+                                    needs --masquerade, or has no return route by its interface. `local_only`: its
+                                    protocol or address must stay on one host or link. `loop`: it would circle, or carry
+                                    a tunnel inside itself. `confined`: an admin has confined a host to other networks
+                                    or routes. `no_route`: the sender or its host has no route to the destination.
+                                    `no_address`: the sender has no address of the destination's IP family.
+                                    `no_receiver`: no container or host has the destination address. `no_path`: the
+                                    other host is not reachable."
+                                host:
+                                  type: object
+                                  properties: {id: {type: string}, name: {type: string}}
+                                  required: [id, name]
+                                  description: The host that stops the packet.
+                                sentence: {type: string}
+                                remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                dialled:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination before NAT.
+                                server:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination after NAT, as far as the packet got.
+                                client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                translatedBy:
+                                  type: array
+                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  description: The features that rewrote the destination, in order.
+                                hops:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                      entry:
+                                        type: object
+                                        properties:
+                                          kind:
+                                            enum: [container, egress, mesh, host, outside]
+                                            type: string
+                                            description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                              `mesh`: the path from or to another host. `host`: a program on the host.
+                                              `outside`: any other interface."
+                                          name:
+                                            anyOf: [{type: string}, {type: "null"}]
+                                            description: The name of the container, of the other host, or of the interface.
+                                        required: [kind, name]
+                                      exit:
+                                        anyOf:
+                                          - type: object
+                                            properties:
+                                              kind:
+                                                enum: [container, egress, mesh, host, outside]
+                                                type: string
+                                                description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                  `mesh`: the path from or to another host. `host`: a program on the
+                                                  host. `outside`: any other interface."
+                                              name:
+                                                anyOf: [{type: string}, {type: "null"}]
+                                                description: The name of the container, of the other host, or of the interface.
+                                            required: [kind, name]
+                                          - {type: "null"}
+                                        description: Null if the packet was stopped before it had a route.
+                                      source: {type: string, description: The source address with which the packet entered this host.}
+                                      destination: {type: string, description: The destination address after this host's translation.}
+                                      port: {anyOf: [{type: integer}, {type: "null"}]}
+                                    required: [host, entry, exit, source, destination, port]
+                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                policies:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      direction: {enum: [egress, ingress], type: string}
+                                      pod:
+                                        type: string
+                                        description: The container or pod that the policies select, as `namespace/name`.
+                                      allowed: {type: boolean}
+                                      policies:
+                                        type: array
+                                        items: {type: string}
+                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                      rule:
+                                        anyOf: [{type: string}, {type: "null"}]
+                                        description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                    required: [direction, pod, allowed, policies, rule]
+                                  description: The verdict at each end that a policy selects.
+                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                            - type: object
+                              properties:
+                                verdict: {const: unknown}
+                                reason:
+                                  enum: [host_facts, enforcement, cluster_policies]
+                                  type: string
+                                  description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
+                                    is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
+                                    cluster whose policies or Services this host does not know."
+                                host:
+                                  type: object
+                                  properties: {id: {type: string}, name: {type: string}}
+                                  required: [id, name]
+                                  description: The host that the missing fact is about.
+                                sentence: {type: string}
+                                remedy: {anyOf: [{type: string}, {type: "null"}]}
+                                expected:
+                                  type: object
+                                  properties:
+                                    reason:
+                                      enum:
+                                        [
+                                          policy_egress,
+                                          policy_ingress,
+                                          egress_label,
+                                          labels_unknown,
+                                          spoofed,
+                                          forged_source,
+                                          misaddressed,
+                                          isolated,
+                                          not_exposed,
+                                          no_gateway,
+                                          private_client,
+                                          local_only,
+                                          loop,
+                                          confined,
+                                          no_route,
+                                          no_address,
+                                          no_receiver,
+                                          no_path
+                                        ]
+                                      type: string
+                                      description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                        `egress_label`: the sender's label weave.egress does not permit it.
+                                        `labels_unknown`: the container is cut off until its labels are known.
+                                        `spoofed`: a container used a source address or a role that it was not given.
+                                        `forged_source`: its source address cannot come from that interface or that
+                                        program. `misaddressed`: it is not for the container or the host that it
+                                        reached, or is an ICMP error about a packet from another address. `isolated`:
+                                        networks are separate. `not_exposed`: only weave expose and routes connect the
+                                        mesh with a host and its other networks. `no_gateway`: no announced route allows
+                                        it, or a published port or a service has no container. `private_client`: a
+                                        client of a published port has a private address and needs --masquerade, or has
+                                        no return route by its interface. `local_only`: its protocol or address must
+                                        stay on one host or link. `loop`: it would circle, or carry a tunnel inside
+                                        itself. `confined`: an admin has confined a host to other networks or routes.
+                                        `no_route`: the sender or its host has no route to the destination.
+                                        `no_address`: the sender has no address of the destination's IP family.
+                                        `no_receiver`: no container or host has the destination address. `no_path`: the
+                                        other host is not reachable."
+                                    host:
+                                      type: object
+                                      properties: {id: {type: string}, name: {type: string}}
+                                      required: [id, name]
+                                      description: The host that stops the packet.
+                                    sentence: {type: string}
+                                    remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                  required: [reason, host, sentence, remedy]
+                                  description: "For `enforcement`: the denial that the host should enforce."
+                                dialled:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination before NAT.
+                                server:
+                                  type: object
+                                  properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                  required: [address, port]
+                                  description: The destination after NAT, as far as the packet got.
+                                client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                translatedBy:
+                                  type: array
+                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  description: The features that rewrote the destination, in order.
+                                hops:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                      entry:
+                                        type: object
+                                        properties:
+                                          kind:
+                                            enum: [container, egress, mesh, host, outside]
+                                            type: string
+                                            description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                              `mesh`: the path from or to another host. `host`: a program on the host.
+                                              `outside`: any other interface."
+                                          name:
+                                            anyOf: [{type: string}, {type: "null"}]
+                                            description: The name of the container, of the other host, or of the interface.
+                                        required: [kind, name]
+                                      exit:
+                                        anyOf:
+                                          - type: object
+                                            properties:
+                                              kind:
+                                                enum: [container, egress, mesh, host, outside]
+                                                type: string
+                                                description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                  `mesh`: the path from or to another host. `host`: a program on the
+                                                  host. `outside`: any other interface."
+                                              name:
+                                                anyOf: [{type: string}, {type: "null"}]
+                                                description: The name of the container, of the other host, or of the interface.
+                                            required: [kind, name]
+                                          - {type: "null"}
+                                        description: Null if the packet was stopped before it had a route.
+                                      source: {type: string, description: The source address with which the packet entered this host.}
+                                      destination: {type: string, description: The destination address after this host's translation.}
+                                      port: {anyOf: [{type: integer}, {type: "null"}]}
+                                    required: [host, entry, exit, source, destination, port]
+                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                policies:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      direction: {enum: [egress, ingress], type: string}
+                                      pod:
+                                        type: string
+                                        description: The container or pod that the policies select, as `namespace/name`.
+                                      allowed: {type: boolean}
+                                      policies:
+                                        type: array
+                                        items: {type: string}
+                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                      rule:
+                                        anyOf: [{type: string}, {type: "null"}]
+                                        description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                    required: [direction, pod, allowed, policies, rule]
+                                  description: The verdict at each end that a policy selects.
+                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                          description: "If the kernel chooses among several servers, this is the most permissive outcome: allowed, then unknown,
+                            then denied."
+                        alternatives:
+                          type: array
+                          items:
+                            oneOf:
+                              - type: object
+                                properties:
+                                  verdict: {const: allowed}
+                                  dialled:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination before NAT.
+                                  server:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination after NAT, as far as the packet got.
+                                  client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                  translatedBy:
+                                    type: array
+                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    description: The features that rewrote the destination, in order.
+                                  hops:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                        entry:
+                                          type: object
+                                          properties:
+                                            kind:
+                                              enum: [container, egress, mesh, host, outside]
+                                              type: string
+                                              description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                `mesh`: the path from or to another host. `host`: a program on the host.
+                                                `outside`: any other interface."
+                                            name:
+                                              anyOf: [{type: string}, {type: "null"}]
+                                              description: The name of the container, of the other host, or of the interface.
+                                          required: [kind, name]
+                                        exit:
+                                          anyOf:
+                                            - type: object
+                                              properties:
+                                                kind:
+                                                  enum: [container, egress, mesh, host, outside]
+                                                  type: string
+                                                  description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                    `mesh`: the path from or to another host. `host`: a program on the
+                                                    host. `outside`: any other interface."
+                                                name:
+                                                  anyOf: [{type: string}, {type: "null"}]
+                                                  description: The name of the container, of the other host, or of the interface.
+                                              required: [kind, name]
+                                            - {type: "null"}
+                                          description: Null if the packet was stopped before it had a route.
+                                        source: {type: string, description: The source address with which the packet entered this host.}
+                                        destination: {type: string, description: The destination address after this host's translation.}
+                                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                                      required: [host, entry, exit, source, destination, port]
+                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  policies:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        direction: {enum: [egress, ingress], type: string}
+                                        pod:
+                                          type: string
+                                          description: The container or pod that the policies select, as `namespace/name`.
+                                        allowed: {type: boolean}
+                                        policies:
+                                          type: array
+                                          items: {type: string}
+                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                        rule:
+                                          anyOf: [{type: string}, {type: "null"}]
+                                          description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                      required: [direction, pod, allowed, policies, rule]
+                                    description: The verdict at each end that a policy selects.
+                                required: [verdict, dialled, server, client, translatedBy, hops, policies]
+                              - type: object
+                                properties:
+                                  verdict: {const: denied}
+                                  reason:
+                                    enum:
+                                      [
+                                        policy_egress,
+                                        policy_ingress,
+                                        egress_label,
+                                        labels_unknown,
+                                        spoofed,
+                                        forged_source,
+                                        misaddressed,
+                                        isolated,
+                                        not_exposed,
+                                        no_gateway,
+                                        private_client,
+                                        local_only,
+                                        loop,
+                                        confined,
+                                        no_route,
+                                        no_address,
+                                        no_receiver,
+                                        no_path
+                                      ]
+                                    type: string
+                                    description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                      `egress_label`: the sender's label weave.egress does not permit it.
+                                      `labels_unknown`: the container is cut off until its labels are known. `spoofed`:
+                                      a container used a source address or a role that it was not given.
+                                      `forged_source`: its source address cannot come from that interface or that
+                                      program. `misaddressed`: it is not for the container or the host that it reached,
+                                      or is an ICMP error about a packet from another address. `isolated`: networks are
+                                      separate. `not_exposed`: only weave expose and routes connect the mesh with a host
+                                      and its other networks. `no_gateway`: no announced route allows it, or a published
+                                      port or a service has no container. `private_client`: a client of a published port
+                                      has a private address and needs --masquerade, or has no return route by its
+                                      interface. `local_only`: its protocol or address must stay on one host or link.
+                                      `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                      confined a host to other networks or routes. `no_route`: the sender or its host
+                                      has no route to the destination. `no_address`: the sender has no address of the
+                                      destination's IP family. `no_receiver`: no container or host has the destination
+                                      address. `no_path`: the other host is not reachable."
+                                  host:
+                                    type: object
+                                    properties: {id: {type: string}, name: {type: string}}
+                                    required: [id, name]
+                                    description: The host that stops the packet.
+                                  sentence: {type: string}
+                                  remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                  dialled:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination before NAT.
+                                  server:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination after NAT, as far as the packet got.
+                                  client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                  translatedBy:
+                                    type: array
+                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    description: The features that rewrote the destination, in order.
+                                  hops:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                        entry:
+                                          type: object
+                                          properties:
+                                            kind:
+                                              enum: [container, egress, mesh, host, outside]
+                                              type: string
+                                              description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                `mesh`: the path from or to another host. `host`: a program on the host.
+                                                `outside`: any other interface."
+                                            name:
+                                              anyOf: [{type: string}, {type: "null"}]
+                                              description: The name of the container, of the other host, or of the interface.
+                                          required: [kind, name]
+                                        exit:
+                                          anyOf:
+                                            - type: object
+                                              properties:
+                                                kind:
+                                                  enum: [container, egress, mesh, host, outside]
+                                                  type: string
+                                                  description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                    `mesh`: the path from or to another host. `host`: a program on the
+                                                    host. `outside`: any other interface."
+                                                name:
+                                                  anyOf: [{type: string}, {type: "null"}]
+                                                  description: The name of the container, of the other host, or of the interface.
+                                              required: [kind, name]
+                                            - {type: "null"}
+                                          description: Null if the packet was stopped before it had a route.
+                                        source: {type: string, description: The source address with which the packet entered this host.}
+                                        destination: {type: string, description: The destination address after this host's translation.}
+                                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                                      required: [host, entry, exit, source, destination, port]
+                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  policies:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        direction: {enum: [egress, ingress], type: string}
+                                        pod:
+                                          type: string
+                                          description: The container or pod that the policies select, as `namespace/name`.
+                                        allowed: {type: boolean}
+                                        policies:
+                                          type: array
+                                          items: {type: string}
+                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                        rule:
+                                          anyOf: [{type: string}, {type: "null"}]
+                                          description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                      required: [direction, pod, allowed, policies, rule]
+                                    description: The verdict at each end that a policy selects.
+                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                              - type: object
+                                properties:
+                                  verdict: {const: unknown}
+                                  reason:
+                                    enum: [host_facts, enforcement, cluster_policies]
+                                    type: string
+                                    description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
+                                      is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
+                                      cluster whose policies or Services this host does not know."
+                                  host:
+                                    type: object
+                                    properties: {id: {type: string}, name: {type: string}}
+                                    required: [id, name]
+                                    description: The host that the missing fact is about.
+                                  sentence: {type: string}
+                                  remedy: {anyOf: [{type: string}, {type: "null"}]}
+                                  expected:
+                                    type: object
+                                    properties:
+                                      reason:
+                                        enum:
+                                          [
+                                            policy_egress,
+                                            policy_ingress,
+                                            egress_label,
+                                            labels_unknown,
+                                            spoofed,
+                                            forged_source,
+                                            misaddressed,
+                                            isolated,
+                                            not_exposed,
+                                            no_gateway,
+                                            private_client,
+                                            local_only,
+                                            loop,
+                                            confined,
+                                            no_route,
+                                            no_address,
+                                            no_receiver,
+                                            no_path
+                                          ]
+                                        type: string
+                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `labels_unknown`: the container is cut off until its labels are known.
+                                          `spoofed`: a container used a source address or a role that it was not given.
+                                          `forged_source`: its source address cannot come from that interface or that
+                                          program. `misaddressed`: it is not for the container or the host that it
+                                          reached, or is an ICMP error about a packet from another address. `isolated`:
+                                          networks are separate. `not_exposed`: only weave expose and routes connect the
+                                          mesh with a host and its other networks. `no_gateway`: no announced route
+                                          allows it, or a published port or a service has no container.
+                                          `private_client`: a client of a published port has a private address and needs
+                                          --masquerade, or has no return route by its interface. `local_only`: its
+                                          protocol or address must stay on one host or link. `loop`: it would circle, or
+                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
+                                          other networks or routes. `no_route`: the sender or its host has no route to
+                                          the destination. `no_address`: the sender has no address of the destination's
+                                          IP family. `no_receiver`: no container or host has the destination address.
+                                          `no_path`: the other host is not reachable."
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                        description: The host that stops the packet.
+                                      sentence: {type: string}
+                                      remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                    required: [reason, host, sentence, remedy]
+                                    description: "For `enforcement`: the denial that the host should enforce."
+                                  dialled:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination before NAT.
+                                  server:
+                                    type: object
+                                    properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
+                                    required: [address, port]
+                                    description: The destination after NAT, as far as the packet got.
+                                  client: {type: string, description: "The source address after NAT, as far as the packet got."}
+                                  translatedBy:
+                                    type: array
+                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    description: The features that rewrote the destination, in order.
+                                  hops:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                        entry:
+                                          type: object
+                                          properties:
+                                            kind:
+                                              enum: [container, egress, mesh, host, outside]
+                                              type: string
+                                              description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                `mesh`: the path from or to another host. `host`: a program on the host.
+                                                `outside`: any other interface."
+                                            name:
+                                              anyOf: [{type: string}, {type: "null"}]
+                                              description: The name of the container, of the other host, or of the interface.
+                                          required: [kind, name]
+                                        exit:
+                                          anyOf:
+                                            - type: object
+                                              properties:
+                                                kind:
+                                                  enum: [container, egress, mesh, host, outside]
+                                                  type: string
+                                                  description: "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime.
+                                                    `mesh`: the path from or to another host. `host`: a program on the
+                                                    host. `outside`: any other interface."
+                                                name:
+                                                  anyOf: [{type: string}, {type: "null"}]
+                                                  description: The name of the container, of the other host, or of the interface.
+                                              required: [kind, name]
+                                            - {type: "null"}
+                                          description: Null if the packet was stopped before it had a route.
+                                        source: {type: string, description: The source address with which the packet entered this host.}
+                                        destination: {type: string, description: The destination address after this host's translation.}
+                                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                                      required: [host, entry, exit, source, destination, port]
+                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  policies:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        direction: {enum: [egress, ingress], type: string}
+                                        pod:
+                                          type: string
+                                          description: The container or pod that the policies select, as `namespace/name`.
+                                        allowed: {type: boolean}
+                                        policies:
+                                          type: array
+                                          items: {type: string}
+                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                        rule:
+                                          anyOf: [{type: string}, {type: "null"}]
+                                          description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
+                                      required: [direction, pod, allowed, policies, rule]
+                                    description: The verdict at each end that a policy selects.
+                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                          description: The outcomes for the other servers, such as the replicas of a service.
+                      required: [protocol, firstPort, lastPort, outcome, alternatives]
+                    description: They cover all ports. Each has the decision for its first port.
+                required: [ranges]
+        default:
+          description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS, CONTAINER_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/expose:
     post:
       summary: Let the mesh connect to this host, and publish its name

@@ -25,6 +25,7 @@ import {
   OwnerRequest,
   ReleaseRequest,
 } from "./containers.ts";
+import { decisionRoutes } from "./decision.ts";
 import { ExplainRequest, ExplainView, TraceRequest, TraceView } from "./diagnosis.ts";
 import { discoveryRoutes } from "./discovery.ts";
 import type { ApiErrorCode } from "./error.ts";
@@ -356,6 +357,7 @@ export const routes = {
   },
   ...networkRoutes,
   ...serviceRoutes,
+  ...decisionRoutes,
   "POST /v1/expose": {
     summary: "Let the mesh connect to this host, and publish its name",
     request: ExposeRequest,

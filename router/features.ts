@@ -21,6 +21,7 @@ import { NodeRole } from "../features/cluster/feature.ts";
 import { intrudersFeature } from "../features/cluster/intruders.ts";
 import { allowlistOf } from "../features/containers/allowlist.ts";
 import { Containers } from "../features/containers/containers.ts";
+import { containersContribution } from "../features/containers/decision.ts";
 import { Directory } from "../features/containers/directory.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
 import { ExposedFlag } from "../features/containers/exposed-flag.ts";
@@ -32,6 +33,8 @@ import { ownerBy, routeOwner } from "../features/containers/owners.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
 import { StoredContainers } from "../features/containers/stored-containers.ts";
 import { StoredNames } from "../features/containers/stored-names.ts";
+import { Decisions } from "../features/decision/feature.ts";
+import type { Contribution } from "../features/decision/model.ts";
 import { Discovery } from "../features/discovery/feature.ts";
 import { discoverySocketFeature } from "../features/discovery/socket/feature.ts";
 import { withoutDomain } from "../features/dns/answer.ts";
@@ -52,6 +55,7 @@ import { Networks } from "../features/networks/host-networks.ts";
 import { limitReportFeature } from "../features/networks/limit-report.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { podmanFeature } from "../features/podman/feature.ts";
+import { policyContribution, policyIdentityOf } from "../features/policy/decision.ts";
 import { policyFeature } from "../features/policy/feature.ts";
 import type { HostPolicy } from "../features/policy/host-policy.ts";
 import { SelectedLabels } from "../features/policy/selected-labels.ts";
@@ -96,6 +100,9 @@ export function featuresOf(
   const lateServices = late.add<Services>("the services");
   const lateDiscoverySockets = late.add<ReturnType<typeof discoverySocketFeature>>("the discovery sockets");
   const lateNodeRole = late.add<NodeRole>("the node role");
+  const lateContributions = late.add<readonly Contribution[]>("the models of the packet filter");
+
+  const decisions = new Decisions({ ...context, contributions: () => lateContributions.get() });
 
   // Networks, this host's containers, and the directory of all hosts' containers.
   const networks = new Networks(context, config, platform.networks);
@@ -336,7 +343,14 @@ export function featuresOf(
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());
 
+  // The models behind `decide`. If several checks would stop a packet on one host, the first one is reported.
+  lateContributions.set([
+    containersContribution({ ...context, directory, networks, identityOf: policyIdentityOf }),
+    policyContribution(() => policy.preview([]).objects),
+  ]);
+
   const shared = {
+    decisions,
     networks,
     networkDeclarations,
     record,
@@ -432,6 +446,7 @@ export function featuresOf(
     refusedSenders,
     overview,
     meshFile,
+    decisions,
     { name: "containers' API", handlers: containersHandlers({ ...context, containers, dns: names }) },
     { name: "host access API", handlers: hostAccessHandlers({ ...context, containers, exposure, record, dns: names }) },
     cniFeature(overlay, platform.cni),

@@ -115,7 +115,23 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/*": {
     job: "each feature. It needs a row of its own only to import more",
-    imports: ["base", "crypto", "gossip", "mesh/members", "mesh", "ipam-crdt", "datapath", "host", "api", "features"],
+    imports: [
+      "base",
+      "crypto",
+      "gossip",
+      "mesh/members",
+      "mesh",
+      "ipam-crdt",
+      "datapath",
+      "host",
+      "api",
+      "features",
+      "features/decision",
+    ],
+  },
+  "features/decision": {
+    job: "decides whether a connection may pass, from the models that other features contribute",
+    imports: ["gossip/survey"],
   },
   "features/containers": {
     job: "the endpoint table, the host's record and the directory; attach and detach",

@@ -1,0 +1,186 @@
+/** The API's answer to "may this connection pass?", and the vocabulary of its reasons (docs/design/decision.md). */
+import * as v from "valibot";
+import { dropReasons } from "../base/drop-reasons.ts";
+import { listOf, wholeNumber } from "../base/json/schema.ts";
+import { about, integer, ip, type Json, type Parsed, word } from "./schema.ts";
+
+/**
+ * Why a connection is denied. Where a rule drops the packet, the code is the one under which the metrics count it. The
+ * codes after those describe packets that no rule drops, because they have nowhere to go.
+ */
+export const denialReasons = {
+  policy_egress: dropReasons.policy_egress,
+  policy_ingress: dropReasons.policy_ingress,
+  egress_label: dropReasons.egress_label,
+  labels_unknown: dropReasons.labels_unknown,
+  spoofed: dropReasons.spoofed,
+  forged_source: dropReasons.forged_source,
+  misaddressed: dropReasons.misaddressed,
+  isolated: dropReasons.isolated,
+  not_exposed: dropReasons.not_exposed,
+  no_gateway: dropReasons.no_gateway,
+  private_client: dropReasons.private_client,
+  local_only: dropReasons.local_only,
+  loop: dropReasons.loop,
+  confined: "an admin has confined a host to other networks or routes",
+  no_route: "the sender or its host has no route to the destination",
+  no_address: "the sender has no address of the destination's IP family",
+  no_receiver: "no container or host has the destination address",
+  no_path: "the other host is not reachable",
+} as const;
+export type DenialReason = keyof typeof denialReasons;
+
+/** Why a verdict is unknown. */
+export const unknownReasons = {
+  host_facts: "it depends on facts that a host has not reported",
+  enforcement: "a host should deny it, but is not known to enforce the rules",
+  cluster_policies: "it depends on a Kubernetes cluster whose policies or Services this host does not know",
+} as const;
+export type UnknownReason = keyof typeof unknownReasons;
+
+/** The features that rewrite a connection's destination. */
+const translators = ["service", "publish", "runtime_port", "route", "recorded"] as const;
+export type Translator = (typeof translators)[number];
+
+const codesOf = <Code extends string>(meanings: Readonly<Record<Code, string>>) =>
+  about(
+    v.picklist(Object.keys(meanings) as Code[]),
+    Object.entries<string>(meanings)
+      .map(([code, meaning]) => `\`${code}\`: ${meaning}.`)
+      .join(" "),
+  );
+
+export type DecisionProtocol = Json<typeof protocol>;
+const protocol = about(
+  v.picklist(["tcp", "udp", "sctp", "icmp", "other"]),
+  "`icmp` is an echo request of either IP family. `other` is any other protocol without ports, such as GRE.",
+);
+const host = v.object({ id: v.string(), name: v.string() });
+
+export type SenderRequest = Parsed<typeof SenderRequest>;
+const SenderRequest = v.variant("kind", [
+  v.object({
+    kind: v.literal("container"),
+    address: about(ip, "Any address of the container on the mesh. Its routes choose the packet's source."),
+  }),
+  v.object({ kind: v.literal("host"), host: about(word, "The host on which the program runs.") }),
+  v.object({
+    kind: v.literal("outside"),
+    address: about(ip, "The address of a machine outside the mesh."),
+    host: about(word, "The host at which its packets arrive."),
+    interface: v.optional(about(word, "The interface on which they arrive. Default: the one that leads back.")),
+  }),
+]);
+
+const ends = {
+  from: SenderRequest,
+  to: about(ip, "The address that the client connects to, before any translation."),
+  source: v.optional(about(ip, "The source address that the sender chooses, which may be forged.")),
+};
+
+const ConnectionRequest = v.object({
+  ...ends,
+  protocol,
+  port: v.optional(about(wholeNumber(1, 65_535), "Required for tcp, udp and sctp, and ignored otherwise.")),
+});
+
+const SideView = v.object({
+  kind: about(
+    v.picklist(["container", "egress", "mesh", "host", "outside"]),
+    "`container`: a container's interface on the mesh. `egress`: its interface on a bridge of its runtime. `mesh`: the path from or to another host. `host`: a program on the host. `outside`: any other interface.",
+  ),
+  name: about(v.nullable(v.string()), "The name of the container, of the other host, or of the interface."),
+});
+
+export type HopView = Json<typeof HopView>;
+const HopView = v.object({
+  host,
+  entry: SideView,
+  exit: about(v.nullable(SideView), "Null if the packet was stopped before it had a route."),
+  source: about(v.string(), "The source address with which the packet entered this host."),
+  destination: about(v.string(), "The destination address after this host's translation."),
+  port: v.nullable(integer),
+});
+
+export type PolicyFindingView = Json<typeof PolicyFindingView>;
+const PolicyFindingView = v.object({
+  direction: v.picklist(["egress", "ingress"]),
+  pod: about(v.string(), "The container or pod that the policies select, as `namespace/name`."),
+  allowed: v.boolean(),
+  policies: about(v.array(v.string()), "The policy of the deciding rule, or else those that isolate the pod."),
+  rule: about(v.nullable(v.string()), "The deciding rule, as `namespace/name egress 1`. Null if no rule matches."),
+});
+
+const DenialView = v.object({
+  reason: codesOf(denialReasons),
+  host: about(host, "The host that stops the packet."),
+  sentence: v.string(),
+  remedy: about(v.nullable(v.string()), "How to allow the connection."),
+});
+
+const path = {
+  dialled: about(v.object({ address: v.string(), port: v.nullable(integer) }), "The destination before NAT."),
+  server: about(
+    v.object({ address: v.string(), port: v.nullable(integer) }),
+    "The destination after NAT, as far as the packet got.",
+  ),
+  client: about(v.string(), "The source address after NAT, as far as the packet got."),
+  translatedBy: about(v.array(v.picklist(translators)), "The features that rewrote the destination, in order."),
+  hops: about(v.array(HopView), "The hosts that the packet passes. docker-proxy adds a second hop on its host."),
+  policies: about(v.array(PolicyFindingView), "The verdict at each end that a policy selects."),
+};
+
+export type OutcomeView = Json<typeof OutcomeView>;
+const OutcomeView = v.variant("verdict", [
+  v.object({ verdict: v.literal("allowed"), ...path }),
+  v.object({ verdict: v.literal("denied"), ...DenialView.entries, ...path }),
+  v.object({
+    verdict: v.literal("unknown"),
+    reason: codesOf(unknownReasons),
+    host: about(host, "The host that the missing fact is about."),
+    sentence: v.string(),
+    remedy: v.nullable(v.string()),
+    expected: v.optional(about(DenialView, "For `enforcement`: the denial that the host should enforce.")),
+    ...path,
+  }),
+]);
+
+export type DecisionView = Json<typeof DecisionView>;
+const DecisionView = v.object({
+  outcome: about(
+    OutcomeView,
+    "If the kernel chooses among several servers, this is the most permissive outcome: allowed, then unknown, then denied.",
+  ),
+  alternatives: about(v.array(OutcomeView), "The outcomes for the other servers, such as the replicas of a service."),
+});
+
+export type PortRangeView = Json<typeof PortRangeView>;
+const PortRangeView = v.object({
+  protocol,
+  firstPort: about(v.nullable(integer), "Null for a protocol without ports."),
+  lastPort: about(v.nullable(integer), "The last port of the range, inclusive."),
+  ...DecisionView.entries,
+});
+
+/** The most connections in one request. */
+const connectionsMax = 20_000;
+const errors = ["PEER_UNKNOWN", "PEER_AMBIGUOUS", "CONTAINER_UNKNOWN"] as const;
+
+/** The API's operations for decisions. `routes.ts` includes them in its table. */
+export const decisionRoutes = {
+  "POST /v1/decisions": {
+    summary: "Decide whether new connections may pass. Asks the other hosts for their facts, and sends no probe",
+    request: v.object({ connections: listOf(ConnectionRequest, connectionsMax) }),
+    bodyBytesMax: 8 * 1024 * 1024,
+    answer: v.object({ decisions: about(v.array(DecisionView), "One for each connection, in the same order.") }),
+    errors,
+  },
+  "POST /v1/decisions/ports": {
+    summary: "Decide on all protocols and ports between two ends",
+    request: v.object(ends),
+    answer: v.object({
+      ranges: about(v.array(PortRangeView), "They cover all ports. Each has the decision for its first port."),
+    }),
+    errors,
+  },
+} as const;

@@ -1,0 +1,178 @@
+/**
+ * Decides whether a connection may pass. It follows the first packet from host to host, and runs the features' models
+ * in the order of the packet filter's stages (docs/design/decision.md). The module is pure.
+ */
+import type { PolicyFindingView, Translator } from "../../api/decision.ts";
+import { type Arrival, type Connection, type Hop, networkAt, type Packet, type Translated } from "./connection.ts";
+import { type Endpoint, hostOf, meshState } from "./mesh.ts";
+import { denied, isStop, type Model, type Stop, type Unknown } from "./model.ts";
+import { bridgeExit, departureOf, holderOf, hostExit, hostSource, interfaceTowards, memberAt } from "./routing.ts";
+import type { Snapshot } from "./snapshot.ts";
+
+/** The packet's way, as far as it got. */
+export interface Path {
+  /** The packet after all translations so far. `Connection.to` and `port` are the destination before NAT. */
+  readonly packet: Packet;
+  readonly translatedBy: readonly Translator[];
+  /** The last hop has no exit if the packet was stopped before it had a route. */
+  readonly hops: readonly (Hop | Translated)[];
+  /** The verdict at each end that a policy selects. */
+  readonly policies: readonly PolicyFindingView[];
+}
+
+export type Outcome = Path & ({ readonly verdict: "allowed" } | Stop);
+
+/**
+ * If the kernel chooses among several servers, the decision is the most permissive outcome, so that it never claims a
+ * protection that some packets contradict. `alternatives` has the others.
+ */
+export type Decision = Outcome & { readonly alternatives: readonly Outcome[] };
+
+interface Walk extends Path {
+  readonly hops: readonly Hop[];
+  /** The first check whose result is unknown. It decides the outcome unless a later check denies the packet. */
+  readonly unknown: Unknown | undefined;
+}
+
+/** More hops than any real path has: a client's host, a gateway, a publishing host, docker-proxy and the server's host. */
+const hopsMax = 8;
+const permissiveness = { allowed: 0, unknown: 1, denied: 2 };
+
+export function decide(snapshot: Snapshot, connection: Connection): Decision {
+  const [first, ...alternatives] = send(snapshot, connection).toSorted(
+    (a, b) => permissiveness[a.verdict] - permissiveness[b.verdict],
+  );
+  return { ...(first as Outcome), alternatives };
+}
+
+/** Returns the answer of the first model that has one. */
+function firstAnswer<Answer>({ models }: Snapshot, ask: (model: Model) => Answer | undefined): Answer | undefined {
+  for (const model of models) {
+    const answer = ask(model);
+    if (answer !== undefined) return answer;
+  }
+  return undefined;
+}
+
+function end({ unknown, ...path }: Walk, stop?: Stop, unrouted?: Translated): readonly Outcome[] {
+  const verdict = stop?.verdict === "denied" ? stop : (unknown ?? stop ?? { verdict: "allowed" as const });
+  return [{ ...path, hops: unrouted ? [...path.hops, unrouted] : path.hops, ...verdict }];
+}
+
+function send(snapshot: Snapshot, connection: Connection): readonly Outcome[] {
+  const { from, to, protocol, port } = connection;
+  // An empty source is filled in when the sender's routes have chosen an interface.
+  const source = connection.source ?? (from.kind === "outside" ? from.address : "");
+  const packet = { source, destination: to, protocol, port };
+  const walk: Walk = { packet, translatedBy: [], hops: [], policies: [], unknown: undefined };
+  if (from.kind === "container") return sendFromContainer(snapshot, connection, from.endpoint, walk);
+  const host = hostOf(snapshot.get(meshState), from.host);
+  const entry =
+    from.kind === "host"
+      ? ({ kind: "host" } as const)
+      : ({ kind: "outside", interface: from.interface ?? interfaceTowards(snapshot, host.key, from.address) } as const);
+  return arrive(snapshot, walk, { connection, host, entry, isSwitched: false });
+}
+
+function sendFromContainer(snapshot: Snapshot, connection: Connection, client: Endpoint, start: Walk) {
+  const translations = firstAnswer(snapshot, (model) => model.translateInClient?.(snapshot, client, connection));
+  if (isStop(translations)) return end(start, translations);
+  const walks = translations?.map(({ by, destination, port }) => ({
+    ...start,
+    packet: { ...start.packet, destination, port },
+    translatedBy: [by],
+  })) ?? [start];
+  const mesh = snapshot.get(meshState);
+  return walks.flatMap((walk) => {
+    const { destination } = walk.packet;
+    // A packet to the container's own address never leaves its namespace.
+    if (mesh.interfacesOf(client).some(({ addresses }) => addresses.includes(destination)))
+      return end({ ...walk, packet: { ...walk.packet, source: destination } });
+    const departure = departureOf(snapshot, client, destination);
+    if (isStop(departure)) return end(walk, departure);
+    const { source, ...way } = departure;
+    const packet = { ...walk.packet, source: walk.packet.source || source };
+    return arrive(snapshot, { ...walk, packet }, { connection, host: hostOf(mesh, client.host), ...way });
+  });
+}
+
+/** Runs a host's destination NAT, and follows the packet to each destination that the kernel may choose. */
+function arrive(snapshot: Snapshot, walk: Walk, at: Omit<Arrival, "packet" | "earlier">): readonly Outcome[] {
+  if (walk.hops.length === hopsMax) return end(walk, denied("loop", at.host, "the packet would circle between hosts"));
+  const original = walk.packet;
+  // The bridge hands a frame for the host's own address to the IP stack.
+  const isForHost = snapshot.get(meshState).hostAddressAt(original.destination)?.host === at.host.key;
+  const arrival = { ...at, isSwitched: at.isSwitched && !isForHost, packet: original, earlier: walk.hops };
+  const untranslated = { ...arrival, original, translatedBy: undefined };
+  if (arrival.isSwitched) return forward(snapshot, walk, untranslated);
+  const translations =
+    at.connection.wasTranslated && walk.hops.length === 0
+      ? [{ ...original, by: "recorded" as const }]
+      : firstAnswer(snapshot, (model) => model.translate?.(snapshot, arrival));
+  if (isStop(translations)) return end(walk, translations, untranslated);
+  if (translations === undefined) return forward(snapshot, walk, untranslated);
+  return translations.flatMap(({ by, destination, port }) => {
+    const packet = { ...original, destination, port };
+    const translated = { ...walk, packet, translatedBy: [...walk.translatedBy, by] };
+    return forward(snapshot, translated, { ...arrival, original, packet, translatedBy: by });
+  });
+}
+
+/** Routes the packet on one host, and runs the filter stages. */
+function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readonly Outcome[] {
+  const { host, entry, packet } = translated;
+  const exit = translated.isSwitched
+    ? bridgeExit(snapshot.get(meshState), host, networkAt(entry) ?? 0, packet.destination)
+    : (hostExit(snapshot, translated) ??
+      firstAnswer(snapshot, (model) => model.route?.(snapshot, translated)) ??
+      ({ kind: "outside", interface: interfaceTowards(snapshot, host.key, packet.destination) } as const));
+  if (isStop(exit)) return end(walk, exit, translated);
+  const source = packet.source || hostSource(snapshot, host, exit, packet.destination);
+  if (isStop(source)) return end(walk, source, translated);
+  const hop = { ...translated, exit, packet: { ...packet, source }, original: { ...translated.original, source } };
+
+  let checked: Walk = { ...walk, packet: hop.packet, hops: [...walk.hops, hop] };
+  for (const model of snapshot.models)
+    for (const result of [model.check?.(snapshot, hop) ?? []].flat()) {
+      if (result.verdict === "denied") return end(checked, result);
+      checked =
+        result.verdict === "finding"
+          ? { ...checked, policies: [...checked.policies, result.policy] }
+          : { ...checked, unknown: checked.unknown ?? result };
+    }
+  return exit.kind === "host" ? deliver(snapshot, checked, hop) : leave(snapshot, checked, hop);
+}
+
+function deliver(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
+  const relayed = firstAnswer(snapshot, (model) => model.relay?.(snapshot, hop));
+  if (relayed === undefined || isStop(relayed)) return end(walk, relayed);
+  const next = { ...walk, packet: relayed.packet, translatedBy: [...walk.translatedBy, relayed.by] };
+  return forward(snapshot, next, {
+    ...hop,
+    entry: { kind: "host" },
+    packet: relayed.packet,
+    original: relayed.packet,
+    translatedBy: undefined,
+    earlier: walk.hops,
+  });
+}
+
+/** Runs source NAT, and hands the packet to the next host, if there is one. */
+function leave(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
+  const { connection, host, entry, exit, packet } = hop;
+  // The runtime masquerades whatever leaves its bridge for the outside.
+  const isMasqueraded = entry.kind === "egress" && exit.kind === "outside";
+  const source =
+    firstAnswer(snapshot, (model) => model.masquerade?.(snapshot, hop)) ??
+    (isMasqueraded ? hostSource(snapshot, host, exit, packet.destination) : packet.source);
+  if (isStop(source)) return end(walk, source);
+  const sent = { ...walk, packet: { ...packet, source } };
+  if (exit.kind === "mesh") {
+    const isSwitched = holderOf(snapshot.get(meshState), packet.destination)?.host === exit.host.key;
+    return arrive(snapshot, sent, { connection, host: exit.host, entry: { ...exit, host }, isSwitched });
+  }
+  const member = exit.kind === "outside" ? memberAt(snapshot, packet.destination) : undefined;
+  if (member === undefined) return end(sent);
+  const arriving = { kind: "outside", interface: interfaceTowards(snapshot, member.key, source) } as const;
+  return arrive(snapshot, sent, { connection, host: member, entry: arriving, isSwitched: false });
+}

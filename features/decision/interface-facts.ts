@@ -1,0 +1,54 @@
+/** The addresses and routes of a host and of its containers, from which `routing.ts` finds a packet's way. */
+import * as v from "valibot";
+import type { Parsed } from "../../api/schema.ts";
+import { parseIp, parsePrefix } from "../../base/ip.ts";
+import { listOf, parsed, textThat, wholeNumber } from "../../base/json/schema.ts";
+import { isPrintable } from "../../base/printable.ts";
+import type { Endpoint } from "./mesh.ts";
+import { HostFacts, type Snapshot } from "./snapshot.ts";
+
+/** Schemas for the fields of any `HostFacts`. */
+export const factFields = {
+  address: textThat((text) => parseIp(text) === text, "an IP address"),
+  prefix: parsed(parsePrefix, "an IP address with a prefix length"),
+  name: textThat((text) => isPrintable(text, 256), "a printable name"),
+  network: wholeNumber(0, 0xffff),
+  port: wholeNumber(1, 65_535),
+  /** The size of a host's response is limited too, so one generous limit serves all lists. */
+  list: <const Item extends v.GenericSchema>(item: Item) => listOf(item, 65_536),
+};
+const { address, prefix, name, network, list } = factFields;
+
+export type ContainerInterface = Parsed<typeof ContainerInterface>;
+const ContainerInterface = v.object({
+  id: name,
+  network,
+  /** With their prefix lengths. */
+  addresses: list(prefix),
+  /** The values of `--allow-address`. */
+  allowed: list(name),
+  /** The networks that the container routes through its host, for the mesh's announced routes. */
+  routes: list(prefix),
+  /** The container's addresses on `docker_gwbridge`. */
+  egressAddresses: list(address),
+  /** The port is cut off until the container's labels are known. */
+  isClosed: v.boolean(),
+  /** The container's default route leads to the host's gateway address on this network, as with podman and CNI. */
+  usesGateway: v.boolean(),
+});
+
+export type InterfaceFacts = Parsed<typeof InterfaceFacts>;
+const InterfaceFacts = v.object({
+  /** The host's addresses with their prefix lengths, on all interfaces except the loopback. */
+  addresses: list(v.object({ interface: name, prefix })),
+  containers: list(ContainerInterface),
+});
+
+export const interfaceFacts = new HostFacts<InterfaceFacts>("interfaces", InterfaceFacts);
+
+/** Returns what its host reports about an interface. Undefined if the facts are missing, or the endpoint is recorded. */
+export function interfaceOf(snapshot: Snapshot, endpoint: Endpoint): ContainerInterface | undefined {
+  if (endpoint.isRecorded) return undefined;
+  const containers = snapshot.facts(endpoint.host, interfaceFacts)?.containers;
+  return containers?.find(({ id, network }) => id === endpoint.id && network === endpoint.network);
+}

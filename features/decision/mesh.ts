@@ -1,0 +1,115 @@
+/** The part of the snapshot that all models share: hosts, networks, and the holders of addresses. */
+import type { Labels, NamedPort, OwnNetwork } from "../../api/policy-types.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { type Prefix, prefixContains } from "../../base/ip.ts";
+import { SharedState, type Snapshot } from "./snapshot.ts";
+
+export interface Host {
+  readonly key: PeerKey;
+  readonly id: string;
+  readonly name: string;
+  readonly isReachable: boolean;
+  /** The numbers of the networks to which an admin has confined the host. Undefined if it may use all. */
+  readonly networks: readonly number[] | undefined;
+  /** The Kubernetes cluster of which the host is a node. */
+  readonly cluster: string | undefined;
+}
+
+/** One interface of a container or pod, as the directory describes it. */
+export interface Endpoint {
+  readonly host: PeerKey;
+  /** The container's id, which all its interfaces share. */
+  readonly id: string;
+  readonly name: string;
+  readonly network: number;
+  /** The interface's own IPv4 and IPv6 addresses. */
+  readonly addresses: readonly string[];
+  /** The single addresses of `--allow-address`. */
+  readonly floating?: readonly string[] | undefined;
+  /** How policies see the container. Undefined while its labels are unknown. `labels` includes `weave.host`. */
+  readonly identity:
+    | {
+        readonly namespace: string;
+        readonly labels: Labels;
+        readonly namespaceLabels?: Labels | undefined;
+        readonly ports?: readonly NamedPort[] | undefined;
+      }
+    | undefined;
+  /** The cluster whose policies apply to the pod. Undefined if those of the mesh apply. */
+  readonly cluster?: string | undefined;
+  readonly isPod?: boolean | undefined;
+  readonly resolvers?: readonly string[] | undefined;
+  readonly ownNetworks?: readonly OwnNetwork[] | undefined;
+  /**
+   * The endpoint comes from a flow record, and may no longer run. Its host's facts then say nothing about it, and it is
+   * assumed to have a route to the destination.
+   */
+  readonly isRecorded?: boolean | undefined;
+}
+
+/** An address that a host has on a network's bridge. */
+export interface HostAddress {
+  readonly host: PeerKey;
+  readonly network: number;
+  readonly address: string;
+}
+
+export interface MeshNetwork {
+  readonly name: string;
+  readonly number: number;
+  readonly subnet: Prefix;
+}
+
+export interface Mesh {
+  /** The host that took the snapshot. */
+  readonly self: PeerKey;
+  readonly isRouted: boolean;
+  /** The TCP port of the routers' control connections. */
+  readonly controlPort: number;
+  /** The mesh's range in each IP family. */
+  readonly ranges: readonly Prefix[];
+  readonly hosts: ReadonlyMap<PeerKey, Host>;
+  readonly networks: readonly MeshNetwork[];
+  /** Returns the interface that has the address as its own, or else as a floating address. */
+  endpointAt(address: string): Endpoint | undefined;
+  /** Returns all interfaces of the endpoint's container. */
+  interfacesOf(endpoint: Endpoint): readonly Endpoint[];
+  hostAddressAt(address: string): HostAddress | undefined;
+  addressesOf(host: PeerKey): readonly HostAddress[];
+}
+
+export const meshState = new SharedState<Mesh>("mesh");
+
+export function isInRange({ ranges }: Pick<Mesh, "ranges">, address: string): boolean {
+  return ranges.some((range) => prefixContains(range, address));
+}
+
+/** Returns a host. One that is no longer a member is described as unreachable. */
+export function hostOf({ hosts }: Mesh, key: PeerKey): Host {
+  const id = key.slice(0, 12);
+  return hosts.get(key) ?? { key, id, name: id, isReachable: false, networks: undefined, cluster: undefined };
+}
+
+export function networkName({ networks }: Mesh, number: number): string {
+  return networks.find((network) => network.number === number)?.name ?? String(number);
+}
+
+/** Returns a snapshot in which these endpoints hold their addresses, whichever containers hold them now. */
+export function withEndpoints(snapshot: Snapshot, endpoints: readonly Endpoint[]): Snapshot {
+  const mesh = snapshot.get(meshState);
+  const addedAt = (address: string) =>
+    endpoints.find(({ addresses, floating = [] }) => addresses.includes(address) || floating.includes(address));
+  return snapshot.with(meshState, {
+    ...mesh,
+    endpointAt: (address) => addedAt(address) ?? mesh.endpointAt(address),
+    hostAddressAt: (address) => (addedAt(address) ? undefined : mesh.hostAddressAt(address)),
+    interfacesOf: (endpoint) => (endpoints.includes(endpoint) ? [endpoint] : mesh.interfacesOf(endpoint)),
+  });
+}
+
+/** Returns a snapshot in which the host is confined to the networks with these numbers, or to none if undefined. */
+export function withConfinement(snapshot: Snapshot, host: PeerKey, networks: Host["networks"]): Snapshot {
+  const mesh = snapshot.get(meshState);
+  const hosts = new Map(mesh.hosts).set(host, { ...hostOf(mesh, host), networks });
+  return snapshot.with(meshState, { ...mesh, hosts });
+}

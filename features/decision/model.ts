@@ -1,0 +1,95 @@
+/** How a feature describes its rules to `decide`. Each method stands for a stage of the packet filter, and is pure. */
+import type { DenialReason, PolicyFindingView, Translator, UnknownReason } from "../../api/decision.ts";
+import type { Arrival, Connection, Hop, Packet, Side, Translated } from "./connection.ts";
+import type { Endpoint, Host } from "./mesh.ts";
+import type { Reading, Snapshot } from "./snapshot.ts";
+
+export interface Denial {
+  readonly verdict: "denied";
+  readonly reason: DenialReason;
+  /** The host that stops the packet. */
+  readonly host: Host;
+  /** Says what stops the packet, with names. It has no full stop. */
+  readonly sentence: string;
+  readonly remedy: string | undefined;
+}
+
+export interface Unknown {
+  readonly verdict: "unknown";
+  readonly reason: UnknownReason;
+  /** The host that the missing fact is about. */
+  readonly host: Host;
+  readonly sentence: string;
+  readonly remedy: string | undefined;
+  /** For the reason `enforcement`: the denial that the host should enforce. */
+  readonly expected?: Denial;
+}
+
+export type Stop = Denial | Unknown;
+
+/** A new destination. A stage returns several if the kernel chooses among them. */
+export interface Translation {
+  readonly by: Translator;
+  readonly destination: string;
+  readonly port: number | undefined;
+}
+
+/** A policy's verdict at one end, which the decision reports even if it allows the connection. */
+export interface Finding {
+  readonly verdict: "finding";
+  readonly policy: PolicyFindingView;
+}
+
+/**
+ * A method returns undefined if the feature does not concern the packet. The first model that answers wins, except in
+ * `check`, where every model can stop the packet and none can accept it for the others.
+ */
+export interface Model {
+  /** Destination NAT inside a client's namespace, before its routes choose an interface and a source. */
+  translateInClient?(
+    snapshot: Snapshot,
+    client: Endpoint,
+    connection: Connection,
+  ): readonly Translation[] | Stop | undefined;
+  /** The stages `dnat_*` and `output_dnat_*`, and the runtime's NAT. Switched frames do not get here. */
+  translate?(snapshot: Snapshot, arrival: Arrival): readonly Translation[] | Stop | undefined;
+  /**
+   * The host's routes for a destination that is neither the host's nor a container's. The default is `outside`. If the
+   * result is another host, that host routes the packet too.
+   */
+  route?(snapshot: Snapshot, packet: Translated): Side | Stop | undefined;
+  /** The filter stages. After an `Unknown` the packet goes on, because a later denial settles the question. */
+  check?(snapshot: Snapshot, hop: Hop): Stop | readonly (Stop | Finding)[] | undefined;
+  /** The stages `snat_*`. Returns the new source address. */
+  masquerade?(snapshot: Snapshot, hop: Hop): string | Stop | undefined;
+  /** For a packet that a program on the host receives: the connection that this program opens, as docker-proxy does. */
+  relay?(snapshot: Snapshot, hop: Hop): { readonly by: Translator; readonly packet: Packet } | Stop | undefined;
+  /**
+   * Returns every port at which this model's answer may differ from that for the port below: for a range, its first
+   * port and the one after its last. Too many ports only cost time.
+   */
+  portBoundaries?(snapshot: Snapshot): Iterable<number>;
+}
+
+/** A feature's share in decisions: its model, and the parts of the snapshot that it reads on this host. */
+export interface Contribution {
+  readonly model?: Model;
+  readonly readings?: readonly Reading[];
+}
+
+export function denied(reason: DenialReason, host: Host, sentence: string, remedy?: string): Denial {
+  return { verdict: "denied", reason, host, sentence, remedy };
+}
+
+/** @param subject the missing facts as a noun phrase, such as "its published ports" */
+export function missingFacts(host: Host, subject: string): Unknown {
+  const [sentence, remedy] = host.isReachable
+    ? [`${host.name} has not reported ${subject} to this host`, `Run the command on an admin, or on ${host.name}`]
+    : [`${host.name} is not reachable, and only it knows ${subject}`, undefined];
+  return { verdict: "unknown", reason: "host_facts", host, sentence, remedy };
+}
+
+export function isStop(value: unknown): value is Stop {
+  const verdict = (value as Partial<Stop> | undefined)?.verdict;
+  return verdict === "denied" || verdict === "unknown";
+}

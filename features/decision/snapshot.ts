@@ -1,0 +1,83 @@
+/** The state on which decisions depend: the mesh's shared state, and for each host the facts that only it knows. */
+import type * as v from "valibot";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { Model } from "./model.ts";
+
+/** A part of the snapshot that any host can read from its own copy of the mesh's records. */
+export class SharedState<Value> {
+  readonly name: string;
+  /** Carries the type, and has no value. */
+  declare readonly value?: Value;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  /** Binds the part to the function that reads it on this host. */
+  from(read: () => Value): Reading {
+    return { part: this, read };
+  }
+}
+
+/** A part of the snapshot that each host knows only about itself, and sends to others as JSON. */
+export class HostFacts<Value> {
+  /** The key in a host's response. */
+  readonly name: string;
+  /** Another host may lie, so the schema must set limits. */
+  readonly schema: v.GenericSchema<unknown, Value>;
+
+  constructor(name: string, schema: v.GenericSchema<unknown, Value>) {
+    this.name = name;
+    this.schema = schema;
+  }
+
+  /** Binds the part to the function that reads this host's own facts. */
+  from(read: () => Value): Reading {
+    return { part: this, read };
+  }
+}
+
+export type Part = SharedState<unknown> | HostFacts<unknown>;
+
+export interface Reading {
+  readonly part: Part;
+  readonly read: () => unknown;
+}
+
+/** Looks up a part. `host` is undefined for shared state. */
+type Lookup = (part: Part, host: PeerKey | undefined) => unknown;
+
+/** An immutable view. The methods `with` and `withFacts` return a changed copy, in O(1). */
+export class Snapshot {
+  /** The features' models, in the order in which their checks run. */
+  readonly models: readonly Model[];
+  readonly #lookup: Lookup;
+
+  constructor(models: readonly Model[], lookup: Lookup) {
+    this.models = models;
+    this.#lookup = lookup;
+  }
+
+  get<Value>(part: SharedState<Value>): Value {
+    return this.#lookup(part, undefined) as Value;
+  }
+
+  /** Returns undefined if the host has not reported these facts. A model must then answer `missingFacts`. */
+  facts<Value>(host: PeerKey, part: HostFacts<Value>): Value | undefined {
+    return this.#lookup(part, host) as Value | undefined;
+  }
+
+  with<Value>(part: SharedState<Value>, value: Value): Snapshot {
+    return this.#replacing(part, undefined, value);
+  }
+
+  withFacts<Value>(host: PeerKey, part: HostFacts<Value>, value: Value | undefined): Snapshot {
+    return this.#replacing(part, host, value);
+  }
+
+  #replacing(replaced: Part, of: PeerKey | undefined, value: unknown): Snapshot {
+    return new Snapshot(this.models, (part, host) =>
+      part === replaced && host === of ? value : this.#lookup(part, host),
+    );
+  }
+}
