@@ -28,6 +28,7 @@ const changeMs = 60_000;
 /** GET requests that wait for other hosts, which takes longer on slow links. They get the timeout `changeMs`. */
 const probingReads: ReadonlySet<RouteName> = new Set([
   "GET /v1/settled",
+  "GET /v1/enforcement",
   "GET /v1/hosts",
   "GET /v1/hosts/containers",
   "GET /v1/trace",

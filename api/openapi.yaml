@@ -190,6 +190,80 @@ paths:
         default:
           description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/enforcement:
+    get:
+      summary: Report which hosts enforce the mesh's policies, removals, confinements and revocations
+      parameters:
+        - name: kinds
+          in: query
+          required: false
+          description: "Default: all kinds that are in use."
+          schema:
+            type: array
+            items: {enum: [policies, members, invitations, routes, names, ports], type: string}
+            maxItems: 1000
+        - name: except
+          in: query
+          required: false
+          description: Hosts to leave out, such as one that is being confined.
+          schema:
+            type: array
+            items: {type: string, minLength: 1, maxLength: 4096}
+            maxItems: 1000
+            default: []
+        - name: timeoutMs
+          in: query
+          required: false
+          description: Ask every reachable host now, and repeat the question to pending hosts for this long. Without it, the
+            report has the last answers, and nothing is sent.
+          schema: {type: integer, minimum: 0, maximum: 50000}
+        - name: isComplete
+          in: query
+          required: false
+          description: The caller has finished its change, so hosts may end the connections that it denies without waiting for more.
+          schema: {type: boolean, default: false}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  kinds:
+                    type: array
+                    items: {enum: [policies, members, invitations, routes, names, ports], type: string}
+                    description: The kinds of restriction that the report covers.
+                  enforced: {type: boolean, description: True if every listed host that is not offline enforces them.}
+                  hosts:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: {type: string}
+                        name: {type: string}
+                        state:
+                          enum: [enforced, pending, failed, offline]
+                          type: string
+                          description: "`enforced`: the host has confirmed that the restrictions are on its disk and in its kernel. `pending`: it
+                            is reachable, and has not confirmed that. `failed`: it has tried, and keeps retrying.
+                            `offline`: it is not reachable, and gets the restrictions when it returns."
+                        cause:
+                          anyOf:
+                            - enum: [not-asked, silent, not-admin, missing-record, busy, failure, offline]
+                              type: string
+                            - {type: "null"}
+                          description: A code for `reason`. Null if the host enforces the restrictions.
+                        reason:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: Why the host does not count, as a clause that follows its name.
+                        remedy: {anyOf: [{type: string}, {type: "null"}], description: "What to do, as a sentence."}
+                      required: [id, name, state, cause, reason, remedy]
+                    description: The hosts that must enforce them, by name. Empty if `kinds` is.
+                required: [kinds, enforced, hosts]
+        default:
+          description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/report:
     get:
       summary: Get everything that a bug report needs, without secrets

@@ -28,6 +28,7 @@ import {
 import { decisionRoutes } from "./decision.ts";
 import { ExplainRequest, ExplainView, TraceRequest, TraceView } from "./diagnosis.ts";
 import { discoveryRoutes } from "./discovery.ts";
+import { enforcementRoutes } from "./enforcement.ts";
 import type { ApiErrorCode } from "./error.ts";
 import { HostContainersView, HostView } from "./hosts.ts";
 import { lanRoutes } from "./lan.ts";
@@ -150,6 +151,7 @@ export const routes = {
     answer: ReadyView,
   },
   ...barrierRoutes,
+  ...enforcementRoutes,
   "GET /v1/report": {
     summary: "Get everything that a bug report needs, without secrets",
     answer: ReportView,

@@ -2,6 +2,7 @@
  * The barrier: waits until a router has finished reacting to everything that it had received when the call was made.
  * It keeps no timer and does no work until it is called.
  */
+import type { RestrictionKind } from "./restriction-kinds.ts";
 import type { Clock, Millis } from "./time.ts";
 
 /** A part of the router that works in the background: a controller, or a queue such as the kernel's writes. */
@@ -16,6 +17,13 @@ export interface Activity {
    * @param round the number of rounds that this call of the barrier has completed
    */
   pending(round: number): Promise<unknown> | undefined;
+  /**
+   * The kinds of restriction that may not hold while the activity is behind or has failed. The default is all of them,
+   * so that a new activity cannot be overlooked.
+   */
+  readonly enforces?: readonly RestrictionKind[] | undefined;
+  /** Ends a pause in which the activity waits for the rest of a change, and which `pending` does not skip. */
+  endPause?(): void;
 }
 
 /** The router has applied everything if both lists are empty. */
@@ -23,6 +31,10 @@ export interface BarrierResult {
   /** The names of the activities that were still working when the time ran out. */
   readonly pending: readonly string[];
   readonly failed: readonly { readonly name: string; readonly reason: string }[];
+}
+
+export function failureText({ name, reason }: BarrierResult["failed"][number]): string {
+  return `cannot update ${name}: ${reason}`;
 }
 
 /**
@@ -48,13 +60,21 @@ export class Barrier {
     return this.#pendingWork(0).size === 0;
   }
 
-  /** Returns the names of the activities that have work to do. */
-  busy(): readonly string[] {
-    return Array.from(this.#pendingWork(0).keys(), ({ name }) => name);
+  /** Returns the names of the activities that have work to do. With `kind`, only those that enforce it count. */
+  busy(kind?: RestrictionKind): readonly string[] {
+    return Array.from(this.#pendingWork(0, kind).keys(), ({ name }) => name);
   }
 
-  failures(): BarrierResult["failed"] {
-    return this.#activities.flatMap(({ name, problem }) => (problem === undefined ? [] : { name, reason: problem }));
+  /** With `kind`, only the activities that enforce it count. */
+  failures(kind?: RestrictionKind): BarrierResult["failed"] {
+    return this.#enforcing(kind).flatMap(({ name, problem }) =>
+      problem === undefined ? [] : { name, reason: problem },
+    );
+  }
+
+  /** Tells the activities that the changes which have arrived are complete. */
+  endPauses(): void {
+    for (const activity of this.#activities) activity.endPause?.();
   }
 
   /**
@@ -82,10 +102,16 @@ export class Barrier {
     return { pending: [], failed: this.failures() };
   }
 
+  #enforcing(kind: RestrictionKind | undefined): readonly Activity[] {
+    return kind === undefined
+      ? this.#activities
+      : this.#activities.filter(({ enforces }) => enforces?.includes(kind) !== false);
+  }
+
   /** The promises never reject: an activity reports its failure as its `problem`. */
-  #pendingWork(round: number): Map<Activity, Promise<unknown>> {
+  #pendingWork(round: number, kind?: RestrictionKind): Map<Activity, Promise<unknown>> {
     const work = new Map<Activity, Promise<unknown>>();
-    for (const activity of this.#activities) {
+    for (const activity of this.#enforcing(kind)) {
       const done = activity.pending(round);
       if (done !== undefined) work.set(activity, Promise.allSettled([done]));
     }

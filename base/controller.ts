@@ -11,7 +11,7 @@ import { type EventOutput, event } from "./machine.ts";
 import type { Clock, Millis } from "./time.ts";
 import type { Warning, WarningKind } from "./warning-kinds.ts";
 
-export interface ControllerSpec<Values> {
+export interface ControllerSpec<Values> extends Pick<Activity, "enforces"> {
   /** The state that the controller maintains, as a noun phrase. It completes the warning "cannot update ...". */
   readonly name: string;
   readonly warningKind: WarningKind;
@@ -94,6 +94,7 @@ export class Controllers {
 class Loop<Values> implements Controller, Activity {
   readonly name: string;
   readonly warningKind: WarningKind;
+  readonly enforces: Activity["enforces"];
   problem: string | undefined;
   /** The code of the last error, or "none" if it had no code. */
   problemCode = "none";
@@ -115,6 +116,7 @@ class Loop<Values> implements Controller, Activity {
   constructor(spec: ControllerSpec<Values>, deps: ControllerDeps) {
     this.name = spec.name;
     this.warningKind = spec.warningKind;
+    this.enforces = spec.enforces;
     this.#spec = spec;
     this.#deps = deps;
   }

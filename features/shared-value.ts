@@ -10,6 +10,7 @@ import { ignoreError } from "../base/ignored-errors.ts";
 import { derived, type Input, Revision } from "../base/input.ts";
 import { jsonIn } from "../base/json/values.ts";
 import { getOrCreate } from "../base/maps.ts";
+import type { RestrictionKind } from "../base/restriction-kinds.ts";
 import type { SharedValuesView } from "../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 
@@ -31,6 +32,8 @@ interface Declaration<Name, Value> {
    * Without this function, a confined host may not share it.
    */
   isWithin?(value: NoInfer<Value>, networks: readonly GrantedNetwork[]): boolean;
+  /** Set this if writing or withdrawing the value can restrict access. Admins then check that hosts enforce it. */
+  readonly restricts?: RestrictionKind;
   /**
    * Validates a value beyond the schema, by processing it as its readers will. If this throws, the value is not stored.
    */

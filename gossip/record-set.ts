@@ -56,7 +56,7 @@ export interface SignedRecord<T> extends Envelope {
 export type RecordVersion = Pick<SignedRecord<unknown>, "key" | "epoch" | "version">;
 
 /** The methods of a set that do not change it. */
-export type RecordSetView<T> = Pick<RecordSet<T>, "records" | "hasAtLeast">;
+export type RecordSetView<T> = Pick<RecordSet<T>, "records" | "at" | "hasAtLeast">;
 
 export interface RecordKind<T> {
   /** The kind's name. It is part of each signature, and is the prefix of the records' keys in the store. */

@@ -99,8 +99,9 @@ export class Composition {
   /** Creates the features of features.ts. Call it once. */
   createFeatures(context: ReturnType<Composition["contextOf"]>): Features {
     const { config, paths, core, drive, store, platform } = this.#parts;
-    const features = featuresOf(context, { config, paths, drive }, platform);
-    this.#created = { features: features.list, barrier: barrierFeature(context, { core, drive, store }) };
+    const barrier = barrierFeature(context, { core, drive, store });
+    const features = featuresOf(context, { config, paths, drive, questions: barrier }, platform);
+    this.#created = { features: features.list, barrier };
     return features;
   }
 

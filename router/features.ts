@@ -41,6 +41,8 @@ import { withoutDomain } from "../features/dns/answer.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { HostDocker } from "../features/docker/host-docker.ts";
+import type { MeshQuestions } from "../features/enforcement/deps.ts";
+import { enforcementFeature } from "../features/enforcement/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
 import { Exposure } from "../features/host-access/exposure.ts";
@@ -81,12 +83,19 @@ import { readiness } from "./status/readiness.ts";
 
 export type Features = ReturnType<typeof featuresOf>;
 
+interface RouterParts {
+  readonly config: RouterConfig;
+  readonly paths: RunPaths;
+  readonly drive: RouterDrive;
+  readonly questions: MeshQuestions;
+}
+
 const refusedFreshMs = 1_000;
 
 /** Creates all features. Returns them as an ordered list, and by name those that others use. */
 export function featuresOf(
   context: Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointTable },
-  { config, paths, drive }: { readonly config: RouterConfig; readonly paths: RunPaths; readonly drive: RouterDrive },
+  { config, paths, drive, questions }: RouterParts,
   platform: Platform,
 ) {
   const status = () => drive.status();
@@ -103,6 +112,8 @@ export function featuresOf(
   const lateContributions = late.add<readonly Contribution[]>("the models of the packet filter");
 
   const decisions = new Decisions({ ...context, contributions: () => lateContributions.get() });
+
+  const enforcement = enforcementFeature({ ...context, restrictions: questions.restrictions, ask: questions.ask });
 
   // Networks, this host's containers, and the directory of all hosts' containers.
   const networks = new Networks(context, config, platform.networks);
@@ -351,6 +362,7 @@ export function featuresOf(
 
   const shared = {
     decisions,
+    enforcement,
     networks,
     networkDeclarations,
     record,
@@ -447,6 +459,7 @@ export function featuresOf(
     overview,
     meshFile,
     decisions,
+    enforcement,
     { name: "containers' API", handlers: containersHandlers({ ...context, containers, dns: names }) },
     { name: "host access API", handlers: hostAccessHandlers({ ...context, containers, exposure, record, dns: names }) },
     cniFeature(overlay, platform.cni),

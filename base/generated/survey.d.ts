@@ -77,6 +77,8 @@ export namespace weave_survey {
         nonce: Uint8Array;
         key: Uint8Array;
         records: weave_survey.RecordVersion.$Properties[];
+        restriction: string;
+        isComplete: boolean;
         static encode(message: weave_survey.AppliedQuestion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.AppliedQuestion & weave_survey.AppliedQuestion.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -87,6 +89,8 @@ export namespace weave_survey {
             nonce?: (Uint8Array|null);
             key?: (Uint8Array|null);
             records?: (weave_survey.RecordVersion.$Properties[]|null);
+            restriction?: (string|null);
+            isComplete?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.AppliedQuestion.$Properties;
@@ -128,6 +132,7 @@ export namespace weave_survey {
         state: string;
         key: Uint8Array;
         reasons: Uint8Array;
+        cause: string;
         static encode(message: weave_survey.AppliedAnswer.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.AppliedAnswer & weave_survey.AppliedAnswer.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -139,6 +144,7 @@ export namespace weave_survey {
             state?: (string|null);
             key?: (Uint8Array|null);
             reasons?: (Uint8Array|null);
+            cause?: (string|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.AppliedAnswer.$Properties;

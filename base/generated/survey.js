@@ -312,6 +312,8 @@ export const weave_survey = $root.weave_survey = (() => {
         AppliedQuestion.prototype.nonce = $util.newBuffer([]);
         AppliedQuestion.prototype.key = $util.newBuffer([]);
         AppliedQuestion.prototype.records = $util.emptyArray;
+        AppliedQuestion.prototype.restriction = "";
+        AppliedQuestion.prototype.isComplete = false;
 
         AppliedQuestion.encode = function (message, writer, _depth) {
             if (!writer)
@@ -327,6 +329,10 @@ export const weave_survey = $root.weave_survey = (() => {
             if (message.records != null && message.records.length)
                 for (let i = 0; i < message.records.length; ++i)
                     $root.weave_survey.RecordVersion.encode(message.records[i], writer.uint32(26).fork(), _depth + 1).ldelim();
+            if (message.restriction != null && $Object.hasOwnProperty.call(message, "restriction") && message.restriction !== "")
+                writer.uint32(34).string(message.restriction);
+            if (message.isComplete != null && $Object.hasOwnProperty.call(message, "isComplete") && message.isComplete !== false)
+                writer.uint32(40).bool(message.isComplete);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -384,6 +390,24 @@ export const weave_survey = $root.weave_survey = (() => {
                         if (!(message.records && message.records.length))
                             message.records = [];
                         message.records.push($root.weave_survey.RecordVersion.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.restriction = value;
+                        else
+                            delete message.restriction;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.isComplete = value;
+                        else
+                            delete message.isComplete;
                         continue;
                     }
                 }
@@ -549,6 +573,7 @@ export const weave_survey = $root.weave_survey = (() => {
         AppliedAnswer.prototype.state = "";
         AppliedAnswer.prototype.key = $util.newBuffer([]);
         AppliedAnswer.prototype.reasons = $util.newBuffer([]);
+        AppliedAnswer.prototype.cause = "";
 
         AppliedAnswer.encode = function (message, writer, _depth) {
             if (!writer)
@@ -565,6 +590,8 @@ export const weave_survey = $root.weave_survey = (() => {
                 writer.uint32(26).bytes(message.key);
             if (message.reasons != null && $Object.hasOwnProperty.call(message, "reasons") && message.reasons.length)
                 writer.uint32(34).bytes(message.reasons);
+            if (message.cause != null && $Object.hasOwnProperty.call(message, "cause") && message.cause !== "")
+                writer.uint32(42).string(message.cause);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -632,6 +659,15 @@ export const weave_survey = $root.weave_survey = (() => {
                             message.reasons = value;
                         else
                             delete message.reasons;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.cause = value;
+                        else
+                            delete message.cause;
                         continue;
                     }
                 }

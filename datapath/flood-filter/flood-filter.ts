@@ -108,6 +108,7 @@ export class FloodFilter {
     this.#controller = deps.controllers.add({
       name: "the flood filter",
       warningKind: "connections",
+      enforces: [],
       inputs: { changes: this.#changes },
       apply: () => this.#write(),
     });

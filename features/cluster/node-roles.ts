@@ -31,7 +31,11 @@ export const roleRequests = new SharedValue({
 });
 
 /** The approval of each host's request for the node role. Only admins can write these values. */
-export const roleApprovals = new SharedValue({ name: "node-role/KEY", schema: v.object(request) });
+export const roleApprovals = new SharedValue({
+  name: "node-role/KEY",
+  restricts: "members",
+  schema: v.object(request),
+});
 
 /** Returns the host's latest request for the node role with its state, or null if the host never made one. O(1). */
 export function nodeRoleOf(values: Pick<SharedValuesView, "get">, host: PeerKey): NodeRoleView {

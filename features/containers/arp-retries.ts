@@ -53,6 +53,7 @@ export class ArpRetries implements NamespaceOwner<Plan> {
     this.#links = deps.controllers.add({
       name: "the ARP settings of starting containers",
       warningKind: "containers",
+      enforces: [],
       inputs: { links: deps.kernel.changes(({ interfaces }) => interfaces) },
       apply: () => {
         if (!rows.all().some((row) => isClosed(row) && sandboxOf(row) && !row.inside)) return;

@@ -61,6 +61,7 @@ export class Discovery implements Feature {
     this.#copying = deps.controllers.add({
       name: "the stored labels of other hosts' containers",
       warningKind: this.warningKind,
+      enforces: ["members"],
       inputs: { wanted: selection.wanted, copies: copies.revision, reachable },
       apply: ({ wanted, reachable: hosts }) => {
         try {

@@ -27,7 +27,7 @@ export interface Publisher {
 }
 
 /** An admin's approval of a name for a host. It has no content: the name is approved if this shared value exists. */
-export const nameApprovals = new SharedValue({ name: "name/KEY/NAME", schema: v.object({}) });
+export const nameApprovals = new SharedValue({ name: "name/KEY/NAME", restricts: "names", schema: v.object({}) });
 
 /** Returns an approval's key. It has `:` in place of `*`, which keys cannot contain. No DNS name contains `:`. */
 export const approvalKey = (host: PeerKey, name: string) => ({ host, id: name.replace("*", ":") });

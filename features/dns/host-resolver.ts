@@ -39,6 +39,7 @@ export function hostResolverFeature(
   const controller = context.controllers.add({
     name: "the settings of systemd-resolved",
     warningKind: "names",
+    enforces: ["routes"],
     inputs: { checks, wanted: derived({ read }, (values) => values.read, isDeepStrictEqual) },
     apply: ({ wanted }) => reconcile(wanted?.domain, wanted?.zones ?? []),
   });

@@ -50,6 +50,7 @@ export class ResolvedRules {
     this.controller = controllers.add({
       name: spec.name,
       warningKind: "policy",
+      enforces: ["policies"],
       inputs: { versions },
       apply: async ({ versions }) => {
         // While a change is being written, and after it has failed, the kernel may have either version.

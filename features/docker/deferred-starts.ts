@@ -104,6 +104,7 @@ export class DeferredStarts {
     this.#controller = deps.controllers.add({
       name: "the containers whose start weave has deferred",
       warningKind: "containers",
+      enforces: [],
       inputs: { starts: deps.adapter.starts },
       apply: () => this.#apply(),
     });

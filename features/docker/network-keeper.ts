@@ -36,6 +36,7 @@ export class DockerNetworkKeeper {
     this.#controller = deps.controllers.add({
       name: "Docker's network weave",
       warningKind: "containers",
+      enforces: [],
       inputs: { subnet, starts, networkChanges, retries: this.#retries },
       apply: ({ subnet }) => this.#keep(subnet),
     });

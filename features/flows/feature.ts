@@ -125,6 +125,7 @@ export class HostFlows {
     this.#readAfterChange = deps.controllers.add({
       name: "the record of flows",
       warningKind: "policy",
+      enforces: [],
       inputs: { changes: this.#changes },
       // A failed reading loses nothing, because the kernel keeps counting until the next one.
       apply: () => reader.problem === "" && reader.read().catch(() => ignoreError("flows-are-read-again")),

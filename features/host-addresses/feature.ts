@@ -69,6 +69,7 @@ export class HostAddresses implements Feature {
       context.controllers.add({
         name: "the fallback addresses of other hosts",
         warningKind: "connections",
+        enforces: [],
         inputs: { ...inputs, heard: parts.heard },
         pauseMs: feedPauseMs,
         apply: ({ own, heard }) => this.#feed(own, heard),
@@ -76,6 +77,7 @@ export class HostAddresses implements Feature {
       context.controllers.add({
         name: "the addresses that this host shares",
         warningKind: "connections",
+        enforces: [],
         inputs: { ...inputs, mapped: parts.mapped, invited: this.#invitedRevision },
         pauseMs: sharePauseMs,
         apply: ({ own, mapped }) => this.#share(own, mapped),

@@ -62,6 +62,7 @@ export class HostMulticast implements Feature {
     this.#sharing = deps.controllers.add({
       name: "this host's list of multicast groups",
       warningKind: "networks",
+      enforces: [],
       inputs: {
         own: this.#own,
         // An admin may change the networks that this host may use.

@@ -41,6 +41,7 @@ export function addressReserveFeature(
   const controller = context.controllers.add({
     name: "the reserve of addresses",
     warningKind: "addresses",
+    enforces: [],
     inputs: { subnets, retries },
     // The controller only asks. Nothing depends on the reserve, so the barrier must neither wait for other hosts to
     // answer, nor report a failure because they are offline.

@@ -37,6 +37,7 @@ export function limitReportFeature(context: FeatureContext): Feature {
   const controller = context.controllers.add({
     name: "the report of this host's limit on networks",
     warningKind: "networks",
+    enforces: [],
     // The value is an input too, because other hosts return an outdated report after this host was restored from a backup.
     inputs: { members: context.revisions.members, reported: shared.at(key) },
     async apply() {

@@ -37,6 +37,7 @@ export class ConnectionCheck {
     this.controller = controllers.add({
       name,
       warningKind: "policy",
+      enforces: ["policies"],
       inputs: { due: this.#due },
       apply: ({ due }) => due > 0 && endForbidden(),
     });
@@ -47,7 +48,9 @@ export class ConnectionCheck {
       this.#awaited ??= Promise.withResolvers();
       return this.#awaited.promise;
     };
-    barrier.track({ name, problem: undefined, pending });
+    // A command that has finished its change says so, and need not wait for the pause.
+    const endPause = () => this.#cancelPause !== undefined && this.#endPause();
+    barrier.track({ name, problem: undefined, enforces: ["policies"], pending, endPause });
   }
 
   /** Schedules a check for when the policies have stopped changing. */

@@ -78,6 +78,7 @@ export class DomainRules {
     this.controller = deps.controllers.add({
       name: names[domain.source],
       warningKind: "policy",
+      enforces: ["policies"],
       inputs: { objects: domain.revision, placement, ranges, deniedHosts, repairs: this.#repairs },
       apply: ({ ranges }) => this.#enforce(ranges),
     });

@@ -75,12 +75,14 @@ export class SelectedLabels implements Feature {
       deps.controllers.add({
         name: "the list of labels that the cluster's policies select",
         warningKind: "policy",
+        enforces: ["policies"],
         inputs: { keys: ofCluster },
         apply: ({ keys }) => keys === undefined || shared.has(own, keys) || shared.set(own, keys),
       }),
       deps.controllers.add({
         name: "the list of labels that policies select",
         warningKind: "policy",
+        enforces: ["policies"],
         inputs: { keys: this.#current },
         apply: () => this.#store(),
       }),

@@ -47,6 +47,7 @@ export class ClosedPorts {
     this.controller = deps.controllers.add({
       name: "the list of published ports at which no program listens",
       warningKind: "networks",
+      enforces: [],
       inputs: { services: publisher.revision, rows: rowsOf(deps.table), due: this.#due },
       apply: () => this.#check(),
     });

@@ -57,7 +57,7 @@ export const PublicationSchema = v.object({
  * Lets the host KEY publish the service NAME, which is formatted by `idOf`. The value has no content: its existence is
  * the approval. Only admins can write it.
  */
-export const publishApprovals = new SharedValue({ name: "publish/KEY/NAME", schema: v.object({}) });
+export const publishApprovals = new SharedValue({ name: "publish/KEY/NAME", restricts: "ports", schema: v.object({}) });
 
 export const portsText = ({ protocol, first, last }: Ports) => `${first}${last > first ? `-${last}` : ""}/${protocol}`;
 export const idOf = ({ network, name, ports }: Service) => `${network}/${name}/${portsText(ports)}`;

@@ -144,6 +144,7 @@ export class Publisher {
     this.#controller = deps.controllers.add({
       name: "the ports of weave publish",
       warningKind: "networks",
+      enforces: ["ports", "members"],
       inputs: {
         publications: this.revision,
         // These choose the targets.

@@ -104,6 +104,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     this.#controller = deps.controllers.add({
       name: "the return routes of published ports",
       warningKind: this.warningKind,
+      enforces: ["ports", "members"],
       inputs: {
         granted: publisher.revision,
         rows: rowsOf(deps.table),

@@ -94,6 +94,7 @@ export class Services implements Feature {
       deps.controllers.add({
         name: "the check of the service range against the host's routes",
         warningKind: this.warningKind,
+        enforces: [],
         inputs: { hasServices, routes: deps.kernel.changes(({ host }) => host) },
         apply: async (values) => {
           const routes = values.hasServices ? await deps.platform.routesOverlapping(block) : [];

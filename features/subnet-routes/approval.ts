@@ -26,11 +26,12 @@ const routeName: v.GenericSchema<unknown, RouteName> = v.object({
 /** Lets a host be the gateway of a network. `names` holds DNS names of machines there, without the mesh's domain. */
 export const routeApprovals = new SharedValue({
   name: "route/KEY/NAME",
+  restricts: "routes",
   schema: v.object({ names: v.optional(validItems(routeName, routeNamesMax)) }),
 });
 
 /** Lets a confined host use the routes to a network. The value has no content: its existence is the approval. */
-export const useApprovals = new SharedValue({ name: "route-use/KEY/NAME", schema: v.object({}) });
+export const useApprovals = new SharedValue({ name: "route-use/KEY/NAME", restricts: "routes", schema: v.object({}) });
 
 /**
  * Returns the approvals of one kind that are not revoked, sorted by the names of their shared values. Takes

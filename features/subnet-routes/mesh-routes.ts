@@ -119,6 +119,7 @@ export class MeshRoutes {
     this.#controller = deps.controllers.add({
       name: "the routes of weave route",
       warningKind: this.warningKind,
+      enforces: ["routes", "names", "members"],
       inputs: {
         users: derived({ rows: rowsOf(deps.endpoints) }, readUsers, isDeepStrictEqual),
         announcements: this.announcements.revision,

@@ -31,6 +31,7 @@ const Grant = v.object({
 /** For each cluster, the Service ranges and DNS domain that admins have reserved for it. NAME is the cluster's name. */
 export const grants = new SharedValue({
   name: "services/NAME",
+  restricts: "routes",
   schema: Grant,
   toJson: (grant) => ({ ...grant, ranges: grant.ranges.map(formatCidr) }),
 });

@@ -99,6 +99,7 @@ export class Uplinks implements Feature, Egress {
     this.#reader = context.controllers.add({
       name: "the list of this host's uplinks",
       warningKind: "connections",
+      enforces: [],
       inputs: { host, pauseEnded: this.#pauseEnded },
       pauseMs: readPauseMs,
       apply: () => this.#read(),

@@ -102,7 +102,12 @@ describe("the wire", () => {
     });
     fc.assert(
       fc.property(fc.array(aRecord), (records) => {
-        expect(decodeMessage(encodeQuestion(records))).toEqual({ kind: "appliedQuestion", ...header, records });
+        expect(decodeMessage(encodeQuestion(records))).toEqual({
+          kind: "appliedQuestion",
+          ...header,
+          records,
+          isComplete: false,
+        });
       }),
     );
   });

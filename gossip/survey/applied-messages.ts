@@ -62,13 +62,13 @@ export class AppliedMessages {
     return this.#rates.admits(now, host, limit) ? [{ kind: "applied-wanted", host, question }] : undefined;
   }
 
-  answer(to: PeerKey, question: AppliedQuestion, { state, reasons }: AppliedOutcome): readonly SurveyOutput[] {
+  answer(to: PeerKey, question: AppliedQuestion, { state, reasons, cause }: AppliedOutcome): readonly SurveyOutput[] {
     const { crypto, random, isAdmin } = this.#deps;
     const { nonce } = question;
     const secret = reasons.length > 0 && isAdmin(to) ? random.bytes(boxKeyBytes) : undefined;
     const key = secret ? crypto.x25519PublicKey(secret) : new Uint8Array();
     const sealed = secret ? crypto.box(encodeReasons(bounded(reasons)), nonce, question.key, secret) : new Uint8Array();
-    const payload = encodeMessage({ kind: "appliedAnswer", nonce, state, key, reasons: sealed });
+    const payload = encodeMessage({ kind: "appliedAnswer", nonce, state, cause, key, reasons: sealed });
     return [{ kind: "unicast", to, payload }];
   }
 
@@ -77,14 +77,22 @@ export class AppliedMessages {
     const question = this.#byNonce.get(toHex(answer.nonce));
     if (question?.host !== host) return undefined;
     const reasons = answer.reasons.length === 0 ? [] : this.#decrypt(now, question, answer);
-    return reasons && [{ kind: "applied-received", id: question.id, outcome: { state: answer.state, reasons } }];
+    const { state, cause } = answer;
+    return reasons && [{ kind: "applied-received", id: question.id, outcome: { state, reasons, cause } }];
   }
 
-  #open({ id, host, records }: Extract<AppliedInput, { readonly kind: "ask-applied" }>): OpenQuestion {
+  #open({
+    id,
+    host,
+    records,
+    restriction,
+    isComplete,
+  }: Extract<AppliedInput, { readonly kind: "ask-applied" }>): OpenQuestion {
     const { crypto, random } = this.#deps;
     const nonce = random.bytes(nonceBytes);
     const secret = random.bytes(boxKeyBytes);
-    const payload = encodeMessage({ kind: "appliedQuestion", nonce, key: crypto.x25519PublicKey(secret), records });
+    const key = crypto.x25519PublicKey(secret);
+    const payload = encodeMessage({ kind: "appliedQuestion", nonce, key, records, restriction, isComplete });
     const question = { id, host, nonce: toHex(nonce), secret, payload };
     this.#byId.set(id, question);
     this.#byNonce.set(question.nonce, question);

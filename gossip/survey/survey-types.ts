@@ -75,16 +75,15 @@ export type FeatureOutput = FlowOutput | SettingsOutput | LabelsOutput;
 export interface AppliedOutcome {
   readonly state: AppliedAnswer["state"];
   readonly reasons: readonly string[];
+  readonly cause?: AppliedAnswer["cause"];
 }
+
+/** The content of a question. */
+export type AppliedRequest = Pick<AppliedQuestion, "records" | "restriction" | "isComplete">;
 
 export type AppliedInput =
   /** Asks a host whether it has applied the records. With the `id` of an open question, it repeats that question. */
-  | {
-      readonly kind: "ask-applied";
-      readonly id: number;
-      readonly host: PeerKey;
-      readonly records: AppliedQuestion["records"];
-    }
+  | ({ readonly kind: "ask-applied"; readonly id: number; readonly host: PeerKey } & AppliedRequest)
   /** Closes a question. Until then, each answer to it is reported. */
   | { readonly kind: "end-applied"; readonly id: number }
   /** The answer to `applied-wanted`. */

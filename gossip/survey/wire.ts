@@ -6,8 +6,8 @@
  *   PageQuestion nonce (24), key (32), after (up to `cursorLengthMax`)
  *   PageAnswer   nonce (24), key (32), page (up to `pageBytesMax`) in a NaCl box
  *   Probe        two addresses, protocol, port
- *   AppliedQuestion  nonce (24), key (32), up to `recordsPerQuestionMax` versions of records
- *   AppliedAnswer    nonce (24), state, and optionally a key (32) and reasons in a NaCl box
+ *   AppliedQuestion  nonce (24), key (32), up to `recordsPerQuestionMax` versions of records, a kind of restriction
+ *   AppliedAnswer    nonce (24), state, cause, and optionally a key (32) and reasons in a NaCl box
  *   LabelsQuestion   nonce (24), key (32), up to `idsPerQuestionMax` container ids
  *   LabelsAnswer     nonce (24), key (32), page (up to `labelPageBytesMax`) in a NaCl box
  *   Description  with the limits of `description.ts`
@@ -18,6 +18,7 @@ import { FlowEndView, WorkloadView } from "../../api/mesh-map.ts";
 import { decodeSafely } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
 import { isIp } from "../../base/ip.ts";
+import { restrictionKinds } from "../../base/restriction-kinds.ts";
 import { warningKinds } from "../../base/warning-kinds.ts";
 import {
   bytesOf,
@@ -77,12 +78,15 @@ const messages = {
   appliedQuestion: caseOf("appliedQuestion", {
     ...question,
     records: listOf(RecordVersionView, recordsPerQuestionMax),
+    restriction: v.fallback(v.optional(v.picklist(restrictionKinds)), undefined),
+    isComplete: v.optional(v.boolean()),
   }),
   appliedAnswer: caseOf("appliedAnswer", {
     nonce: question.nonce,
     state: v.fallback(v.picklist(["applied", "pending", "failed"]), "pending"),
     key: bytesOf(0, boxKeyBytes),
     reasons: bytesUpTo(reasonsBytesMax + boxOverheadBytes),
+    cause: v.fallback(v.optional(v.picklist(["missing-record", "not-admin"])), undefined),
   }),
   probe: caseOf("probe", {
     from: address,

@@ -140,6 +140,10 @@ export function changedInvitations(
   };
 }
 
+export function invitationsKeyOf(admin: PeerKey): string {
+  return `invitations/${admin}`;
+}
+
 export function keyOf(author: PeerKey, statement: Statement): string {
   switch (statement.kind) {
     case "admin":
@@ -147,7 +151,7 @@ export function keyOf(author: PeerKey, statement: Statement): string {
     case "host":
       return `host/${statement.peer}/${author}`;
     case "invitations":
-      return `invitations/${author}`;
+      return invitationsKeyOf(author);
   }
 }
 

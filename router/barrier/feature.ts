@@ -1,16 +1,29 @@
 /** Connects the barrier to the router's core, to other hosts and to the API (docs/design/barrier.md). */
 import type { Handlers } from "../../api/routes.ts";
 import type { SqliteStore } from "../../base/store.ts";
+import type { MeshQuestions } from "../../features/enforcement/deps.ts";
 import type { Feature, FeatureContext } from "../../features/feature.ts";
 import type { RouterCore } from "../core.ts";
 import type { Drive } from "../drive.ts";
 import { MeshBarrier } from "./mesh-barrier.ts";
 import { OwnAnswers } from "./own-answers.ts";
 import { RecordVersions } from "./record-versions.ts";
+import { restrictionsOf } from "./restrictions.ts";
 
 type Context = Pick<
   FeatureContext,
-  "self" | "barrier" | "clock" | "crypto" | "present" | "members" | "isAdmin" | "peerKeyOf"
+  | "self"
+  | "barrier"
+  | "clock"
+  | "crypto"
+  | "present"
+  | "members"
+  | "isAdmin"
+  | "peerKeyOf"
+  | "values"
+  | "watchValues"
+  | "revisions"
+  | "store"
 >;
 
 interface Parts {
@@ -20,7 +33,7 @@ interface Parts {
 }
 
 /** Creates the barrier's feature. It must begin last, because this host counts as pending until then. */
-export function barrierFeature(context: Context, { core, drive, store }: Parts): Feature {
+export function barrierFeature(context: Context, { core, drive, store }: Parts): Feature & MeshQuestions {
   const { barrier } = context;
   const begun = Promise.withResolvers<void>();
   let starting: Promise<void> | undefined = begun.promise;
@@ -48,6 +61,8 @@ export function barrierFeature(context: Context, { core, drive, store }: Parts):
   drive.on(["applied-wanted", "applied-received"], (output) => mesh.take(output));
   return {
     name: "barrier",
+    restrictions: restrictionsOf(context, versions),
+    ask: mesh.ask.bind(mesh),
     begin() {
       starting = undefined;
       begun.resolve();
@@ -79,10 +94,14 @@ function handlersOf(
       const asked = new Set(hosts?.map((host) => peerKeyOf(host)) ?? [machines.self, ...all()]);
       for (const host of except) asked.delete(peerKeyOf(host));
       const listed = Array.from(asked, (key) => ({ id: machines.idOf(key), name: machines.members.nameOf(key) }));
-      const outcomes = await mesh.ask([...asked], records, timeoutMs, signal);
+      const outcomes = await mesh.ask([...asked], records, timeoutMs, { signal });
       return {
         applied: outcomes.every(({ state }) => state === "applied"),
-        hosts: outcomes.map((outcome, index) => ({ ...(listed[index] as (typeof listed)[number]), ...outcome })),
+        hosts: outcomes.map(({ state, reasons }, index) => ({
+          ...(listed[index] as (typeof listed)[number]),
+          state,
+          reasons,
+        })),
       };
     },
   };

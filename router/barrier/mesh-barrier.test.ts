@@ -113,7 +113,7 @@ class Mesh {
   /** The first host asks. */
   ask(hosts: readonly Host[], records: readonly RecordVersionView[], timeoutMs: Millis, signal?: AbortSignal) {
     const keys = hosts.map(({ key }) => key);
-    return this.hosts[0]!.barrier.ask(keys, records, timeoutMs, signal);
+    return this.hosts[0]!.barrier.ask(keys, records, timeoutMs, { signal });
   }
 }
 
@@ -132,9 +132,13 @@ test("each host is reported as applied, pending, failed or unreachable", async (
   for (const host of [self, failing, silent, away]) host.received.set(2);
   expect(await mesh.run(mesh.ask([self, lacking, failing, silent, away], [version(2)], 5_000))).toEqual([
     { state: "applied", reasons: [] },
-    { state: "pending", reasons: [expect.stringContaining('has not received the record "policy"')] },
+    {
+      state: "pending",
+      reasons: [expect.stringContaining('has not received the record "policy"')],
+      cause: "missing-record",
+    },
     { state: "failed", reasons: ["cannot update the plan: the table is locked"] },
-    { state: "pending", reasons: ["its router has not answered"] },
+    { state: "pending", reasons: ["its router has not answered"], cause: "silent" },
     { state: "unreachable", reasons: [] },
   ]);
 });

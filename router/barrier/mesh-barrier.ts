@@ -2,10 +2,11 @@
  * Asks hosts whether they have applied versions of records, and answers their questions (docs/design/barrier.md). Each
  * host is followed on its own, so a silent host delays neither the other hosts nor other callers.
  */
-import type { HostAppliedView, RecordVersionView } from "../../api/barrier.ts";
+import type { RecordVersionView } from "../../api/barrier.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Clock, Millis } from "../../base/time.ts";
-import type { AppliedInput, AppliedOutcome, AppliedOutput } from "../../gossip/survey/survey-types.ts";
+import type { AskOptions, HostOutcome } from "../../features/enforcement/deps.ts";
+import type { AppliedInput, AppliedOutcome, AppliedOutput, AppliedRequest } from "../../gossip/survey/survey-types.ts";
 import { recordsPerQuestionMax } from "../../gossip/survey/wire.ts";
 import type { OwnAnswers } from "./own-answers.ts";
 
@@ -19,13 +20,10 @@ interface MeshBarrierDeps {
   readonly feed: (input: AppliedInput) => void;
 }
 
-export type HostOutcome = Pick<HostAppliedView, "state" | "reasons">;
-
-interface Wait {
+interface Wait extends Pick<AskOptions, "signal" | "onOutcome"> {
   /** After this time, no question is repeated. */
   readonly deadline: Millis;
   readonly pauseMsMax: Millis;
-  readonly signal: AbortSignal | undefined;
 }
 
 /** How long to wait for an answer, in addition to the round trip. */
@@ -35,7 +33,7 @@ const pauseMs = { first: 25, max: 500 } as const;
 /** The average time between two questions of one call. Each costs a signature, so a large mesh is asked gradually. */
 const spacingMs: Millis = 2;
 
-const silent: HostOutcome = { state: "pending", reasons: ["its router has not answered"] };
+const silent: HostOutcome = { state: "pending", reasons: ["its router has not answered"], cause: "silent" };
 const unfinished: HostOutcome = { state: "pending", reasons: ["there was no time to ask about all records"] };
 
 export class MeshBarrier {
@@ -58,25 +56,32 @@ export class MeshBarrier {
     hosts: readonly PeerKey[],
     records: readonly RecordVersionView[],
     timeoutMs: Millis,
-    signal?: AbortSignal,
+    { kind: restriction, isComplete, ...options }: AskOptions = {},
   ): Promise<readonly HostOutcome[]> {
     const { clock } = this.#deps;
     const roundMs = spacingMs * hosts.length;
-    const wait = { deadline: clock.now() + timeoutMs, pauseMsMax: Math.max(pauseMs.max, roundMs), signal };
+    const wait = { deadline: clock.now() + timeoutMs, pauseMsMax: Math.max(pauseMs.max, roundMs), ...options };
     // Even without records one question is sent, which tells whether the host answers and has no failure.
     const pages = Array.from({ length: Math.ceil(records.length / recordsPerQuestionMax) || 1 }, (_, page) =>
       records.slice(page * recordsPerQuestionMax, (page + 1) * recordsPerQuestionMax),
     );
+    const askAll = async (host: PeerKey): Promise<HostOutcome> => {
+      const askUntil = Math.max(wait.deadline, clock.now() + answerMsMax);
+      for (const page of pages) {
+        if (clock.now() > askUntil) return unfinished;
+        // Only a host that has all pages has the complete change.
+        const request = { records: page, restriction, isComplete: isComplete === true && page === pages.at(-1) };
+        const outcome = await this.#follow(host, request, wait);
+        if (outcome.state !== "applied") return outcome;
+      }
+      return { state: "applied", reasons: [] };
+    };
     return Promise.all(
       hosts.map(async (host, index) => {
         await clock.sleep(spacingMs * index);
-        const askUntil = Math.max(wait.deadline, clock.now() + answerMsMax);
-        for (const page of pages) {
-          if (clock.now() > askUntil) return unfinished;
-          const outcome = await this.#follow(host, page, wait);
-          if (outcome.state !== "applied") return outcome;
-        }
-        return { state: "applied", reasons: [] } as const;
+        const outcome = await askAll(host);
+        wait.onOutcome?.(host, outcome);
+        return outcome;
       }),
     );
   }
@@ -90,11 +95,11 @@ export class MeshBarrier {
     const { host, question } = output;
     // The core may already have records whose notices follow this output. Answer after these have been delivered.
     void Promise.resolve().then(() =>
-      this.#deps.feed({ kind: "applied", host, question, outcome: this.#deps.own.answer(host, question.records) }),
+      this.#deps.feed({ kind: "applied", host, question, outcome: this.#deps.own.answer(host, question) }),
     );
   }
 
-  async #follow(host: PeerKey, records: readonly RecordVersionView[], wait: Wait): Promise<HostOutcome> {
+  async #follow(host: PeerKey, request: AppliedRequest, wait: Wait): Promise<HostOutcome> {
     const { self, clock, own, present, roundTripMs, feed } = this.#deps;
     const id = ++this.#lastId;
     let outcome = silent;
@@ -104,15 +109,16 @@ export class MeshBarrier {
       answered.resolve();
     });
     for (let pause: Millis = pauseMs.first; outcome.state === "pending"; pause = Math.min(2 * pause, wait.pauseMsMax)) {
-      if (host === self) outcome = own.answer(self, records);
+      if (host === self) outcome = own.answer(self, request);
       else if (present().has(host)) {
         answered = Promise.withResolvers();
         const cancel = clock.after(answerMsMax + roundTripMs(), answered.resolve);
-        feed({ kind: "ask-applied", id, host, records });
+        feed({ kind: "ask-applied", id, host, ...request });
         await answered.promise;
         cancel();
       } else outcome = { state: "unreachable", reasons: [] };
       if (outcome.state !== "pending" || clock.now() >= wait.deadline || wait.signal?.aborted) break;
+      wait.onOutcome?.(host, outcome);
       await clock.sleep(Math.min(pause, wait.deadline - clock.now()));
     }
     this.#receivers.delete(id);

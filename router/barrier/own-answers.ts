@@ -9,13 +9,14 @@
  * changes and keep asking, so members that are not admins have a budget for that.
  */
 import type { RecordVersionView } from "../../api/barrier.ts";
-import type { Barrier } from "../../base/barrier.ts";
+import { type Barrier, failureText } from "../../base/barrier.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { getOrCreate, setLatest } from "../../base/maps.ts";
+import { type RestrictionKind, restrictionKinds } from "../../base/restriction-kinds.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import type { AppliedOutcome } from "../../gossip/survey/survey-types.ts";
+import type { AppliedOutcome, AppliedRequest } from "../../gossip/survey/survey-types.ts";
 
 interface OwnAnswersDeps {
   readonly barrier: Barrier;
@@ -37,8 +38,10 @@ export class OwnAnswers {
   readonly #deps: OwnAnswersDeps;
   /** By requester and by the hash of a question: the number of the first pass that covers its records. */
   readonly #passesNeeded = new Map<PeerKey, Map<string, number>>();
-  /** The numbers of the latest pass that has begun, that has ended in time, and that has also found no failure. */
-  readonly #passes = { begun: 0, ended: 0, succeeded: 0 };
+  /** The numbers of the latest pass that has begun, and of the latest that has ended in time. */
+  readonly #passes = { begun: 0, ended: 0 };
+  /** The number of the latest pass that has also found no failure: of a kind of restriction, or of any part. */
+  readonly #succeeded = new Map<RestrictionKind | undefined, number>();
   /** By untrusted requester: the time at which its budget of skips is full again. */
   readonly #refilledAt = new Map<PeerKey, Millis>();
   #isPassRunning = false;
@@ -48,33 +51,34 @@ export class OwnAnswers {
   }
 
   /** Call this between two steps of the router's core, when the controllers' inputs match its records. */
-  answer(requester: PeerKey, records: readonly RecordVersionView[]): AppliedOutcome {
-    const { barrier, has } = this.#deps;
+  answer(requester: PeerKey, { records, restriction, isComplete }: AppliedRequest): AppliedOutcome {
+    const { barrier, has, isTrusted } = this.#deps;
     const missing = records.find((record) => !has(record));
     if (missing !== undefined) {
       const reason = `it has not received the record "${missing.key}", or does not accept its author`;
-      return { state: "pending", reasons: [reason] };
+      return { state: "pending", reasons: [reason], cause: isTrusted(requester) ? "missing-record" : "not-admin" };
     }
-    const busy = this.#findBusy(requester);
-    const failures = barrier.failures().map(({ name, reason }) => `cannot update ${name}: ${reason}`);
+    if (isComplete && isTrusted(requester)) barrier.endPauses();
+    const busy = this.#findBusy(requester, restriction);
+    const failures = barrier.failures(restriction).map(failureText);
     const needed = busy?.length === 0 ? 0 : this.#passNeeded(requester, records);
     if (failures.length > 0 && needed <= this.#passes.ended) return { state: "failed", reasons: failures };
     // After a pass with a failure, the successful retry may have caused more work, so that pass does not count here.
-    if (needed <= this.#passes.succeeded) return { state: "applied", reasons: [] };
+    if (needed <= (this.#succeeded.get(restriction) ?? 0)) return { state: "applied", reasons: [] };
     if (busy === undefined) return { state: "pending", reasons: [] };
     if (!this.#isPassRunning) void this.#runPass();
     return { state: "pending", reasons: [...busy.map((name) => `it is still updating ${name}`), ...failures] };
   }
 
   /** Returns the names of the activities that have work, or undefined if the requester may not skip their pauses now. */
-  #findBusy(requester: PeerKey): readonly string[] | undefined {
+  #findBusy(requester: PeerKey, kind: RestrictionKind | undefined): readonly string[] | undefined {
     const { barrier, clock, isTrusted } = this.#deps;
-    if (isTrusted(requester)) return barrier.busy();
+    if (isTrusted(requester)) return barrier.busy(kind);
     const now = clock.now();
     const refilledAt = Math.max(now, this.#refilledAt.get(requester) ?? now) + skips.everyMs;
     // A running pass shows that the router is busy, so a caller that waits for it spends nothing.
     if (this.#isPassRunning || refilledAt - now > skips.burst * skips.everyMs) return undefined;
-    const busy = barrier.busy();
+    const busy = barrier.busy(kind);
     if (busy.length > 0) this.#refilledAt.set(requester, refilledAt);
     return busy;
   }
@@ -90,10 +94,12 @@ export class OwnAnswers {
   async #runPass(): Promise<void> {
     this.#isPassRunning = true;
     const pass = ++this.#passes.begun;
-    const { pending, failed } = await this.#deps.barrier.settled(passMsMax);
+    const { barrier } = this.#deps;
+    const { pending } = await barrier.settled(passMsMax);
     this.#isPassRunning = false;
     if (pending.length === 0) this.#passes.ended = pass;
-    if (pending.length + failed.length === 0) this.#passes.succeeded = pass;
+    for (const kind of [undefined, ...restrictionKinds])
+      if (pending.length + barrier.failures(kind).length === 0) this.#succeeded.set(kind, pass);
     const present = this.#deps.present();
     for (const requester of this.#passesNeeded.keys())
       if (!present.has(requester)) this.#passesNeeded.delete(requester);

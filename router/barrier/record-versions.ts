@@ -4,7 +4,14 @@ import { type RecordVersionView, recordSets } from "../../api/barrier.ts";
 import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { RecordVersion } from "../../gossip/record-set.ts";
+import { invitationsKeyOf } from "../../mesh/members/statement.ts";
 import type { RouterCore } from "../core.ts";
+
+/**
+ * How many of the newest records about ephemeral hosts count as restrictions. A mesh of CI runners ejects thousands in
+ * a year, and every new runner would be asked about all of them.
+ */
+const ephemeralMax = 64;
 
 export class RecordVersions {
   readonly #machines: RouterCore["machines"];
@@ -46,6 +53,36 @@ export class RecordVersions {
     return [...(this.#machines.members.records?.records() ?? [])].flatMap((record) =>
       record.value.kind !== "invitations" && hosts.has(record.value.peer) ? viewOf("members", record) : [],
     );
+  }
+
+  /** Whether a record gives the shared value a content, or withdraws it. */
+  hasValue(name: string): boolean {
+    return this.#machines.values.recordOf(name) !== undefined;
+  }
+
+  /**
+   * Returns the records that dismiss an admin, eject a host or change its networks. O(membership records).
+   * @param withAppointments true after a change of the recovery key, which voids the former admins without a record
+   */
+  restrictingMembers(withAppointments: boolean): readonly RecordVersionView[] {
+    const { members } = this.#machines;
+    const lasting: RecordVersion[] = [];
+    const ephemeral: RecordVersion[] = [];
+    for (const record of members.records?.records() ?? []) {
+      const { value, author } = record;
+      if (value.kind === "admin" && (value.dismissed || withAppointments)) lasting.push(record);
+      if (value.kind !== "host" || !(value.ejected || value.revision > 0) || !members.isAdmin(author)) continue;
+      (value.terms.ephemeralSeconds === undefined ? lasting : ephemeral).push(record);
+    }
+    const newest = ephemeral.toSorted((a, b) => b.version - a.version).slice(0, ephemeralMax);
+    return [...lasting, ...newest].map((record) => viewOf("members", record));
+  }
+
+  /** Returns each admin's list of invitations. O(admins). */
+  invitations(): readonly RecordVersionView[] {
+    const { members } = this.#machines;
+    const lists = members.admins().flatMap((admin) => members.records?.at(invitationsKeyOf(admin)) ?? []);
+    return lists.map((record) => viewOf("members", record));
   }
 
   /** Undefined until this host has joined a mesh, or has received the ring. */

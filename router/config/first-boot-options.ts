@@ -93,6 +93,7 @@ export function rangeOverlapFeature(context: FeatureContext, config: RouterConfi
   const controller = controllers.add({
     name: "the check of the mesh's range against this host's routes",
     warningKind: "addresses",
+    enforces: [],
     inputs: {
       range: derived({ owners: revisions.owners }, () => ipam().range ?? proposed, isDeepStrictEqual),
       host: kernel.changes(({ host }) => host),

@@ -3,6 +3,7 @@
  * checks before it stores a value. It stores other kinds unread.
  */
 
+import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import { intruderReports } from "../../features/cluster/intruders.ts";
 import { roleApprovals, roleRequests } from "../../features/cluster/node-roles.ts";
 import { recordPages } from "../../features/containers/record-entry.ts";
@@ -21,6 +22,7 @@ import type { SharedValue } from "../../features/shared-value.ts";
 import { announcements } from "../../features/subnet-routes/announcement.ts";
 import { routeApprovals, useApprovals } from "../../features/subnet-routes/approval.ts";
 import { grants } from "../../features/subnet-routes/offers.ts";
+import { needsAdmin } from "../../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../../mesh/members/terms.ts";
 
 type Kind = Pick<SharedValue<string, unknown>, "declaration" | "keyOf" | "read">;
@@ -48,6 +50,11 @@ const kinds: readonly Kind[] = [
 ];
 
 const kindOf = (name: string) => kinds.find((kind) => kind.keyOf(name) !== undefined);
+
+/** Returns the kind of restriction that a shared value is, or undefined if it restricts nothing. */
+export function restrictionKindOf(name: string): RestrictionKind | undefined {
+  return needsAdmin(name) ? kindOf(name)?.declaration.restricts : undefined;
+}
 
 /** Parses and checks a shared value in the same way as its feature. @throws any error if it must not be stored */
 export function validateValue(name: string, value: Uint8Array): void {

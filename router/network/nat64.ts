@@ -47,6 +47,7 @@ export class Nat64 implements Feature {
     const controller = controllers.add({
       name: "the check of this host's IP families",
       warningKind: "connections",
+      enforces: [],
       inputs: { host: kernel.changes(({ host }) => host) },
       pauseMs: 2_000,
       apply: () => this.#readRoutes(),

@@ -57,6 +57,7 @@ export class Overview implements Feature {
     this.#controller = deps.controllers.add({
       name: "the stored times of outages",
       warningKind: "other",
+      enforces: [],
       inputs: { present: deps.revisions.present, members: deps.revisions.members },
       // Listing the hosts needs the router's whole status.
       pauseMs: 5_000,

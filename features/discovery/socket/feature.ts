@@ -28,6 +28,7 @@ export function discoverySocketFeature(
   const controller = context.controllers.add({
     name: "the discovery sockets",
     warningKind: "containers",
+    enforces: ["members"],
     inputs: { listings, checks },
     apply: ({ listings }) => sockets.serve(listings),
   });

@@ -12,9 +12,14 @@ const check = (name: string, value: Uint8Array) =>
 const schema = v.unknown();
 
 /** The shared values that hold the spec of each NetworkPolicy. A value's id is `NAMESPACE/NAME`. */
-export const policySpecs = new SharedValue({ name: "policy/NAME", schema, check });
-export const clusterPolicySpecs = new SharedValue({ name: "cluster-policy/NAME", schema, check });
-export const namespaceLabels = new SharedValue({ name: "namespace/NAME", schema, check });
+export const policySpecs = new SharedValue({ name: "policy/NAME", restricts: "policies", schema, check });
+export const clusterPolicySpecs = new SharedValue({
+  name: "cluster-policy/NAME",
+  restricts: "policies",
+  schema,
+  check,
+});
+export const namespaceLabels = new SharedValue({ name: "namespace/NAME", restricts: "policies", schema, check });
 export const policyValues = [policySpecs, clusterPolicySpecs, namespaceLabels];
 
 /**

@@ -20,8 +20,9 @@ const excludedPaths = [
   "/v1/containers",
   // This waits up to 30 seconds for each key that no host has.
   "/v1/members/recovery-key",
-  // This waits up to 50 seconds for records that no host has.
+  // These wait up to 50 seconds for records that a host lacks.
   "/v1/applied",
+  "/v1/enforcement",
 ];
 
 const lab = meshLab({ hosts: 2 });

@@ -1,0 +1,62 @@
+/** The enforcement report in the API: which hosts enforce the mesh's restrictions? See features/enforcement. */
+import * as v from "valibot";
+import { restrictionKinds } from "../base/restriction-kinds.ts";
+import { barrierMsMax } from "./barrier.ts";
+import { about, integer, type Json, requestListOf, word } from "./schema.ts";
+
+export const enforcementStates = ["enforced", "pending", "failed", "offline"] as const;
+
+export type HostEnforcementView = Json<typeof HostEnforcementView>;
+export const HostEnforcementView = v.object({
+  id: v.string(),
+  name: v.string(),
+  state: about(
+    v.picklist(enforcementStates),
+    "`enforced`: the host has confirmed that the restrictions are on its disk and in its kernel. `pending`: it is reachable, and has not confirmed that. `failed`: it has tried, and keeps retrying. `offline`: it is not reachable, and gets the restrictions when it returns.",
+  ),
+  cause: about(
+    v.nullable(v.picklist(["not-asked", "silent", "not-admin", "missing-record", "busy", "failure", "offline"])),
+    "A code for `reason`. Null if the host enforces the restrictions.",
+  ),
+  reason: about(v.nullable(v.string()), "Why the host does not count, as a clause that follows its name."),
+  remedy: about(v.nullable(v.string()), "What to do, as a sentence."),
+});
+
+export type EnforcementView = Json<typeof EnforcementView>;
+export const EnforcementView = v.object({
+  kinds: about(v.array(v.picklist(restrictionKinds)), "The kinds of restriction that the report covers."),
+  enforced: about(v.boolean(), "True if every listed host that is not offline enforces them."),
+  hosts: about(v.array(HostEnforcementView), "The hosts that must enforce them, by name. Empty if `kinds` is."),
+});
+
+export const enforcementRoutes = {
+  "GET /v1/enforcement": {
+    summary: "Report which hosts enforce the mesh's policies, removals, confinements and revocations",
+    request: v.object({
+      kinds: v.optional(about(requestListOf(v.picklist(restrictionKinds)), "Default: all kinds that are in use.")),
+      except: v.optional(about(requestListOf(word), "Hosts to leave out, such as one that is being confined."), []),
+      timeoutMs: v.optional(
+        about(
+          v.pipe(integer, v.minValue(0), v.maxValue(barrierMsMax)),
+          "Ask every reachable host now, and repeat the question to pending hosts for this long. Without it, the report has the last answers, and nothing is sent.",
+        ),
+      ),
+      isComplete: v.optional(
+        about(
+          v.boolean(),
+          "The caller has finished its change, so hosts may end the connections that it denies without waiting for more.",
+        ),
+        false,
+      ),
+    }),
+    answer: EnforcementView,
+    errors: ["PEER_UNKNOWN", "PEER_AMBIGUOUS"],
+  },
+} as const;
+
+/** Summarizes a report: "enforced on 2 of 3 hosts". */
+export function enforcementSummary({ kinds, hosts }: EnforcementView): string {
+  const noun = kinds.every((kind) => kind === "invitations") ? "admin" : "host";
+  const count = hosts.filter(({ state }) => state === "enforced").length;
+  return `enforced on ${count} of ${hosts.length} ${noun}${hosts.length === 1 ? "" : "s"}`;
+}

@@ -1,0 +1,54 @@
+/** Turns a host's answer into a row of the enforcement report, with a reason and a remedy. Pure. */
+import type { HostEnforcementView } from "../../api/enforcement.ts";
+import type { HostOutcome } from "./deps.ts";
+
+export type Finding = Omit<HostEnforcementView, "id" | "name">;
+
+export interface Circumstances {
+  /** The name of the host that has answered. */
+  readonly name: string;
+  /** Whether this host is an admin. Only admins are told the reasons. */
+  readonly isAdmin: boolean;
+  /** The fingerprint of the recovery key, if it has replaced another on this host. */
+  readonly newKey: string | undefined;
+  /** Whether a neighbour still has another recovery key. */
+  readonly isOtherKeySeen: boolean;
+}
+
+/** @param outcome undefined if the host has not been asked about the current records */
+export function explain(outcome: HostOutcome | undefined, circumstances: Circumstances): Finding {
+  const { name, isAdmin, newKey, isOtherKeySeen } = circumstances;
+  const pending = (cause: Finding["cause"], reason: string, remedy: string): Finding => ({
+    state: "pending",
+    cause,
+    reason,
+    remedy,
+  });
+  if (outcome === undefined) return pending("not-asked", "has not been asked yet", "Run weave status to ask it.");
+  const { state, cause, reasons } = outcome;
+  const details = reasons.length > 0 ? ` (${reasons.join("; ")})` : "";
+  if (state === "applied") return { state: "enforced", cause: null, reason: null, remedy: null };
+  if (state === "unreachable") {
+    const remedy = `It catches up when it reconnects. If it is gone for good, run weave host rm ${name}.`;
+    return { state: "offline", cause: "offline", reason: "is offline", remedy };
+  }
+  if (state === "failed") {
+    const remedy = `Run weave doctor on ${name} and fix the cause; its router keeps retrying.`;
+    return { state: "failed", cause: "failure", reason: `has failed${details}`, remedy };
+  }
+  if (cause === "silent")
+    return pending("silent", "does not answer", `Run weave status on ${name}, and weave launch if its router is down.`);
+  if (cause === undefined)
+    return pending("busy", `is still working${details}`, `Run weave status --ready --wait 1m on ${name}.`);
+  // A host with the previous recovery key may still take this host for an admin, and yet refuse its new records.
+  if (newKey !== undefined && (isOtherKeySeen || (isAdmin && cause === "not-admin"))) {
+    const remedy = `Run weave recover --accept ${newKey} on ${name}.`;
+    return pending("not-admin", "has not accepted the new recovery key", remedy);
+  }
+  if (isAdmin && cause === "not-admin") {
+    const remedy = `Run weave status on ${name}. If it has a new recovery key, this host must accept that with weave recover --accept.`;
+    return pending("not-admin", "does not accept this host as an admin", remedy);
+  }
+  const remedy = `Run weave doctor on ${name}: a slow connection or a wrong clock delays records.`;
+  return pending("missing-record", "has not received the change, or has refused it", remedy);
+}

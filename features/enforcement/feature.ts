@@ -1,0 +1,54 @@
+/** The enforcement report: its operation in the API, and its metrics. */
+import { type EnforcementView, enforcementStates } from "../../api/enforcement.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { gauge, withReading } from "../../base/metric.ts";
+import type { Feature } from "../feature.ts";
+import type { EnforcementDeps } from "./deps.ts";
+import { Enforcement } from "./enforcement.ts";
+import { Monitor } from "./monitor.ts";
+
+const enforcementMetrics = [
+  gauge<EnforcementView>(
+    "enforcement_hosts",
+    "Hosts by whether they enforce the mesh's policies, removals and revocations. Only admins export it.",
+    ["state"],
+    ({ hosts }) => enforcementStates.map((state) => [hosts.filter((host) => host.state === state).length, { state }]),
+  ),
+  gauge<EnforcementView>(
+    "enforcement_missing",
+    "1 for each reachable host that does not enforce them. Only admins export it.",
+    ["peer", "cause"],
+    ({ hosts }) =>
+      hosts.flatMap(({ name, state, cause }) =>
+        state === "offline" || cause === null || cause === "not-asked" ? [] : [[1, { peer: name, cause }] as const],
+      ),
+  ),
+];
+
+export function enforcementFeature(deps: EnforcementDeps): Enforcement & Feature {
+  const enforcement = new Enforcement(deps);
+  const monitor = new Monitor(deps, enforcement);
+  const feature: Feature = {
+    name: "enforcement",
+    begin: () => monitor.start(),
+    close: () => monitor.close(),
+    async metrics() {
+      if (!deps.isAdmin(deps.self)) return [];
+      const report = enforcement.report();
+      // Nothing announces a change of the invitations.
+      if (report.hosts.some(({ cause }) => cause === "not-asked")) monitor.wake();
+      return withReading(enforcementMetrics, report);
+    },
+    handlers: {
+      async "GET /v1/enforcement"({ kinds, except, timeoutMs, isComplete }, signal) {
+        const excepted = new Set(except.map((host) => deps.peerKeyOf(host)));
+        const selection = { kinds: kinds && [...new Set(kinds)], includes: (host: PeerKey) => !excepted.has(host) };
+        if (timeoutMs === undefined) return enforcement.report(selection);
+        const report = await enforcement.ask(selection, timeoutMs, { signal, isComplete, checksSilent: true });
+        if (!report.enforced) monitor.wake();
+        return report;
+      },
+    },
+  };
+  return Object.assign(enforcement, feature);
+}
