@@ -4822,15 +4822,20 @@ paths:
                               protocol: {type: string, description: "The protocol, as in `FlowView`."}
                               port: {anyOf: [{type: integer}, {type: "null"}]}
                               reason:
-                                enum: [denied, unanswered, no-port, no-label, no-identity, too-many]
+                                enum: [denied, unanswered, no-port, no-label, no-identity, too-many, existing-policy]
                                 type: string
                                 description: "denied: a policy refused it; unanswered: the server never replied; no-port: a rule cannot name the
                                   protocol; no-label: no selector tells the peer from other containers; no-identity:
                                   policies do not know the peer's address as a container's; too-many: the policy has no
-                                  room for it."
+                                  room for it; existing-policy: a rule for it could allow something that an existing
+                                  policy denies."
                             required: [direction, peer, protocol, port, reason]
                           description: Recorded flows that the manifests do not permit.
-                      required: [namespace, name, hosts, manifests, blocks, names, egressLabel, omitted]
+                        limitedBy:
+                          type: array
+                          items: {type: string}
+                          description: The existing policies because of which a rule was narrowed or left out.
+                      required: [namespace, name, hosts, manifests, blocks, names, egressLabel, omitted, limitedBy]
                   unlabelled:
                     type: array
                     items: {type: string}

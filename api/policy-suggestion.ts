@@ -20,8 +20,8 @@ const OmittedConnectionView = v.object({
   peer: about(v.string(), "A description of the connection's other end, for people."),
   ...connection,
   reason: about(
-    v.picklist(["denied", "unanswered", "no-port", "no-label", "no-identity", "too-many"]),
-    "denied: a policy refused it; unanswered: the server never replied; no-port: a rule cannot name the protocol; no-label: no selector tells the peer from other containers; no-identity: policies do not know the peer's address as a container's; too-many: the policy has no room for it.",
+    v.picklist(["denied", "unanswered", "no-port", "no-label", "no-identity", "too-many", "existing-policy"]),
+    "denied: a policy refused it; unanswered: the server never replied; no-port: a rule cannot name the protocol; no-label: no selector tells the peer from other containers; no-identity: policies do not know the peer's address as a container's; too-many: the policy has no room for it; existing-policy: a rule for it could allow something that an existing policy denies.",
   ),
 });
 
@@ -41,6 +41,7 @@ const SuggestedServiceView = v.object({
     "The suggested value of the label `weave.egress`. Null if the service used no DNS name, is a pod, or has peers that the label cannot list.",
   ),
   omitted: about(v.array(OmittedConnectionView), "Recorded flows that the manifests do not permit."),
+  limitedBy: about(texts, "The existing policies because of which a rule was narrowed or left out."),
 });
 
 export const PolicySuggestionRequest = v.object({

@@ -33,6 +33,9 @@ const privateAddresses = IpSet.of(privatePrefixes);
 /** The NAT64 prefix (RFC 6052). On an IPv6-only network, all IPv4-only sites have their addresses in it. */
 const nat64 = "64:ff9b::/96" as Prefix;
 
+/** All addresses for which `isPublicAddress` may hold. */
+export const addressesOfSites = IpSet.of([publicAddresses, nat64]);
+
 /**
  * Whether the address is on the public internet. `local` lists the mesh's ranges, which are never public here.
  *

@@ -1,10 +1,16 @@
 /** Writes the permissions of one service as a NetworkPolicy, and its DNS names as ClusterNetworkPolicies. Pure. */
-import type { ClusterProtocolObject, PortObject } from "../../api/policy-types.ts";
+import type { ClusterProtocolObject, LabelSelector, PortObject } from "../../api/policy-types.ts";
 import type { Direction } from "../policy/objects/policy.ts";
 import { type PortRange, portRangesOf } from "../policy/port-ranges.ts";
 import type { Service } from "../policy/verdict.ts";
 import type { NamedPeer } from "./peers.ts";
-import type { Workload } from "./services.ts";
+
+/** The name of a service's NetworkPolicy, and the containers that the service's policies select. */
+export interface Subject {
+  readonly namespace: string;
+  readonly name: string;
+  readonly selector: LabelSelector;
+}
 
 /** One peer that a service may communicate with, and all ports on which that traffic was recorded. */
 export interface Permission {
@@ -22,14 +28,14 @@ export interface Manifest {
 /** The maximum number of rules in a ClusterNetworkPolicy, and of the domain names or ports in one rule. */
 const itemsMax = 25;
 /** The priority that comes last in a tier, so that all of an admin's own rules decide before the suggested rules. */
-const lastPriority = 1_000;
+export const lastPriority = 1_000;
 
-/** Returns a suggested policy's name. The name has a fixed prefix, so that it does not replace a user's own policy. */
-function policyNameOf({ name }: Workload): string {
-  return `suggested-${name}`;
+/** Returns the name of a service's first ClusterNetworkPolicy. Further ones append `.2`, `.3` and so on. */
+export function namePolicyNameOf({ namespace, name }: Omit<Subject, "selector">): string {
+  return `${name}.${namespace}`;
 }
 
-export function networkPolicyOf(subject: Workload, all: Readonly<Record<Direction, readonly Permission[]>>): Manifest {
+export function networkPolicyOf(subject: Subject, all: Readonly<Record<Direction, readonly Permission[]>>): Manifest {
   const rulesOn = (direction: Direction) =>
     byPorts(all[direction], ({ object }) => object).map(({ peers, ranges }) => ({
       [direction === "ingress" ? "from" : "to"]: peers,
@@ -40,7 +46,7 @@ export function networkPolicyOf(subject: Workload, all: Readonly<Record<Directio
   return {
     apiVersion: "networking.k8s.io/v1",
     kind: "NetworkPolicy",
-    metadata: { name: policyNameOf(subject), namespace: subject.namespace },
+    metadata: { name: subject.name, namespace: subject.namespace },
     spec: {
       podSelector: subject.selector,
       policyTypes: ["Ingress", "Egress"],
@@ -54,7 +60,7 @@ export function networkPolicyOf(subject: Workload, all: Readonly<Record<Directio
  * Builds the ClusterNetworkPolicies that permit a service's DNS names. Their tier is Admin, because the service's
  * NetworkPolicy would refuse a connection before the Baseline tier is reached.
  */
-export function namePoliciesOf(subject: Workload, egress: readonly Permission[]): readonly Manifest[] {
+export function namePoliciesOf(subject: Subject, egress: readonly Permission[]): readonly Manifest[] {
   const rules = byPorts(egress, ({ object, domainName }) => (object === undefined ? domainName : undefined)).flatMap(
     ({ peers, ranges }) =>
       chunksOf(peers).flatMap((domainNames) =>
@@ -65,7 +71,7 @@ export function namePoliciesOf(subject: Workload, egress: readonly Permission[])
   return chunksOf(rules).map((some, at) => ({
     apiVersion: "policy.networking.k8s.io/v1alpha2",
     kind: "ClusterNetworkPolicy",
-    metadata: { name: `${policyNameOf(subject)}.${subject.namespace}${at === 0 ? "" : `.${at + 1}`}` },
+    metadata: { name: `${namePolicyNameOf(subject)}${at === 0 ? "" : `.${at + 1}`}` },
     spec: {
       tier: "Admin",
       priority: lastPriority,

@@ -67,6 +67,15 @@ export function clusterOf({ cluster, namespaceLabels }: FlowEndView): string | u
   return cluster ?? (namespaceLabels === undefined ? undefined : "");
 }
 
+/** Returns each distinct set of labels that a service's containers have. */
+export function distinctLabelsOf({ members }: Workload): readonly Labels[] {
+  return getOrCreate(distinctLabels, members, () => [
+    ...new Map(members.map(({ labels = {} }) => [JSON.stringify(labels), labels])).values(),
+  ]);
+}
+
+const distinctLabels = new WeakMap<Workload["members"], readonly Labels[]>();
+
 /**
  * Maps each end to its service. An end is left out if it is not a container, or has no identifying label.
  * @param ends an unverified end is mapped only to a service that other ends have formed, and does not change it

@@ -9,22 +9,22 @@ import { policyIdOf } from "../../api/policy-types.ts";
 import { compare, pushAll } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { resolverPort } from "../policy/compiler/frame.ts";
-import type { Cluster } from "../policy/objects/cluster.ts";
 import { type Direction, selectsPod } from "../policy/objects/policy.ts";
 import { namespaceOf } from "../policy/objects/read-objects.ts";
 import type { Service } from "../policy/verdict.ts";
 import { type Connection, type Mesh, serviceOf } from "./connections.ts";
 import { egressLabelOf } from "./egress-label.ts";
+import { type FittedSubject, fitSubjects, type InForce } from "./existing-policies.ts";
 import { type Manifest, namePoliciesOf, networkPolicyOf, type Permission } from "./manifests.ts";
 import { type NamedPeer, peerOf, type UnnamedPeer } from "./peers.ts";
-import { clusterOf, type Workload, workloadsOf } from "./services.ts";
+import { clusterOf, distinctLabelsOf, type Workload, workloadsOf } from "./services.ts";
 
 export interface SuggestionInput extends Mesh {
   readonly connections: readonly Connection[];
   /** The namespace for which to suggest policies. Undefined means all namespaces. */
   readonly namespace: string | undefined;
   /** The mesh's policies that are in force. */
-  readonly inForce: Pick<Cluster, "policies" | "namespaces">;
+  readonly inForce: InForce;
 }
 
 /** A connection as one of its ends sees it. */
@@ -69,7 +69,11 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
       uses.get(subject)?.push({ direction, connection, peer });
     }
   }
-  const services = subjects.map((subject) => serviceViewOf(subject, uses.get(subject) ?? [], input.domain));
+  // The mesh's policies do not apply to pods.
+  const fitted = fitSubjects(subjects, { ...input.inForce, ...(cluster !== undefined && { policies: new Map() }) });
+  const services = Array.from(fitted, ([subject, fit]) =>
+    serviceViewOf(subject, fit, uses.get(subject) ?? [], input.domain),
+  );
   const isUnlabelled = (end: FlowEndView) => isAskedFor(end) && clusterOf(end) === cluster && !workloads.has(end);
   return {
     cluster: cluster ?? null,
@@ -88,9 +92,14 @@ function isResolverQuery({ from, to, protocol, port }: Connection): boolean {
   return port === resolverPort && protocol !== "sctp" && (from.resolvers ?? []).some((server) => server === to.address);
 }
 
-function serviceViewOf(subject: Workload, uses: readonly Use[], domain: string): SuggestedServiceView {
-  const ingress = permissionsOf(subject, uses, "ingress");
-  const egress = permissionsOf(subject, uses, "egress");
+function serviceViewOf(
+  subject: Workload,
+  fit: FittedSubject,
+  uses: readonly Use[],
+  domain: string,
+): SuggestedServiceView {
+  const ingress = permissionsOf(subject, fit, uses, "ingress");
+  const egress = permissionsOf(subject, fit, uses, "egress");
   const permitted = { ingress: ingress.permitted, egress: egress.permitted };
   const names = [...new Set(egress.permitted.flatMap(({ peer }) => peer.domainName ?? []))].toSorted();
   const blocks = [...ingress.permitted, ...egress.permitted].flatMap(({ peer: { object, text, address } }) =>
@@ -102,16 +111,19 @@ function serviceViewOf(subject: Workload, uses: readonly Use[], domain: string):
     namespace: subject.namespace,
     name: subject.name,
     hosts: [...new Set(subject.members.flatMap(({ host }) => host ?? []))].toSorted(),
-    manifests: [networkPolicyOf(subject, permitted), ...namePoliciesOf(subject, egress.permitted)],
+    manifests: [networkPolicyOf(fit, permitted), ...namePoliciesOf(fit, egress.permitted)],
     blocks: Object.fromEntries(Array.from(textsByBlock, ([cidr, same]) => [cidr, joined(same)])),
     names,
     egressLabel:
-      names.length > 0 && subject.cluster === undefined ? (egressLabelOf(egress.permitted, domain) ?? null) : null,
+      names.length > 0 && subject.cluster === undefined
+        ? (egressLabelOf([...egress.permitted, ...egress.leftToOthers], domain) ?? null)
+        : null,
     omitted: [...ingress.omitted, ...egress.omitted],
+    limitedBy: [...ingress.limitedBy.union(egress.limitedBy)].toSorted(),
   };
 }
 
-function permissionsOf(subject: Workload, uses: readonly Use[], direction: Direction) {
+function permissionsOf(subject: Workload, fit: FittedSubject, uses: readonly Use[], direction: Direction) {
   // Peers that are services come first, so that a flood of outside addresses cannot use up the policy's size limit.
   const serviceRank = ({ peer }: Use) => ("workload" in peer ? 0 : 1);
   const sorted = uses
@@ -120,28 +132,55 @@ function permissionsOf(subject: Workload, uses: readonly Use[], direction: Direc
   const permitted = new Map<string, { readonly peer: NamedPeer; readonly services: Service[] }>();
   const granted = new Set<string>();
   const omitted = new Map<string, OmittedConnectionView>();
+  const limitedBy = new Set<string>();
+  /** The connections that get no rule because of an existing policy, which may still allow them itself. */
+  const leftToOthers: Permission[] = [];
   let bytes = 0;
+  /** Adds the rule for a port, as far as the existing policies and the size limits let it. */
+  const permit = (peer: NamedPeer, service: Service): OmittedConnectionView["reason"] | undefined => {
+    const limited = fit.limit(direction, peer, service);
+    for (const id of limited.limitedBy) limitedBy.add(id);
+    if (limited.peers.length === 0) {
+      leftToOthers.push({ peer, services: [service] });
+      return "existing-policy";
+    }
+    const added = limited.peers.map(keyOf).filter((key) => !permitted.has(key));
+    const cost = JSON.stringify(service).length * limited.peers.length + added.join("").length + 20 * added.length;
+    if (bytes + cost > bytesMax || permitted.size + added.length > peersMax) return "too-many";
+    for (const part of limited.peers)
+      pushAll(
+        getOrCreate(permitted, keyOf(part), () => ({ peer: part, services: [] })).services,
+        withRetries(service, subject),
+      );
+    bytes += cost;
+    return undefined;
+  };
   for (const { connection, peer } of sorted) {
     const { protocol, port, outcome } = connection;
-    const peerKey = JSON.stringify("reason" in peer ? peer.text : [peer.object, peer.domainName]);
-    const key = `${peerKey} ${protocol} ${port}`;
+    const key = `${keyOf(peer)} ${protocol} ${port}`;
     const omit = (reason: OmittedConnectionView["reason"]) =>
       getOrCreate(omitted, key, () => ({ direction, peer: peer.text, protocol, port, reason }));
     const service = serviceOf(connection);
     if (granted.has(key)) continue;
-    const cost = JSON.stringify(service ?? "").length + (permitted.has(peerKey) ? 0 : peerKey.length + 20);
-    const isFull = bytes + cost > bytesMax || (!permitted.has(peerKey) && permitted.size >= peersMax);
     if (outcome !== "answered") omit(outcome);
     else if ("reason" in peer) omit(peer.reason);
     else if (service === undefined) omit("no-port");
-    else if (isFull) omit("too-many");
     else {
-      pushAll(getOrCreate(permitted, peerKey, () => ({ peer, services: [] })).services, withRetries(service, subject));
-      granted.add(key);
-      bytes += cost;
+      const obstacle = permit(peer, service);
+      if (obstacle === undefined) granted.add(key);
+      else omit(obstacle);
     }
   }
-  return { permitted: [...permitted.values()] as readonly Permission[], omitted: [...omitted.values()] };
+  return {
+    permitted: [...permitted.values()] as readonly Permission[],
+    omitted: [...omitted.values()],
+    limitedBy,
+    leftToOthers,
+  };
+}
+
+function keyOf(peer: NamedPeer | UnnamedPeer): string {
+  return JSON.stringify("reason" in peer ? peer.text : [peer.object, peer.domainName]);
 }
 
 /**
@@ -181,10 +220,10 @@ function otherPoliciesOn(
     ...subjects.map(({ namespace }) => [namespace, namespaceOf(namespace).labels] as const),
     ...namespaces,
   ]);
-  const pods = subjects.flatMap(({ namespace, members }) =>
-    [...new Map(members.map(({ labels = {} }) => [JSON.stringify(labels), labels])).values()].map((labels) => ({
+  const pods = subjects.flatMap((subject) =>
+    distinctLabelsOf(subject).map((labels) => ({
       id: "",
-      namespace,
+      namespace: subject.namespace,
       labels,
       ports: [],
       addresses: [],

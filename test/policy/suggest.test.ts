@@ -4,93 +4,22 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { FlowEndView, FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
-import type { Labels, PolicyObjects } from "../../api/policy-types.ts";
+import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
+import type { Labels } from "../../api/policy-types.ts";
 import { seededRandom } from "../../base/random.ts";
-import { readManifest } from "../../features/policy/objects/manifest.ts";
-import { Objects } from "../../features/policy/objects/objects.ts";
+import type { Objects } from "../../features/policy/objects/objects.ts";
 import { namespaceOf } from "../../features/policy/objects/read-objects.ts";
 import { connectionsIn, type RunningContainer } from "../../features/suggest/connections.ts";
 import { dryRunOf, isAtStake } from "../../features/suggest/dry-run.ts";
-import { suggestionOf } from "../../features/suggest/suggestion.ts";
-import { manifestsIn } from "../../weave-cli/policy/policy-apply.ts";
 import { dryRunText, reportText } from "../../weave-cli/policy/policy-dry-run.ts";
-import { suggestionText } from "../../weave-cli/policy/policy-suggest.ts";
 import { isSameAddress } from "./digits.ts";
 import { drawObjects, drawProbe } from "./draw.ts";
 import { withTiers } from "./draw-tiers.ts";
 import { isAllowed } from "./judge.ts";
 import { podRanges } from "./judge-tiers.ts";
+import { confinedHosts, container, flow, inForce, outside, pod, recordOf, running, suggest } from "./suggestions.ts";
 
-const ranges = ["10.32.0.0/12"];
-const confinedHosts = new Map([["2", "friend"]]);
 const composeService = "com.docker.compose.service";
-
-function container(name: string, number: number, labels: Labels, more: Partial<FlowEndView> = {}): FlowEndView {
-  const all = { ...labels, "weave.host": "h1" };
-  return { type: "container", address: `10.32.0.${number}`, name, host: "1", namespace: "shop", labels: all, ...more };
-}
-
-function pod(name: string, number: number, labels: Labels, namespace: string): FlowEndView {
-  const facts = { namespace, cluster: "k8s", namespaceLabels: namespaceOf(namespace).labels };
-  return container(name, number, {}, { ...facts, labels: { ...labels, "weave.cluster": "k8s" } });
-}
-
-function outside(type: FlowEndView["type"], address: string | null, name: string | null = null): FlowEndView {
-  return { type, address, name, host: null };
-}
-
-/** `service`: `tcp/80`, or `icmp`. */
-function flow(from: FlowEndView, to: FlowEndView, service: string, more: Partial<RecordedFlowView> = {}) {
-  const [protocol = "", port] = service.split("/");
-  const judged = { verdict: "unjudged" as const, policies: [], answered: true, firstMs: 0, lastMs: 0 };
-  return { from, to, protocol, port: port === undefined ? null : Number(port), ...judged, ...more };
-}
-
-function recordOf(flows: readonly RecordedFlowView[]): FlowRecordView {
-  return { id: "1", name: "h1", state: "answered", watchedMs: 60_000, incomplete: [], flows };
-}
-
-function running(end: FlowEndView, more: Partial<RunningContainer> = {}): RunningContainer {
-  return { ...end, address: null, floating: [], dnsNames: [end.name ?? ""], ...more };
-}
-
-function policiesIn(text: string): Pick<Required<PolicyObjects>, "policies" | "clusterPolicies"> {
-  const read = manifestsIn("suggested.yaml", text).map(({ value }) => readManifest(value));
-  return {
-    policies: read.flatMap((manifest) => (manifest.kind === "NetworkPolicy" ? manifest.policy : [])),
-    clusterPolicies: read.flatMap((manifest) => (manifest.kind === "ClusterNetworkPolicy" ? manifest.policy : [])),
-  };
-}
-
-function inForce(objects: Partial<PolicyObjects>, meshRanges: readonly string[] = ranges): Objects {
-  const all = new Objects("mesh", () => []);
-  all.setPodRanges(meshRanges);
-  expect(all.replace({ namespaces: [], policies: [], ...objects, pods: [] })).toEqual([]);
-  return all;
-}
-
-function suggest(
-  flows: readonly RecordedFlowView[],
-  now: readonly RunningContainer[] = [],
-  namespace?: string,
-  ofFriend: readonly RecordedFlowView[] = [],
-) {
-  const mesh = {
-    domain: "weave.internal",
-    ranges,
-    confinedHosts,
-    running: now,
-    givenNames: new Map([["192.168.5.50", ["printer"]]]),
-  };
-  const connections = connectionsIn([{ ...recordOf(ofFriend), id: "2" }, recordOf(flows)], mesh);
-  const view = { hosts: [recordOf([])], ...suggestionOf({ ...mesh, connections, namespace, inForce: inForce({}) }) };
-  const text = suggestionText(view);
-  // The text says what the API's answer says.
-  const manifests = manifestsIn("suggested.yaml", text).map(({ value }) => value);
-  expect(manifests).toEqual(view.services.flatMap((service) => service.manifests));
-  return { view, text, ...policiesIn(text) };
-}
 
 function refusedBy(after: Objects, flows: readonly RecordedFlowView[], before = inForce({})) {
   const connections = connectionsIn([recordOf(flows)], { ranges: after.podRanges, running: [], confinedHosts });

@@ -23,6 +23,7 @@ const reasons: Readonly<Record<OmittedConnectionView["reason"], string>> = {
   "no-label": "that container has no label to select it by",
   "no-identity": "policies cannot tell which container has that address",
   "too-many": "this policy has no room for more peers and ports",
+  "existing-policy": "a rule for it could allow something that an existing policy denies",
   "no-port": "only a rule without ports permits this protocol, and it would open all ports",
   unanswered: "the server never accepted or answered it",
   denied: "a policy refused it",
@@ -83,7 +84,10 @@ function headComments(view: PolicySuggestionView): readonly string[] {
     ...gapLines(hosts).map((line) => `INCOMPLETE: ${line}`),
     ...(cluster === null
       ? []
-      : [`These policies are for the pods of ${clusterName(cluster)}. Apply them with kubectl.`]),
+      : [
+          `These policies are for the pods of ${clusterName(cluster)}. Apply them with kubectl.`,
+          "Weave has not compared them with the cluster's policies. Policies add up, so these may allow what those deny.",
+        ]),
     ...about(
       unlabelled,
       `No policy selects these containers, because they have no label: ${listed(unlabelled)}.`,
@@ -94,7 +98,7 @@ function headComments(view: PolicySuggestionView): readonly string[] {
     ),
     ...about(
       otherPolicies,
-      `Other policies select these services too and stay in force, so they may permit or refuse more: ${listed(otherPolicies)}.`,
+      `Other policies select these services too and stay in force, so what they allow stays allowed: ${listed(otherPolicies)}.`,
     ),
   ];
 }
@@ -104,7 +108,7 @@ function headComments(view: PolicySuggestionView): readonly string[] {
  * names.
  */
 function serviceComments(
-  { namespace, name, hosts, names, egressLabel, omitted, manifests }: SuggestedServiceView,
+  { namespace, name, hosts, names, egressLabel, omitted, limitedBy, manifests }: SuggestedServiceView,
   cluster: string | null,
   missing: ReadonlyMap<string, string>,
 ): readonly string[] {
@@ -117,6 +121,10 @@ function serviceComments(
   const lines = [`${namespace}/${name}${closed.length === 0 ? "" : ` ${closed.join(" and ")} no connections`}`];
   if (unknown.length > 0)
     lines.push(`INCOMPLETE: it runs on ${abridged(unknown, itemsShown)}, whose record is missing.`);
+  if (limitedBy.length > 0)
+    lines.push(
+      `Its rules are narrowed, so that they allow nothing that is denied by ${abridged(limitedBy, itemsShown)}.`,
+    );
   if (egressLabel !== null)
     lines.push("To stop its DNS queries for other names too, give it this label:", `  weave.egress=${egressLabel}`);
   else if (names.length > 0 && cluster === null)
