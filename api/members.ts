@@ -3,6 +3,7 @@
 import * as v from "valibot";
 import { listOf, wholeNumber } from "../base/json/schema.ts";
 import { defaultInvitation, neverExpires, usesMax } from "./defaults.ts";
+import { allowOutdated } from "./feature-level.ts";
 import { about, integer, type Json, requestListOf, word } from "./schema.ts";
 
 const time = about(integer, "Seconds since 1970.");
@@ -47,6 +48,10 @@ const MemberView = v.object({
     "The networks for which the host joined, and those that its root user has accepted since. The host uses no others, whatever `networks` grants. Null if it has no limit.",
   ),
   nodeRole: about(nodeRole(), "The host's latest request to be a node of a cluster too. Null: it has made none."),
+  featureLevel: about(
+    integer,
+    "The feature level that the host has announced. It cannot enforce policies or terms that need a higher level.",
+  ),
 });
 export type MemberView = Json<typeof MemberView>;
 
@@ -163,6 +168,7 @@ export const RenameRequest = v.object({ peer, name: about(word, "1 to 63 letters
 export const ConfineRequest = v.object({
   peer,
   networks: about(v.nullable(requestListOf(word)), "The only networks that the host may use from now on. Null: all."),
+  allowOutdated,
 });
 
 export const AcceptRequest = v.object({

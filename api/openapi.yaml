@@ -455,6 +455,10 @@ paths:
                               required: [cluster, state]
                             - {type: "null"}
                           description: "The host's latest request to be a node of a cluster too. Null: it has made none."
+                        featureLevel:
+                          type: integer
+                          description: The feature level that the host has announced. It cannot enforce policies or terms that need a higher
+                            level.
                       required:
                         [
                           key,
@@ -469,7 +473,8 @@ paths:
                           ephemeralSeconds,
                           cluster,
                           limit,
-                          nodeRole
+                          nodeRole,
+                          featureLevel
                         ]
                   invitations:
                     type: array
@@ -736,6 +741,11 @@ paths:
                     - {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
                     - {type: "null"}
                   description: "The only networks that the host may use from now on. Null: all."
+                allowOutdated:
+                  type: boolean
+                  description: Make the change even if members are below the feature level that it needs. Those hosts then block all
+                    traffic that it could affect.
+                  default: false
               required: [peer, networks]
       responses:
         "200":
@@ -747,8 +757,8 @@ paths:
                 properties: {changed: {type: boolean, description: "False: it was already so."}}
                 required: [changed]
         default:
-          description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, HOST_IS_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, NETWORK_UNKNOWN,
-            ADMIN_FULL
+          description: Failure, HOSTS_OUTDATED, NOT_AN_ADMIN, MESH_HAS_PASSWORD, HOST_IS_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS,
+            NETWORK_UNKNOWN, ADMIN_FULL
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/accept:
     post:
@@ -4606,6 +4616,11 @@ paths:
                   type: array
                   items: {}
                   description: NetworkPolicy, ClusterNetworkPolicy and Namespace objects of Kubernetes.
+                allowOutdated:
+                  type: boolean
+                  description: Make the change even if members are below the feature level that it needs. Those hosts then block all
+                    traffic that it could affect.
+                  default: false
               required: [manifests]
       responses:
         "200":
@@ -4631,7 +4646,7 @@ paths:
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [applied, changed]
         default:
-          description: Failure, POLICY_INVALID
+          description: Failure, POLICY_INVALID, HOSTS_OUTDATED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/dry-run:
     post:
@@ -7001,7 +7016,7 @@ components:
             type: object
             properties:
               name:
-                enum: [datapath, bridge, addresses, peers, protection, policy, names, starts]
+                enum: [datapath, bridge, addresses, peers, protection, policy, level, names, starts]
                 type: string
               ok: {type: boolean}
               detail: {type: string}

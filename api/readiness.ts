@@ -7,7 +7,10 @@ export function whyNotReady({ checks }: ReadyView): string {
   return reasons.join("; ");
 }
 
-/** Like `whyNotReady`, for a Kubernetes node. Its pods do not depend on the starts of Docker's containers. */
+/**
+ * Like `whyNotReady`, for a Kubernetes node. Its pods depend neither on the starts of Docker's containers
+ * nor on the mesh's policies, which a newer admin may have written.
+ */
 export function whyNotReadyForPods(view: ReadyView): string {
-  return whyNotReady({ ...view, checks: view.checks.filter(({ name }) => name !== "starts") });
+  return whyNotReady({ ...view, checks: view.checks.filter(({ name }) => name !== "starts" && name !== "level") });
 }

@@ -3,6 +3,7 @@
  * `openapi.yaml` is made from them. `request` has the parameters of the path and, together with them, the query (GET,
  * DELETE) or the body.
  */
+
 import * as v from "valibot";
 import { announcedRoutes } from "./announced-routes.ts";
 import { barrierRoutes } from "./barrier.ts";
@@ -30,6 +31,7 @@ import { ExplainRequest, ExplainView, TraceRequest, TraceView } from "./diagnosi
 import { discoveryRoutes } from "./discovery.ts";
 import { enforcementRoutes } from "./enforcement.ts";
 import type { ApiErrorCode } from "./error.ts";
+import { allowOutdated } from "./feature-level.ts";
 import { HostContainersView, HostView } from "./hosts.ts";
 import { lanRoutes } from "./lan.ts";
 import { LaunchOrders } from "./launch-orders.ts";
@@ -240,6 +242,7 @@ export const routes = {
     request: ConfineRequest,
     answer: ChangeView,
     errors: [
+      "HOSTS_OUTDATED",
       "NOT_AN_ADMIN",
       "MESH_HAS_PASSWORD",
       "HOST_IS_ADMIN",
@@ -429,10 +432,11 @@ export const routes = {
         v.array(v.unknown()),
         "NetworkPolicy, ClusterNetworkPolicy and Namespace objects of Kubernetes.",
       ),
+      allowOutdated,
     }),
     bodyBytesMax: policyBytesMax,
     answer: withChanged(PolicyAppliedView),
-    errors: ["POLICY_INVALID"],
+    errors: ["POLICY_INVALID", "HOSTS_OUTDATED"],
   },
   "POST /v1/policy/dry-run": {
     summary: "List the recorded connections of all hosts that these manifests would refuse. Nothing is applied",

@@ -307,7 +307,17 @@ export const ReadyView = v.object({
   ready: v.boolean(),
   checks: v.array(
     v.object({
-      name: v.picklist(["datapath", "bridge", "addresses", "peers", "protection", "policy", "names", "starts"]),
+      name: v.picklist([
+        "datapath",
+        "bridge",
+        "addresses",
+        "peers",
+        "protection",
+        "policy",
+        "level",
+        "names",
+        "starts",
+      ]),
       ok: v.boolean(),
       detail: v.string(),
     }),

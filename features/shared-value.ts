@@ -3,6 +3,7 @@
  * write. Values are JSON. Any member may have written one, so the schema must set limits; its output has only known
  * fields. Pure.
  */
+
 import * as v from "valibot";
 import { bytesEqual, utf8Encode } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -13,6 +14,7 @@ import { getOrCreate } from "../base/maps.ts";
 import type { RestrictionKind } from "../base/restriction-kinds.ts";
 import type { SharedValuesView } from "../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
+import { contentOf, type Scope } from "./requirement.ts";
 
 interface Declaration<Name, Value> {
   /**
@@ -35,9 +37,16 @@ interface Declaration<Name, Value> {
   /** Set this if writing or withdrawing the value can restrict access. Admins then check that hosts enforce it. */
   readonly restricts?: RestrictionKind;
   /**
-   * Validates a value beyond the schema, by processing it as its readers will. If this throws, the value is not stored.
+   * Validates a value that restricts access, by processing it as its readers will. If this throws, the value is not
+   * stored. If it returns a fault, the value is stored, and this host blocks the traffic in the fault's scope.
    */
-  check?(name: string, value: Uint8Array): void;
+  check?(name: string, value: Uint8Array): Fault | undefined;
+}
+
+/** Why a value cannot be enforced as it was written, and the traffic that it could affect. */
+export interface Fault {
+  readonly reason: string;
+  readonly scope: Scope;
 }
 
 /** The variable parts of a name. */
@@ -78,12 +87,12 @@ export class SharedValue<const Name extends string, Value> {
   }
 
   /**
-   * Parses a value. Returns undefined if the bytes are absent or do not fit the schema. Results are cached, so the same
-   * buffer gives the same object.
+   * Parses a value. Returns undefined if the bytes are absent, need a newer release (`requirement.ts`) or do not fit
+   * the schema. Results are cached, so the same buffer gives the same object.
    */
   read(bytes: Uint8Array | undefined): Value | undefined {
     if (bytes === undefined || this.#read.has(bytes)) return bytes && this.#read.get(bytes);
-    const { success, output } = v.safeParse(this.declaration.schema, jsonIn(bytes), { abortEarly: true });
+    const { success, output } = v.safeParse(this.declaration.schema, contentOf(jsonIn(bytes)), { abortEarly: true });
     if (!success) ignoreError("invalid-shared-value-is-left-out");
     this.#read.set(bytes, success ? output : undefined);
     return this.#read.get(bytes);

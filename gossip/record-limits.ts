@@ -120,8 +120,15 @@ export class RecordLimits<R extends Aged> {
     this.#count(group, record, 1);
   }
 
+  /** False if the group that the record belongs to has changed since the record was added. */
+  isInItsGroup(record: R): boolean {
+    return holds(this.#groupOf(this.#limitOf(record).group), record);
+  }
+
   delete(record: R): void {
-    const group = this.#groupOf(this.#limitOf(record).group);
+    const usual = this.#groupOf(this.#limitOf(record).group);
+    const group = holds(usual, record) ? usual : [...this.#groups.values()].find((other) => holds(other, record));
+    if (group === undefined) return;
     group.records.splice(placeIn(group.records, record), 1);
     this.#count(group, record, -1);
     if (group.records.length === 0) this.#groups.delete(group.name);
@@ -173,6 +180,10 @@ export class RecordLimits<R extends Aged> {
   #weightOf(bytes: number): number {
     return Math.max(bytes, this.#weightMin);
   }
+}
+
+function holds<R extends Aged>({ records }: Group<R>, record: R): boolean {
+  return records[placeIn(records, record)]?.id === record.id;
 }
 
 type Weighed = Pick<Group<never>, "name" | "weight">;

@@ -79,8 +79,8 @@ export interface RecordKind<T> {
   /** If set, a newer record can also replace (cover) older records that have other keys. */
   readonly covering?: Covering<T>;
   /**
-   * Returns the group and the limit towards which the record counts. The group must not change while the record is in
-   * the set. Authors that do not trust each other must not share a group.
+   * Returns the group and the limit towards which the record counts. If the group of a record in the set changes,
+   * call `reviewAuthors`. Authors that do not trust each other must not share a group.
    */
   limit(record: SignedRecord<T>): Limit;
   readonly total?: TotalLimit;
@@ -276,12 +276,13 @@ export class RecordSet<T> {
 
   /**
    * Removes the records of authors that lost the right to write, and adds waiting records whose authors gained it.
-   * Call this whenever the kind's `mayWrite` may answer differently.
+   * Call this whenever the kind's `mayWrite` or `limit` may answer differently.
    */
   reviewAuthors(): RecordChanges<T> {
     const changes = new Changes<SignedRecord<T>>(this.#kind.name);
     for (const record of this.records()) {
-      if (this.#mayWrite(record)) continue;
+      // A record whose limit group has changed enters again below, if its new group has room.
+      if (this.#mayWrite(record) && this.#limits.isInItsGroup(record)) continue;
       this.#remove(record, changes);
       this.#waiting.add(record);
     }

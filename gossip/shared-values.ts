@@ -75,6 +75,8 @@ export interface SharedValuesDeps {
   readonly durable: DurableState;
   /** Reads a value as its users will. If it throws, the value is refused. Absent: every value is accepted. */
   readonly validate?: ((name: string, value: Uint8Array) => void) | undefined;
+  /** Whether a name is of a kind that this release does not know. Absent: every kind is known. */
+  readonly isUnknown?: ((name: string) => boolean) | undefined;
   /** Decides who may write what. If absent, every host may write every name that does not belong to another host. */
   readonly authors?: Authors | undefined;
 }
@@ -119,6 +121,8 @@ export const valueBytesMax = 131_072;
 const depthMax = 32;
 /** Limits for each author and for the whole set, so that no member can use up the memory and disks of all hosts. */
 const authorLimit = { records: 4_096, bytes: 4_194_304 };
+/** The quota for a confined host's values of unknown kinds, which cannot be checked against its confinement. */
+const unknownLimit = { records: 16, bytes: 65_536 };
 const totalLimit = { records: 65_536, bytes: 268_435_456 };
 
 /**
@@ -158,7 +162,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   readonly #void = new Set<string>();
   #isFenced = false;
 
-  constructor({ crypto, durable, validate, authors }: SharedValuesDeps, identity: Identity) {
+  constructor({ crypto, durable, validate, isUnknown, authors }: SharedValuesDeps, identity: Identity) {
     this.#self = identity.key;
     this.#authors = authors;
     const kind: RecordKind<Stored> = {
@@ -173,7 +177,10 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       mayWrite: ({ author, value }) => this.#mayWrite(author, value.name) && this.#isWithinConfinement(author, value),
       rivalsMax: 1,
       covering: slotCovering(placeOf),
-      limit: ({ author }) => ({ group: author, ...authorLimit }),
+      limit: ({ author, value }) =>
+        authors?.confinementOf?.(author) !== undefined && isUnknown?.(value.name)
+          ? { group: `${author} unknown`, ...unknownLimit }
+          : { group: author, ...authorLimit },
       // This host's own values are never evicted: without its labels, it could not enforce its containers' policies.
       total: { ...totalLimit, isProtected: (author) => author === this.#self || this.#isAdmin(author as PeerKey) },
       isRateLimited: () => true,

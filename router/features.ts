@@ -50,6 +50,7 @@ import { hostAccessHandlers } from "../features/host-access/handlers.ts";
 import { HostAddress } from "../features/host-access/host-address.ts";
 import { Ingress } from "../features/host-access/ingress.ts";
 import { lanFeature } from "../features/lan/feature.ts";
+import { FeatureLevels } from "../features/levels/feature.ts";
 import { MeshFileFeature } from "../features/mesh-file/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
 import { addressReserveFeature } from "../features/networks/address-reserve.ts";
@@ -70,6 +71,7 @@ import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
 import { wasReplaced } from "../mesh/members/member-records.ts";
 import type { RouterConfig } from "./config/config.ts";
+import { kindOf } from "./core/shared-values.ts";
 import type { RouterDrive } from "./drive.ts";
 import { assertListed } from "./feature-list.ts";
 import { hostNameFeature } from "./joining/host-name.ts";
@@ -175,9 +177,11 @@ export function featuresOf(
         .map(({ network }) => network),
   });
   lateServices.set(services);
+  const levels = new FeatureLevels(context, kindOf);
   const policy = policyFeature(
     {
       ...context,
+      levels,
       directory,
       record,
       platform: platform.policy,
@@ -248,6 +252,7 @@ export function featuresOf(
       bridge: await platform.bridgeProblem(),
       protection: context.kernel.protections.missing().join("; ") || undefined,
       policy: policy.state().problem ?? undefined,
+      level: levels.problem(),
       names: names.problem() ?? docker.namesProblem(),
       starts: docker.startsProblem(),
     });
@@ -371,6 +376,7 @@ export function featuresOf(
     namespaces,
     names,
     services,
+    levels,
     policy,
     selectedLabels,
     ingress,
@@ -398,6 +404,7 @@ export function featuresOf(
     // Policies must be in force before a container is attached. This feature also adds the pods' labels to the record
     // that this host publishes about its containers, before that record is first published.
     policy,
+    levels,
     selectedLabels,
     ownTrafficFeature(context),
     lanFeature(context, { networks, directory }, platform.lan),

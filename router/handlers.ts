@@ -16,6 +16,7 @@ import { nodeRoleOf } from "../features/cluster/node-roles.ts";
 import { gatewayAddressIn, hostAddressIn, isHostExposed } from "../features/containers/owners.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import type { HostAddresses } from "../features/host-addresses/feature.ts";
+import { announcedLevel } from "../features/levels/announcement.ts";
 import { reportedLimit } from "../features/networks/limit-report.ts";
 import type { Uplinks } from "../features/uplinks/feature.ts";
 import { flowsMax } from "../gossip/survey/description.ts";
@@ -194,6 +195,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       peerKeyOf: (text, isEjected) => peerKeyOf(drive.status(), text, isEjected),
       network: (name) => networks.get(name),
       limitOf: (peer) => reportedLimit(context, peer),
+      levelOf: (peer) => announcedLevel(context.values, peer),
       nodeRoleOf: (peer) => nodeRoleOf(context.values, peer),
       share: (targets) => parts.addresses.invited(targets),
       addresses: async () =>

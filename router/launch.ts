@@ -43,7 +43,7 @@ import {
   firstBootIgnored,
   rangeOverlapFeature,
 } from "./config/first-boot-options.ts";
-import { isWithinNetworks, validateValue } from "./core/shared-values.ts";
+import { isWithinNetworks, kindOf, validateValue } from "./core/shared-values.ts";
 import { createRouterCore } from "./core.ts";
 import { Drive, transportKinds } from "./drive.ts";
 import { apiHandlers } from "./handlers.ts";
@@ -123,6 +123,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       durable: store,
       validateValue,
       isWithinNetworks,
+      kindOf,
     },
     { ...coreOptions(config, state.identitySeed, mtu, membershipOf(config, store)), fastPath: settings },
   );

@@ -346,6 +346,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "api",
       "weave-cli",
       "mesh/members",
+      "features",
       "features/containers",
       "features/discovery",
       "features/host-access",

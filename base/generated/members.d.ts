@@ -117,6 +117,7 @@ export namespace members {
         networks: members.Network.$Properties[];
         ephemeralSeconds: number;
         cluster: string;
+        level: number;
         static encode(message: members.Terms.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Terms & members.Terms.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -128,6 +129,7 @@ export namespace members {
             networks?: (members.Network.$Properties[]|null);
             ephemeralSeconds?: (number|null);
             cluster?: (string|null);
+            level?: (number|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Terms.$Properties;

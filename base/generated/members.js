@@ -491,6 +491,7 @@ export const members = $root.members = (() => {
         Terms.prototype.networks = $util.emptyArray;
         Terms.prototype.ephemeralSeconds = 0;
         Terms.prototype.cluster = "";
+        Terms.prototype.level = 0;
 
         Terms.encode = function (message, writer, _depth) {
             if (!writer)
@@ -508,6 +509,8 @@ export const members = $root.members = (() => {
                 writer.uint32(24).uint32(message.ephemeralSeconds);
             if (message.cluster != null && $Object.hasOwnProperty.call(message, "cluster") && message.cluster !== "")
                 writer.uint32(34).string(message.cluster);
+            if (message.level != null && $Object.hasOwnProperty.call(message, "level") && message.level !== 0)
+                writer.uint32(40).uint32(message.level);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -574,6 +577,15 @@ export const members = $root.members = (() => {
                             message.cluster = value;
                         else
                             delete message.cluster;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.level = value;
+                        else
+                            delete message.level;
                         continue;
                     }
                 }

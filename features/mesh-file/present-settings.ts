@@ -1,6 +1,8 @@
 /** Reads the settings that a mesh file describes from the features that keep them. */
+
 import type { GrantView, HostSettings, SettingsView } from "../../api/mesh-file.ts";
 import { cidrContains, formatCidr, parseCidr, parseIpv4 } from "../../base/address.ts";
+import { jsonIn } from "../../base/json/values.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
 import { exposedOwner, externOwner } from "../containers/owners.ts";
 import type { ServedNetworks } from "../discovery/served-networks.ts";
@@ -80,7 +82,8 @@ export function settingsView(deps: SettingsDeps): SettingsView {
     })),
     policies: (isAdmin ? stored : []).flatMap(({ name, value, by }) => {
       const kind = policyValues.find((kind) => kind.keyOf(name));
-      return kind === undefined ? [] : { id: name, content: kind.read(value) ?? null, by };
+      // A newer release's object keeps its envelope, so that an exported file is refused rather than applied in part.
+      return kind === undefined ? [] : { id: name, content: kind.read(value) ?? jsonIn(value) ?? null, by };
     }),
     grants: stored.flatMap(({ name, value, by }) => {
       const grant = grantIn(name, value, deps.names.domain);

@@ -1,9 +1,12 @@
 /** The dependencies that the router passes to the policy feature. */
+import type { Need } from "../../api/feature-level.ts";
 import type { Cidr } from "../../base/address.ts";
+import type { Input } from "../../base/input.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { HostRecord } from "../containers/host-record.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
+import type { Closure } from "../requirement.ts";
 import type { Judge } from "./judge.ts";
 import type { PolicyPlatform } from "./platform.ts";
 import type { Responses } from "./resolved-addresses.ts";
@@ -13,6 +16,11 @@ export interface PolicyDeps extends FeatureContext {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly directory: DirectoryView;
   readonly record: Pick<HostRecord, "annotate">;
+  readonly levels: {
+    readonly closures: Input<readonly Closure[]>;
+    /** @throws HOSTS_OUTDATED */
+    refuseOutdated(needs: readonly Need[]): void;
+  };
   readonly platform: PolicyPlatform;
   readonly responses: Responses;
   /** The range of this host's service addresses, which containers translate to replicas (features/services). */

@@ -35,7 +35,10 @@ function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
     "GET /v1/policy": () => policy.status(),
     "GET /v1/policy/verdict": ({ from, to, protocol, port }) => policy.verdict(from, to, { protocol, port }),
     "GET /v1/policy/openings": ({ from, to }) => policy.openings(from, to),
-    "POST /v1/policy/objects": ({ manifests }) => policy.apply(manifests),
+    "POST /v1/policy/objects": ({ manifests, allowOutdated }) => {
+      if (!allowOutdated) policy.refuseOutdated(manifests);
+      return policy.apply(manifests);
+    },
     "DELETE /v1/policy/objects/{namespace}/{name}": async (id) => ({ changed: await policy.withdraw(id) }),
     "DELETE /v1/policy/cluster-policies/{name}": async ({ name }) => ({ changed: await policy.withdraw({ name }) }),
     "PUT /v1/policy/kubernetes": (objects) => policy.replace(readObjects(objects)),

@@ -36,6 +36,7 @@ import { DomainRules } from "./domain-rules.ts";
 import { type Judge, judgeOf, snapshotOf } from "./judge.ts";
 import { MemberAddresses } from "./member-addresses.ts";
 import { MeshDomain } from "./mesh-domain.ts";
+import { sharedValuesOf } from "./mesh-objects.ts";
 import type { PodTag } from "./objects/objects.ts";
 import { podPeersOf } from "./objects/policy.ts";
 import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
@@ -141,6 +142,9 @@ export class HostPolicy {
     this.#mesh.readAll();
     this.#cluster.readStored();
     watchValues((names) => this.#readValues(names));
+    this.#deps.levels.closures.watch(() => {
+      if (this.#mesh.readClosures()) this.#connectionCheck.schedule();
+    });
     revisions.members.watch(() => this.#cluster.readName());
     const handovers = new AddressHandovers(this.#deps.clock, (key) => this.testedKeys.get().has(key));
     directory.watch((change) => {
@@ -234,6 +238,11 @@ export class HostPolicy {
     await this.#meshRules.controller.applied();
     await this.#connectionCheck.run();
     return { ...policyAppliedView(this.#mesh.objects, applied), changed };
+  }
+
+  /** @throws HOSTS_OUTDATED if a member is too old to enforce one of the manifests; POLICY_INVALID */
+  refuseOutdated(manifests: readonly unknown[]): void {
+    this.#deps.levels.refuseOutdated(sharedValuesOf(manifests).needs);
   }
 
   /** Returns the mesh's policies as they would be after `apply`, without changing anything. @throws POLICY_INVALID */

@@ -8,6 +8,7 @@ import type { TableSpec } from "../../host/kernel/state.ts";
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import type { DirectoryChange } from "../containers/directory.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { Closure } from "../requirement.ts";
 import { closedPortWarnings } from "./closed-published-ports.ts";
 import type { Compiled } from "./compiler/compile.ts";
 import { contestedBy, subjectsOf } from "./compiler/subjects.ts";
@@ -33,6 +34,7 @@ export class MeshDomain implements PolicyDomain {
   readonly #deps: PolicyDeps;
   readonly #hasAgent: () => boolean;
   readonly #others: OtherDomains;
+  #closures: readonly Closure[] | undefined;
 
   /**
    * @param hasAgent tells whether this host has a Kubernetes agent, in which case its pods are in the cluster's domain
@@ -56,6 +58,7 @@ export class MeshDomain implements PolicyDomain {
 
   readAll(): void {
     this.shared.readAll();
+    this.readClosures();
     this.#others.readAll();
     this.revision.advance();
   }
@@ -63,6 +66,16 @@ export class MeshDomain implements PolicyDomain {
   /** Reads the changed shared values with these names. Returns false if none of them concerns policies. */
   readValues(names: Iterable<string>): boolean {
     if (!this.shared.read(names)) return false;
+    this.revision.advance();
+    return true;
+  }
+
+  /** Reads the scopes that hosts block, because they cannot read a record. Returns false if they are unchanged. */
+  readClosures(): boolean {
+    const closures = this.#deps.levels.closures.get();
+    if (closures === this.#closures) return false;
+    this.#closures = closures;
+    this.shared.setClosures(closures);
     this.revision.advance();
     return true;
   }

@@ -136,7 +136,7 @@ test("a host cannot label another host's container by choosing an id with the sa
   }
 });
 
-test("a value that cannot be read costs itself alone, and is logged once", async () => {
+test("no part of an invalid value is enforced, and it is logged once", async () => {
   const { mesh, first, second, logged } = twoHosts();
   await first.start("c", "10.32.0.1");
   await first.of.apply([policy("good")]);
@@ -149,8 +149,7 @@ test("a value that cannot be read costs itself alone, and is logged once", async
     "namespace/lab": "not JSON",
   };
   for (const [name, text] of Object.entries(values)) mesh.set(name, Buffer.from(text));
-  expect([...second.objects.policies.keys()]).toEqual(["shop/good", "shop/misspelt"]);
-  expect(second.objects.policies.get("shop/misspelt")?.ingress).toEqual([]);
+  expect([...second.objects.policies.keys()]).toEqual(["shop/good"]);
   expect([...second.objects.namespaces.keys()]).toEqual(["shop"]);
   expect(logged).toHaveLength(2 * Object.keys(values).length);
 });

@@ -5,6 +5,7 @@
  */
 
 import { apiError } from "../../api/error.ts";
+import { firstLevel, type Need } from "../../api/feature-level.ts";
 import { type PodObject, type PolicyName, type PolicyObject, policyIdOf } from "../../api/policy-types.ts";
 import { parseIpv4 } from "../../base/address.ts";
 import { bytesEqual } from "../../base/bytes.ts";
@@ -12,20 +13,31 @@ import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
+import { jsonIn } from "../../base/json/values.ts";
 import { event } from "../../base/machine.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
+import { type Closure, requirementIn, withRequirement } from "../requirement.ts";
 import { hasRecordOf } from "../shared-value.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
 import type { Cluster } from "./objects/cluster.ts";
+import { levelOfSpec } from "./objects/levels.ts";
 import { readManifest } from "./objects/manifest.ts";
 import { Objects } from "./objects/objects.ts";
 import { withOwner } from "./objects/owner-labels.ts";
 import { noNamespace } from "./objects/pod.ts";
 import { nameIn, namespaceOf } from "./objects/read-objects.ts";
-import { clusterPolicySpecs, namespaceLabels, objectsIn, policySpecs, policyValues } from "./objects/shared-values.ts";
+import {
+  clusterPolicySpecs,
+  faultOf,
+  namespaceLabels,
+  objectsIn,
+  policySpecs,
+  policyValues,
+  scopeOf,
+} from "./objects/shared-values.ts";
 import { unselectableLabelWarnings } from "./unselectable-labels.ts";
 
 export interface MeshDeps extends Pick<FeatureContext, "values" | "share" | "event"> {
@@ -51,6 +63,7 @@ export class MeshObjects {
   readonly #policies = new Map<string, PolicyObject>();
   /** The namespaces that a user has applied explicitly. Any other namespace exists only while it has a container. */
   readonly #applied = new Set<string>();
+  #closures: readonly Closure[] = [];
   /** Whether any host has labelled a container or shared a policy object, even if only to withdraw the object. */
   isUsed = false;
 
@@ -70,8 +83,15 @@ export class MeshObjects {
   read(names: Iterable<string>): boolean {
     const values = [...names].filter((name) => policyValues.some((kind) => kind.keyOf(name)));
     if (values.length === 0) return false;
-    const { objects: set, refused: unread } = objectsIn(values.map((name) => [name, this.#deps.values.get(name)]));
-    const gone = values.filter((name) => this.#deps.values.get(name) === undefined);
+    const stored = values.map((name) => [name, this.#deps.values.get(name)] as const);
+    const refused = stored.flatMap(([name, value]) => {
+      const fault = value && faultOf(name, value);
+      return fault === undefined ? [] : { name, reason: fault.reason };
+    });
+    // An object with an error counts as absent, and so does its previous version. A closure takes its place.
+    const isReadable = ([name, value]: (typeof stored)[number]) => value !== undefined && !faultOf(name, value);
+    const { objects: set } = objectsIn(stored.filter(isReadable));
+    const gone = stored.filter((value) => !isReadable(value)).map(([name]) => name);
     const idsOf = (all: readonly string[], kind: (typeof policyValues)[number]) =>
       all.flatMap((name) => kind.keyOf(name)?.id ?? []);
     const removed = { ...none, policies: idsOf(gone, policySpecs), clusterPolicies: idsOf(gone, clusterPolicySpecs) };
@@ -80,13 +100,21 @@ export class MeshObjects {
     const namespaces = idsOf(values, namespaceLabels);
     for (const name of namespaces) this.#applied.delete(name);
     for (const { name } of set.namespaces) this.#applied.add(name);
-    const refused = [...unread, ...this.#objects.change({ set, removed })];
-    for (const object of refused.slice(0, refusalsLoggedMax)) this.#deps.event(refusalOf(object));
+    this.#objects.change({ set, removed });
+    for (const object of refused.slice(0, refusalsLoggedMax))
+      this.#deps.event(refusalOf({ kind: "policies", ...object }));
     if (refused.length > refusalsLoggedMax)
       this.#deps.event(event("warn", "policy-refusals-omitted", { count: refused.length - refusalsLoggedMax }));
     this.#implyNamespaces(namespaces, []);
     this.isUsed = true;
     return true;
+  }
+
+  /** Sets the scopes that hosts block, because they cannot read a record. */
+  setClosures(closures: readonly Closure[]): void {
+    this.#closures = closures;
+    this.#objects.setClosures(closures);
+    this.isUsed ||= closures.length > 0;
   }
 
   get hasPolicies(): boolean {
@@ -160,6 +188,7 @@ export class MeshObjects {
     objects.setPodRanges(this.#objects.podRanges);
     objects.replace({ ...this.#objects.given(), pods: [] });
     objects.change({ set: objectsIn(values).objects, removed: none });
+    objects.setClosures(this.#closures.filter((closure) => !values.some(([name]) => name === closure.name)));
     return { applied: policies, objects };
   }
 
@@ -167,9 +196,12 @@ export class MeshObjects {
     return hasRecordOf(this.#deps.values, valueNameOf(policy));
   }
 
-  /** Removes a policy from all hosts. Returns false if the policy does not exist. */
+  /**
+   * Removes a policy from all hosts, or the record for which a closure with this id stands in. Returns false if neither
+   * exists.
+   */
   async withdraw(policy: PolicyName): Promise<boolean> {
-    const name = valueNameOf(policy);
+    const name = this.#objects.policies.get(policyIdOf(policy))?.closure?.name ?? valueNameOf(policy);
     if (this.#deps.values.get(name) === undefined) return false;
     await this.#deps.share(name, undefined);
     return true;
@@ -251,7 +283,8 @@ export function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined
 }
 
 /**
- * Validates manifests. Returns the shared values that store them, and the names of the policies.
+ * Validates manifests. Returns the shared values that store them, the feature level that each needs, and the names
+ * of the policies.
  * @throws POLICY_INVALID
  */
 export function sharedValuesOf(manifests: readonly unknown[]) {
@@ -267,7 +300,7 @@ export function sharedValuesOf(manifests: readonly unknown[]) {
   const values = read.map((manifest) =>
     manifest.kind === "Namespace"
       ? sharedValueOf(namespaceLabels.nameOf({ id: manifest.namespace.name }), manifest.namespace.labels)
-      : sharedValueOf(valueNameOf(manifest.policy.metadata), manifest.policy.spec),
+      : policyValueOf(valueNameOf(manifest.policy.metadata), manifest.policy.spec),
   );
   const last = new Map(values);
   const lost = values.findIndex(([name, value]) => !bytesEqual(value, last.get(name) ?? value));
@@ -278,12 +311,17 @@ export function sharedValuesOf(manifests: readonly unknown[]) {
   }
   return {
     values,
+    needs: values.map(([what, value]): Need => ({ what, level: requirementIn(jsonIn(value))?.level ?? firstLevel })),
     policies: read.flatMap((manifest) => (manifest.kind === "Namespace" ? [] : [manifest.policy.metadata])),
   };
 }
 
 function valueNameOf(policy: PolicyName): string {
   return (policy.namespace === undefined ? clusterPolicySpecs : policySpecs).nameOf({ id: policyIdOf(policy) });
+}
+
+function policyValueOf(name: string, spec: object): ReturnType<typeof sharedValueOf> {
+  return sharedValueOf(name, withRequirement(spec, { level: levelOfSpec(spec), scope: scopeOf(name) }));
 }
 
 /**

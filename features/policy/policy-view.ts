@@ -14,7 +14,7 @@ import type {
 import { type PolicyName, policyIdOf, undecidedBy } from "../../api/policy-types.ts";
 import { dropCounter } from "../../host/nftables/rules.ts";
 import { counterOf } from "./compiler/classes.ts";
-import { byPrecedence, namespaceOf, policiesOn } from "./compiler/subjects.ts";
+import { byPrecedence, policiesOn } from "./compiler/subjects.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { Pod } from "./objects/pod.ts";
@@ -55,6 +55,8 @@ export function policyStatusView(
     ...(uncovered.length > 0 && { uncovered }),
     dropped: { egress: countOf(dropCounter("policy_egress")), ingress: countOf(dropCounter("policy_ingress")) },
     policies: [...cluster.policies.values()]
+      // Where this host can read a record, it lists the record's own policy.
+      .filter(({ closure }) => closure?.isClosedHere !== false)
       .sort(byPrecedence)
       .map((policy) => policyView(policy, selectedBy(policy, here, cluster), (rule) => countOf(counterOf(rule)))),
   };
@@ -105,7 +107,7 @@ function policyView(policy: Policy, selected: readonly Pod[], countOf: (rule: Ru
   const { id, tier, priority } = policy;
   const rules = directions.flatMap((direction) => policy[direction] ?? []).filter((rule) => !rule.isForStrangers);
   return {
-    namespace: namespaceOf(policy) ?? "",
+    namespace: id.includes("/") ? id.slice(0, id.indexOf("/")) : "",
     name: id.slice(id.indexOf("/") + 1),
     ...(tier !== "NetworkPolicy" && { tier, priority }),
     directions: directions.filter((direction) => policy[direction] !== undefined),

@@ -377,7 +377,7 @@ export class Admin {
           );
     // A repeated request must not raise the revision of the terms. The higher revision wins when a partition heals, so
     // the repetition would override another admin's change.
-    if (areSameNetworks(this.#membership.standingOf(peer).terms.networks, networks)) return done;
+    if (areSameNetworks(this.#membership.originOf(peer).terms.networks, networks)) return done;
     const statements = this.#membership.statementsAbout(peer);
     if (this.#isFull() && !statements.some(({ statement }) => statement.author === this.#self)) return full;
     const before = this.#statementOf({ peer, name });
@@ -386,7 +386,7 @@ export class Admin {
     this.#sign([{ ...before, terms, revision: Math.min(before.revision + 1, changesMax) }]);
     // Check that the new terms took effect. Another admin's terms still apply only if the revision could not rise,
     // because it is at its maximum. The thief of an admin's key may have set it so.
-    if (this.#membership.standingOf(peer).terms.networks?.length === networks?.length) return done;
+    if (this.#membership.originOf(peer).terms.networks?.length === networks?.length) return done;
     return refused("ADMIN_FULL", `another admin still confines ${name}: run the command on the other admins too`);
   }
 

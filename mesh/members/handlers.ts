@@ -3,6 +3,7 @@
 import { changing } from "../../api/changes.ts";
 import { defaultInvitation, neverExpires, usesMax } from "../../api/defaults.ts";
 import { apiError, invalidField } from "../../api/error.ts";
+import { featureLevel, refuseOutdated } from "../../api/feature-level.ts";
 import { hostLabels } from "../../api/host-label.ts";
 import type { MembersView, MemberView, NetworksView, NodeRoleView } from "../../api/members.ts";
 import type { Handlers } from "../../api/routes.ts";
@@ -16,7 +17,7 @@ import { asHostName } from "./host-name.ts";
 import { formatToken, invitationKeys, parseToken, shortId, tokenSecretBytes } from "./invitation.ts";
 import type { MembersRequest, MembersStatus, NamedPeer } from "./members-types.ts";
 import { newRecoveryPhrase, recoveryKeyOf } from "./recovery-phrase.ts";
-import { type GrantedNetwork, isClusterName, networksView, type Terms } from "./terms.ts";
+import { type GrantedNetwork, isClusterName, levelOfTerms, networksView, noTerms, type Terms } from "./terms.ts";
 
 export interface TokenAddresses {
   /** The addresses for the token, each as `host:port`. */
@@ -50,6 +51,8 @@ export interface MembersOperations {
   /** Returns the limit that another host reports having set on its own networks, or null if it has no limit. */
   limitOf(peer: PeerKey): NetworksView;
   nodeRoleOf(peer: PeerKey): NodeRoleView;
+  /** Returns the feature level that a host has announced. */
+  levelOf(peer: PeerKey): number;
   /** Returns the addresses at which new hosts can reach this host or other members. */
   addresses(): Promise<TokenAddresses>;
   /** Stores addresses that the user gave, and sends them to all members. */
@@ -95,6 +98,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
         networks: networks.length > 0 ? grantsOf(parts, networks) : replaced?.terms.networks,
         ephemeralSeconds: ephemeralSeconds ?? replaced?.terms.ephemeralSeconds,
         cluster,
+        unknown: replaced?.terms.unknown,
       };
       if (connect !== undefined) await parts.checkTarget(connect);
       // The old invitation is cancelled only after the checks, so that a mistyped request leaves the token valid.
@@ -153,8 +157,10 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     },
     "POST /v1/members/rename": ({ peer, name }) =>
       declare({ kind: "rename", peer: hostToRename(parts, peer, name), name }),
-    "POST /v1/members/confine": async ({ peer, networks }) => {
+    "POST /v1/members/confine": async ({ peer, networks, allowOutdated }) => {
       const granted = networks === null ? undefined : grantsOf(parts, networks);
+      const need = { what: `the confinement of ${peer}`, level: levelOfTerms({ ...noTerms, networks: granted }) };
+      if (!allowOutdated) refuseOutdated([need], membersView(parts).members);
       return declare({ kind: "confine", ...hostCalled(parts, peer), networks: granted });
     },
     "POST /v1/members/accept": ({ networks }) =>
@@ -263,6 +269,7 @@ function membersView(parts: MembersOperations): MembersView {
           ...termsView(terms),
           limit: peer === parts.self ? networksView(limit) : parts.limitOf(peer),
           nodeRole: parts.nodeRoleOf(peer),
+          featureLevel: peer === parts.self ? featureLevel : parts.levelOf(peer),
         }),
       )
       .toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || (a.name < b.name ? -1 : 1)),
@@ -300,7 +307,7 @@ function offeredOf(parts: MembersOperations, names: readonly string[]): readonly
   );
 }
 
-function termsView({ networks, ephemeralSeconds, cluster }: Terms): Pick<MemberView, keyof Terms> {
+function termsView({ networks, ephemeralSeconds, cluster }: Terms): Pick<MemberView, Exclude<keyof Terms, "unknown">> {
   return {
     networks: networksView(networks),
     ephemeralSeconds: ephemeralSeconds ?? null,

@@ -423,7 +423,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
    */
   #finishJoining(): void {
     if (!this.#invitation) return;
-    const { networks, ephemeralSeconds } = this.termsOf(this.#self);
+    // These are the signed terms. A term that this release cannot read must not limit the host after its upgrade.
+    const { networks, ephemeralSeconds } = this.#mesh?.membership.originOf(this.#self).terms ?? noTerms;
     const isFirst = this.#departure.invitation === undefined;
     if (isFirst && networks !== undefined && this.#limit.networks === undefined)
       this.#persist([this.#limit.set(networks)]);

@@ -21,7 +21,7 @@ import {
   type InvitationsStatement,
   type Statement,
 } from "./statement.ts";
-import { noTerms, strictestOf, type Terms } from "./terms.ts";
+import { enforceable, noTerms, strictestOf, type Terms } from "./terms.ts";
 
 export type MemberRecord = SignedRecord<Statement>;
 type HostRecord = SignedRecord<HostStatement>;
@@ -32,7 +32,7 @@ export interface Standing {
   readonly state: "admin" | "member" | "ejected" | "unknown";
   /** The records that prove the state to another host. In the state `unknown` there are some only if the host left. */
   readonly proof: readonly MemberRecord[];
-  /** The terms of the host's membership. Of these, only `cluster` applies to an admin. */
+  /** The terms of the host's membership, as this host enforces them. Of these, only `cluster` applies to an admin. */
   readonly terms: Terms;
 }
 
@@ -128,7 +128,7 @@ export class Membership {
   #findStanding(peer: PeerKey): Standing {
     const appointment = this.#appointments.get(peer);
     const statements = this.statementsAbout(peer);
-    const terms = newestTerms(statements.map(({ statement }) => statement.value));
+    const terms = enforceable(newestTerms(statements.map(({ statement }) => statement.value)));
     if (appointment?.value.dismissed === false)
       return { state: "admin", proof: [appointment], terms: { ...noTerms, cluster: terms.cluster } };
     const [first] = statements.toSorted(

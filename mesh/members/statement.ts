@@ -8,6 +8,7 @@
  *
  * The versions of one author rise with each record, so its oldest records are those with the lowest version.
  */
+import protobuf from "protobufjs/minimal.js";
 import * as v from "valibot";
 import { decodeSafely } from "../../base/bytes.ts";
 import { failed, ok, type Result } from "../../base/error.ts";
@@ -214,6 +215,11 @@ const statements = {
 };
 
 export function decodeStatement(bytes: Uint8Array): Result<Statement> {
-  const decoded = decodeSafely(bytes, (input) => wire.Statement.decode(input));
+  const decoded = decodeSafely(bytes, (input) => {
+    const reader = protobuf.Reader.create(input);
+    // Unknown terms must be noticed, and signed again. The schemas drop all other unknown fields.
+    reader.discardUnknown = false;
+    return wire.Statement.decode(reader);
+  });
   return decoded.ok ? (readCase(statements, decoded.value) ?? failed("statement")) : decoded;
 }

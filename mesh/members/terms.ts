@@ -3,12 +3,15 @@
  * may change them (mesh/members/README.md#demoting-a-server), and every other record that an admin signs about the host
  * repeats them. The host itself signs none of this.
  */
+
 import * as v from "valibot";
+import { featureLevel, firstLevel } from "../../api/feature-level.ts";
 import type { NetworksView } from "../../api/members.ts";
 import { type Cidr, formatCidr, networkOf } from "../../base/address.ts";
+import { toHex } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
-import { minOf } from "../../base/lists.ts";
-import { numberIn, printableUpTo, unlessDefault } from "../../base/wire-fields.ts";
+import { maxOf, minOf } from "../../base/lists.ts";
+import { anyBytes, numberIn, printableUpTo, unlessDefault } from "../../base/wire-fields.ts";
 
 /** A network that a host may use, as the admin knew the network at the time of the grant. */
 export interface GrantedNetwork {
@@ -25,6 +28,15 @@ export interface Terms {
   readonly ephemeralSeconds: number | undefined;
   /** The Kubernetes cluster of which the host is a dedicated node, if any. The cluster's token may eject the host. */
   readonly cluster?: string | undefined;
+  /** Present if a newer release wrote terms that this one cannot enforce. They are signed again as they are. */
+  readonly unknown?: UnknownTerms | undefined;
+}
+
+interface UnknownTerms {
+  /** The field `level`, as it was signed. */
+  readonly level: number;
+  /** The encoded protobuf fields that this release does not know. */
+  readonly fields: Uint8Array;
 }
 
 export const noTerms: Terms = { networks: undefined, ephemeralSeconds: undefined };
@@ -33,9 +45,36 @@ export const noTerms: Terms = { networks: undefined, ephemeralSeconds: undefined
 const termsBytesMax = 512;
 const nameBytesMax = 128;
 
+/**
+ * The terms that releases after the first have added, each with the level that added it
+ * (docs/design/compatibility.md#feature-levels).
+ */
+const addedTerms: readonly { readonly level: number; isUsedBy(terms: Terms): boolean }[] = [];
+
+/** Returns the lowest feature level at which a host can enforce the terms that this release knows. */
+export function levelOfTerms(terms: Terms): number {
+  return maxOf(
+    addedTerms.flatMap((added) => (added.isUsedBy(terms) ? added.level : [])),
+    firstLevel,
+  );
+}
+
+/** Returns the terms that this host enforces. An unknown term may forbid anything, so its host gets no network. */
+export function enforceable(signed: Terms): Terms {
+  return signed.unknown === undefined ? signed : { ...signed, networks: [] };
+}
+
 /** Combines the terms that several admins signed, so that the host gets only the rights that all of them grant. */
 export function strictestOf(all: readonly Terms[]): Terms {
-  return all.reduce(stricter, noTerms);
+  const known = all.reduce(stricter, noTerms);
+  const byText = new Map(
+    all.flatMap(({ unknown }) => (unknown ? [[`${unknown.level} ${toHex(unknown.fields)}`, unknown]] : [])),
+  );
+  if (byText.size === 0) return known;
+  // Sorted, so that all hosts choose the same whatever the order of the records.
+  const terms = { ...known, unknown: byText.get([...byText.keys()].toSorted()[0] as string) };
+  // Unknown terms cannot be combined with each other. No network at all is at least as strict as each of them.
+  return byText.size === 1 && fitsRecord(terms) ? terms : { ...terms, networks: [] };
 }
 
 function stricter(a: Terms, b: Terms): Terms {
@@ -84,13 +123,17 @@ export function fitsRecord(terms: Terms): boolean {
 }
 
 /** Converts terms to their protobuf fields. Returns null if no term is set, so that nothing is encoded. */
-export function termsOut({ networks, ephemeralSeconds, cluster }: Terms): wire.Terms.$Properties | null {
-  if (networks === undefined && ephemeralSeconds === undefined && cluster === undefined) return null;
+export function termsOut(terms: Terms): wire.Terms.$Properties | null {
+  const { networks, ephemeralSeconds, cluster, unknown } = terms;
+  const level = unknown?.level ?? levelOfTerms(terms);
+  if ([networks, ephemeralSeconds, cluster, unknown].every((term) => term === undefined)) return null;
   return {
     confined: networks !== undefined,
     networks: (networks ?? []).map(({ name, number, subnet }) => ({ name, number, ...subnet })),
     ephemeralSeconds: ephemeralSeconds ?? 0,
     ...(cluster !== undefined && { cluster }),
+    level: level === firstLevel ? 0 : level,
+    $unknowns: unknown ? [unknown.fields] : [],
   };
 }
 
@@ -110,17 +153,22 @@ const givenTerms = v.pipe(
     networks: v.array(grantedNetwork),
     ephemeralSeconds: unlessDefault(v.number()),
     cluster: unlessDefault(v.pipe(v.string(), v.check(isClusterName))),
+    level: v.number(),
+    $unknowns: v.optional(v.array(anyBytes), []),
   }),
   v.transform(
-    ({ confined, networks, ephemeralSeconds, cluster }): Terms => ({
+    ({ confined, networks, ephemeralSeconds, cluster, level, $unknowns }): Terms => ({
       networks: confined ? networks : undefined,
       ephemeralSeconds,
       cluster,
+      ...((level > featureLevel || $unknowns.length > 0) && {
+        unknown: { level, fields: Uint8Array.from($unknowns.flatMap((field) => [...field])) },
+      }),
     }),
   ),
   v.check(fitsRecord),
 );
-/** Reads the terms in a decoded statement. */
+/** Reads the terms in a statement that was decoded with its unknown fields. */
 export const termsField = v.pipe(
   v.nullable(givenTerms),
   v.transform((terms) => terms ?? noTerms),

@@ -115,6 +115,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
       crypto,
       durable,
       validate: deps.validateValue,
+      isUnknown: (name) => deps.kindOf !== undefined && deps.kindOf(name) === undefined,
       authors: { ...authorsOf(members), confinementOf: confinements(members, deps) },
     },
     identity,

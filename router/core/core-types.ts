@@ -33,6 +33,8 @@ export interface RouterDeps {
    * absent, confined hosts can share nothing.
    */
   readonly isWithinNetworks?: (networks: readonly GrantedNetwork[], name: string, value: Uint8Array) => boolean;
+  /** Returns undefined for a shared value whose kind this release does not know. If absent, all kinds are known. */
+  readonly kindOf?: (name: string) => object | undefined;
 }
 
 /** The options of all machines, without those that `core-machines.ts` derives. Defaults live in `config.ts`. */

@@ -56,6 +56,8 @@ test.each([
   ["multicast", { networks: [{ network: robots }] }],
   ["lan-ports", port("robots")],
   ["networks", declaring({ used: true })],
+  ["feature-level", { level: 2 }],
+  ["a-newer-kind", {}],
 ])("%s in its own network is stored", (kind, content) => {
   expect(isStored(kind, content)).toBe(true);
 });
@@ -72,7 +74,7 @@ test.each([
   ["a wider subnet", "networks", declaring({ subnet: "10.40.0.0/16" })],
   ["the removal of a network", "networks", { networks: [], removed: ["00000001"] }],
   ["a value that does not fit its schema", "lan-ports", { ports: 1 }],
-  ["a kind of value without a rule", "other", {}],
+  ["a kind of value without a rule", "selected-labels", ["app"]],
 ])("%s is not stored", (_, kind, content) => {
   expect(isStored(kind, content)).toBe(false);
 });

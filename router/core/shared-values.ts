@@ -1,6 +1,6 @@
 /**
  * The kinds of shared values (named values that a host publishes to the whole mesh) that this router knows, and the
- * checks before it stores a value. It stores other kinds unread.
+ * checks before it stores a value. It stores other kinds unread, those of a confined host within a small quota.
  */
 
 import type { RestrictionKind } from "../../base/restriction-kinds.ts";
@@ -11,6 +11,7 @@ import { nameApprovals } from "../../features/dns/approval.ts";
 import { hostAddresses } from "../../features/host-addresses/statements.ts";
 import { lanPorts } from "../../features/lan/settings.ts";
 import { tunnelEnds } from "../../features/lan/tunnel-ends.ts";
+import { hostLevels } from "../../features/levels/announcement.ts";
 import { acceptedKeys } from "../../features/mesh-file/accepted-keys.ts";
 import { memberships } from "../../features/multicast/memberships.ts";
 import { declarations } from "../../features/networks/declaration.ts";
@@ -47,9 +48,11 @@ const kinds: readonly Kind[] = [
   roleRequests,
   roleApprovals,
   intruderReports,
+  hostLevels,
 ];
 
-const kindOf = (name: string) => kinds.find((kind) => kind.keyOf(name) !== undefined);
+/** Returns undefined if this release does not know the value's kind. */
+export const kindOf = (name: string) => kinds.find((kind) => kind.keyOf(name) !== undefined);
 
 /** Returns the kind of restriction that a shared value is, or undefined if it restricts nothing. */
 export function restrictionKindOf(name: string): RestrictionKind | undefined {
@@ -65,10 +68,12 @@ export function validateValue(name: string, value: Uint8Array): void {
 
 /**
  * Whether a host that is confined to `networks` may share the value. Hosts do not store a value that fails this check,
- * so its readers need not check again (mesh/members/README.md#terms-of-membership).
+ * so its readers need not check again (mesh/members/README.md#terms-of-membership). A newer release's kind passes:
+ * nothing here reads it, and this host may be the only path on which it reaches the hosts that do.
  */
 export function isWithinNetworks(networks: readonly GrantedNetwork[], name: string, bytes: Uint8Array): boolean {
   const kind = kindOf(name);
-  const value = kind?.read(bytes);
-  return value !== undefined && kind?.declaration.isWithin?.(value, networks) === true;
+  if (kind === undefined) return true;
+  const value = kind.read(bytes);
+  return value !== undefined && kind.declaration.isWithin?.(value, networks) === true;
 }

@@ -39,7 +39,14 @@ function statusOf({ process = true, ipam = "ready", fenced = false, established 
 }
 
 const readyWith = (status: RouterStatus, bridge?: string, policy?: string) =>
-  readiness(status, 1_000, { bridge, protection: undefined, policy, names: undefined, starts: undefined });
+  readiness(status, 1_000, {
+    bridge,
+    protection: undefined,
+    policy,
+    level: undefined,
+    names: undefined,
+    starts: undefined,
+  });
 const failing = (status: RouterStatus, bridge?: string) =>
   readyWith(status, bridge)
     .checks.filter(({ ok }) => !ok)

@@ -8,6 +8,7 @@
  *   is ready: otherwise hosts that start together would wait for each other;
  * - `protection`: the kernel has accepted all rules and settings that protect containers (host/filter/protections.ts);
  * - `policy`: the rules of NetworkPolicy are in force, if there are any;
+ * - `level`: this release can read all records of the admins, so it blocks no traffic in their place (features/levels);
  * - `names`: the DNS server answers, also in the Docker containers that ran before the router started;
  * - `starts`: no container waits for the router to start it (features/docker/deferred-starts.ts).
  *
@@ -36,13 +37,14 @@ export interface Problems {
   readonly bridge: string | undefined;
   readonly protection: string | undefined;
   readonly policy: string | undefined;
+  readonly level: string | undefined;
   readonly names: string | undefined;
   readonly starts: string | undefined;
 }
 
 /** Runs all readiness checks. `now` must be from the monotonic clock that drives the state machines. */
 export function readiness(status: RouterStatus, now: Millis, problems: Problems): ReadyView {
-  const { bridge, protection, policy, names, starts } = problems;
+  const { bridge, protection, policy, level, names, starts } = problems;
   const checks: readonly Check[] = [
     datapathCheck(status, now),
     { name: "bridge", ok: bridge === undefined, detail: bridge ?? `${overlayBridge} and ${overlayTap} are up` },
@@ -50,6 +52,7 @@ export function readiness(status: RouterStatus, now: Millis, problems: Problems)
     peersCheck(status),
     { name: "protection", ok: protection === undefined, detail: protection ?? "all protections are in force" },
     { name: "policy", ok: policy === undefined, detail: policy ?? "no policy waits to be enforced" },
+    { name: "level", ok: level === undefined, detail: level ?? "this release can read all records of the admins" },
     { name: "names", ok: names === undefined, detail: names ?? "no container waits for the DNS server" },
     { name: "starts", ok: starts === undefined, detail: starts ?? "no container waits for its start" },
   ];

@@ -11,7 +11,7 @@ import {
 } from "../../api/policy-types.ts";
 import { type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { Revision } from "../../base/input.ts";
+import { Revision, Variable } from "../../base/input.ts";
 import { hostOwner } from "../../features/containers/owners.ts";
 import { a, b, type MemoryHost, MemoryMesh, rowOf } from "../../features/containers/testing/memory-mesh.ts";
 import { ResolvedNames } from "../../features/dns/resolved-names.ts";
@@ -92,6 +92,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     },
     services,
     serviceRange: parseCidr("247.67.0.0/16"),
+    levels: { closures: new Variable([]), refuseOutdated() {} },
     assertTakesPods() {},
     enforced: (judge: Judge) => judges.push(judge),
     kernel: { watch: () => {}, set: nothing },

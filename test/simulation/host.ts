@@ -11,7 +11,7 @@ import type { Description } from "../../gossip/survey/description.ts";
 import type { IpamReply, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "../../router/core/core-types.ts";
-import { isWithinNetworks, validateValue } from "../../router/core/shared-values.ts";
+import { isWithinNetworks, kindOf, validateValue } from "../../router/core/shared-values.ts";
 import { createRouterCore, type RouterCore } from "../../router/core.ts";
 import { ownerOf } from "./address-ledger.ts";
 import { routerPort } from "./addressing.ts";
@@ -137,7 +137,15 @@ export class Host {
     assert(launch.membership, "a host founds a mesh or joins one");
     this.observer?.launching();
     const router = createRouterCore(
-      { crypto, random: seededRandom(random.uint32()), durable: disk, decodeCache, validateValue, isWithinNetworks },
+      {
+        crypto,
+        random: seededRandom(random.uint32()),
+        durable: disk,
+        decodeCache,
+        validateValue,
+        isWithinNetworks,
+        kindOf,
+      },
       {
         ...launch,
         ...membershipOptions(launch.membership, disk, this.#deps.unixMs()),

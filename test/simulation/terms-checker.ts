@@ -82,7 +82,7 @@ export class TermsChecker {
   /** A confined host assigns no address outside its network, and no host keeps a value of it that belongs to no network. */
   #checkRefusals(subject: Host): void {
     const world = this.#world;
-    const name = `${subject.identity.key}/own`;
+    const name = `${subject.identity.key}/tunnel-ends`;
     subject.request({ kind: "share", name, value: utf8Encode("outside") }, () => undefined);
     if (world.operator.confinements.subnetOf(subject))
       subject.request(

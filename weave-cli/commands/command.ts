@@ -1,5 +1,5 @@
 /** Defines a command together with its texts for `weave --help`, `weave COMMAND --help` and the manual. */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { maxOf } from "../../base/lists.ts";
 
 export interface CommandText {
@@ -70,4 +70,12 @@ export function examplesText(examples: CommandText["examples"]): string {
   const width = maxOf(examples.map(([line]) => line.length));
   const lines = examples.map(([line, what]) => `  weave ${what === "" ? line : `${line.padEnd(width)}   ${what}`}`);
   return ["", "Examples:", ...lines].join("\n");
+}
+
+/** The option of every command whose change may need a newer release than some hosts run. */
+export function allowOutdatedOption(): Option {
+  return new Option(
+    "--allow-outdated",
+    "proceed even if hosts are too old for the change; they block what it could affect",
+  );
 }

@@ -1,6 +1,6 @@
 /** `weave host ...`. */
 import { type Command, Option } from "commander";
-import { command, lazily } from "./command.ts";
+import { allowOutdatedOption, command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const host = command(program, {
@@ -41,6 +41,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--undo", "let the host use all networks")
+    .addOption(allowOutdatedOption())
     .action(lazily(async () => (await import("../membership/host.ts")).confine));
 
   command(host, {

@@ -1,6 +1,6 @@
 /** `weave apply`, `weave diff` and `weave export`. */
 import type { Command } from "commander";
-import { command, lazily, repeated } from "./command.ts";
+import { allowOutdatedOption, command, lazily, repeated } from "./command.ts";
 
 const load = () => import("../mesh-file/commands.ts");
 
@@ -27,7 +27,9 @@ export function addCommands(program: Command): void {
         ["apply mesh.yaml --prune", "also remove what the file lacks"],
       ],
     }),
-  ).action(lazily(async () => (await load()).apply));
+  )
+    .addOption(allowOutdatedOption())
+    .action(lazily(async () => (await load()).apply));
 
   withOptions(
     command(program, {

@@ -1,6 +1,6 @@
 /** `weave policy ...`. */
 import { type Command, Option } from "commander";
-import { command, lazily } from "./command.ts";
+import { allowOutdatedOption, command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const policy = command(program, {
@@ -39,6 +39,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--dry-run", "apply nothing, and list the recorded connections that the files would refuse")
+    .addOption(allowOutdatedOption())
     .action(lazily(async () => (await import("../policy/policy-apply.ts")).apply));
 
   command(policy, {

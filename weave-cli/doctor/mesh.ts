@@ -186,6 +186,11 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
   ],
   protection: ["protection", unprotected, "remove the cause; the router tries again within 20 seconds"],
   policy: ["policy", unprotected, "remove the cause; the router tries again by itself"],
+  level: [
+    "feature-level",
+    "this host blocks traffic that the admins' records may allow",
+    "upgrade weave on this host; weave host ls shows the level of each host",
+  ],
   names: [
     "dns",
     "containers do not find the mesh's names",

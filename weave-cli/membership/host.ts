@@ -30,7 +30,11 @@ export async function rename(host: string, name: string, { json = false }: { rea
 export async function confine(
   host: string,
   named: readonly string[],
-  { json = false, undo = false }: { readonly json?: boolean; readonly undo?: boolean },
+  {
+    json = false,
+    undo = false,
+    allowOutdated = false,
+  }: { readonly json?: boolean; readonly undo?: boolean; readonly allowOutdated?: boolean },
 ): Promise<void> {
   if (undo === named.length > 0)
     throw invalidField(
@@ -39,7 +43,7 @@ export async function confine(
     );
   const networks = undo ? null : [...new Set(named)];
   const client = new WeaveClient();
-  const { changed } = await client.call("POST /v1/members/confine", { peer: host, networks });
+  const { changed } = await client.call("POST /v1/members/confine", { peer: host, networks, allowOutdated });
   const { members } = await client.call("GET /v1/members");
   const member = findHost(host, members, ({ state }) => state !== "ejected");
   const waiting = member && unacceptedGrant(member);

@@ -366,18 +366,36 @@ export function membersText({
     ...(showsNetworks ? [networksCell(networks)] : []),
     ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : duration(1_000 * ephemeralSeconds)] : []),
   ];
-  const rows = members.map(({ name, id, state, by, at, reachable, limit, nodeRole, ...terms }: MemberView) => [
-    name,
-    id,
-    state,
-    by ?? (admission === "invitation" ? "recovery phrase" : "itself"),
-    ago(at),
-    ...(showsLimit ? [limit === null ? "no limit" : networksCell(limit)] : []),
-    ...termsCells({ ...terms, cluster: terms.cluster ?? nodeRoleCell({ state, nodeRole }) }),
-    reachabilityCell({ state, reachable }),
-  ]);
+  const levels = new Set(members.flatMap(({ state, featureLevel }) => (state === "ejected" ? [] : featureLevel)));
+  const showsLevel = levels.size > 1;
+  const rows = members.map(
+    ({ name, id, state, by, at, reachable, limit, nodeRole, featureLevel, ...terms }: MemberView) => [
+      name,
+      id,
+      state,
+      by ?? (admission === "invitation" ? "recovery phrase" : "itself"),
+      ago(at),
+      ...(showsLevel ? [state === "ejected" ? "" : String(featureLevel)] : []),
+      ...(showsLimit ? [limit === null ? "no limit" : networksCell(limit)] : []),
+      ...termsCells({ ...terms, cluster: terms.cluster ?? nodeRoleCell({ state, nodeRole }) }),
+      reachabilityCell({ state, reachable }),
+    ],
+  );
   const parts = [
-    table([["HOST", "ID", "STATE", "BY", "SINCE", ...(showsLimit ? ["LIMIT"] : []), ...termsHeadings, ""], ...rows]),
+    table([
+      [
+        "HOST",
+        "ID",
+        "STATE",
+        "BY",
+        "SINCE",
+        ...(showsLevel ? ["LEVEL"] : []),
+        ...(showsLimit ? ["LIMIT"] : []),
+        ...termsHeadings,
+        "",
+      ],
+      ...rows,
+    ]),
   ];
   const waiting = members.flatMap((member) => (member.state === "ejected" ? [] : (waitingText(member) ?? [])));
   if (waiting.length > 0) parts.push(waiting.join("\n"));

@@ -27,6 +27,7 @@ const member = (key: string, name: string, state: MemberView["state"], networks?
   cluster: null,
   limit: null,
   nodeRole: null,
+  featureLevel: 1,
   networks: networks?.map((name) => ({ name, subnet: null })) ?? null,
 });
 const network = (name: string, subnet: string, ofRuntime = false) => ({

@@ -2,8 +2,10 @@
  * Reads the mesh's present state from the router, and runs the steps of a plan. Nothing is stored between runs, so any
  * run completes an interrupted run.
  */
+
 import type { WeaveClient } from "../../api/client.ts";
 import { apiError } from "../../api/error.ts";
+import { type Need, refuseOutdated } from "../../api/feature-level.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
@@ -22,6 +24,7 @@ export interface ApplyOptions {
   readonly prune?: boolean;
   /** The names or public keys of the hosts that `--accept` names. */
   readonly accept?: readonly string[];
+  readonly allowOutdated?: boolean;
 }
 
 /**
@@ -62,17 +65,18 @@ export async function diffFile(
  * Applies a mesh file. Returns the steps that ran, with their warnings and the settings that still wait. Stops at the
  * first step that fails, because later steps may give access that the failed step should have limited.
  * @param done called after each step
- * @throws the errors of `diffFile`, before any change; the router's error, with the file's line; MESH_FILE_CONTESTED
+ * @throws the errors of `diffFile` and HOSTS_OUTDATED, before any change; the router's error, with the file's line; MESH_FILE_CONTESTED
  */
 export async function applyFile(
   client: Client,
   file: ReadFile,
-  { prune = false, accept = [] }: ApplyOptions,
+  { prune = false, accept = [], allowOutdated = false }: ApplyOptions,
   done: (step: Step) => void = () => {},
 ): Promise<Plan> {
   let mesh = await readMesh(client);
   checkFile(file, mesh, prune);
   let plan = planOf({ file, mesh, prune }, accept);
+  if (!allowOutdated) refuseOutdated(needsOf(file, plan), mesh.members);
   const ran: Step[] = [];
   const warnings: string[] = [];
   for (let round = 1; plan.steps.length > 0; round++) {
@@ -82,7 +86,7 @@ export async function applyFile(
     }
     const sent = new Set<Call>();
     for (const step of plan.steps) {
-      if (!sent.has(step.call)) pushAll(warnings, await run(client, file, step));
+      if (!sent.has(step.call)) pushAll(warnings, await run(client, file, allowOutdated ? overriding(step) : step));
       sent.add(step.call);
       ran.push(step);
       done(step);
@@ -93,6 +97,19 @@ export async function applyFile(
     plan = planOf({ file, mesh, prune }, []);
   }
   return { ...plan, steps: ran, warnings: [...new Set([...warnings, ...plan.warnings])] };
+}
+
+/** Returns the feature levels of the policies that the plan writes. The router checks a confinement at its step. */
+function needsOf({ policies }: ReadFile, { steps }: Plan): readonly Need[] {
+  const written = new Set(steps.flatMap(({ phase, path }) => (phase === "add-policy" ? path.slice(1) : [])));
+  return policies.flatMap(({ id, level }, at) => (written.has(at) ? { what: id, level } : []));
+}
+
+/** Returns the step with `allowOutdated` in its request, if its operation can refuse for outdated hosts. */
+function overriding(step: Step): Step {
+  const { route, request } = step.call;
+  if (route !== "POST /v1/policy/objects" && route !== "POST /v1/members/confine") return step;
+  return { ...step, call: { route, request: { ...(request as object), allowOutdated: true } } };
 }
 
 /** Runs one step, and returns the warnings that the equivalent single `weave` command would print. */

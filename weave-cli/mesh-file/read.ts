@@ -1,9 +1,12 @@
 /** Reads the text of a mesh file, as strictly as `weave policy apply` reads manifests. Pure. */
+
 import { parseAllDocuments } from "yaml";
+import type { Need } from "../../api/feature-level.ts";
 import type { WeaveError } from "../../base/error.ts";
 import { match } from "../../base/json/read.ts";
 import { jsonIn, shown } from "../../base/json/values.ts";
 import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
+import { contentOf } from "../../features/requirement.ts";
 import { cliError } from "../error.ts";
 import { lineOf } from "../policy/manifest-line.ts";
 import { asKubectl, survivesJson } from "../policy/policy-apply.ts";
@@ -16,6 +19,8 @@ export interface FilePolicy {
   /** The object's id, such as `policy/shop/db`, as in `SettingsView.policies`. */
   readonly id: string;
   readonly content: unknown;
+  /** The feature level that hosts need to enforce the object. */
+  readonly level: number;
   readonly manifest: unknown;
 }
 
@@ -68,9 +73,11 @@ export function readMeshFile(name: string, text: string): ReadFile {
   }
   const manifests = result.output.policies;
   try {
-    const policies = sharedValuesOf(manifests).values.map(([id, bytes], at) => ({
+    const { values, needs } = sharedValuesOf(manifests);
+    const policies = values.map(([id, bytes], at) => ({
       id,
-      content: jsonIn(bytes),
+      content: contentOf(jsonIn(bytes)),
+      level: (needs[at] as Need).level,
       manifest: manifests[at],
     }));
     return { ...result.output, policies, errorAt, placeOf: (path) => `${name}:${lineFor(path)}` };

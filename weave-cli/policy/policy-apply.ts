@@ -45,7 +45,11 @@ export const asKubectl = {
  */
 export async function apply(
   paths: readonly string[],
-  { json = false, dryRun = false }: { readonly json?: boolean; readonly dryRun?: boolean },
+  {
+    json = false,
+    dryRun = false,
+    allowOutdated = false,
+  }: { readonly json?: boolean; readonly dryRun?: boolean; readonly allowOutdated?: boolean },
 ): Promise<void> {
   const manifests = (await Promise.all(paths.map(filesAt))).flat().flatMap(([file, text]) => manifestsIn(file, text));
   if (manifests.length === 0) throw unusable(paths.join(" "), "has no manifest");
@@ -54,7 +58,7 @@ export async function apply(
   try {
     const request = { manifests: manifests.map(({ value }) => value) };
     if (dryRun) await printDryRun(client, request, json);
-    else await applyAndReport(client, request, json, appliedText);
+    else await applyAndReport(client, { ...request, allowOutdated }, json, appliedText);
     if (hasPods && !json) note("These policies do not protect pods. For pods, use kubectl apply");
   } catch (error) {
     const { code, message, facts } = error as WeaveError;

@@ -45,7 +45,10 @@ export async function applyAndReport(
   json: boolean,
   appliedText: (view: AnswerOf<"POST /v1/policy/objects">) => string,
 ): Promise<void> {
-  const judging = client.call("POST /v1/policy/dry-run", request, recordsTimeoutMs).catch((error: Error) => error);
+  const { manifests } = request;
+  const judging = client
+    .call("POST /v1/policy/dry-run", { manifests }, recordsTimeoutMs)
+    .catch((error: Error) => error);
   await Promise.race([judging, sleep(headStartMs, undefined, { ref: false })]);
   const applied = await client.call("POST /v1/policy/objects", request);
   if (!json) print({}, applied, appliedText);

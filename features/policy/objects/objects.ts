@@ -19,6 +19,8 @@ import type { Report } from "../../../base/json/read.ts";
 import { isSameJson } from "../../../base/json/values.ts";
 import { areSameItems } from "../../../base/lists.ts";
 import { recordTag } from "../../../host/containers/attachment.ts";
+import type { Closure } from "../../requirement.ts";
+import { closurePolicy } from "./closure.ts";
 import type { Cluster } from "./cluster.ts";
 import { contains, linkLocalBlock, type NumberedIp, parseBlock, readIp } from "./ip.ts";
 import { withOwner } from "./owner-labels.ts";
@@ -163,6 +165,12 @@ export class Objects implements Cluster {
     this.pods.set(key, pod);
   }
 
+  /** Replaces the policies that stand in for records which some hosts cannot read. */
+  setClosures(closures: readonly Closure[]): void {
+    const kept = [...this.policies.values()].filter(({ closure }) => closure === undefined);
+    this.policies = new Map([...kept, ...closures.map(closurePolicy)].map((policy) => [policy.id, policy]));
+  }
+
   /** Sets the CIDRs from which pods get their addresses. */
   setPodRanges(ranges: readonly string[]): void {
     if (areSameItems(ranges, this.podRanges)) return;
@@ -211,8 +219,10 @@ export class Objects implements Cluster {
   #changePolicies({ set, removed }: PolicyChanges): readonly RefusedObject[] {
     if (![set.policies, removed.policies, set.clusterPolicies, removed.clusterPolicies].some(hasItems)) return [];
     const policies = new Map(this.policies);
-    for (const id of removed.policies) if (this.#policyObjects.delete(id)) policies.delete(id);
-    for (const id of removed.clusterPolicies ?? []) if (this.#clusterPolicyObjects.delete(id)) policies.delete(id);
+    // A closure may have taken the policy's id already.
+    const remove = (id: string) => policies.get(id)?.closure ?? policies.delete(id);
+    for (const id of removed.policies) if (this.#policyObjects.delete(id)) remove(id);
+    for (const id of removed.clusterPolicies ?? []) if (this.#clusterPolicyObjects.delete(id)) remove(id);
     const refused: RefusedObject[] = [];
     const isTaken = (kind: RefusedObject["kind"], name: string, read: (tolerate: Report) => Policy) => {
       const refuse = ({ message }: Error) => refused.push({ kind, name, reason: message });

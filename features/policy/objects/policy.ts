@@ -3,6 +3,7 @@
 import type { Labels, Protocol } from "../../../api/policy-types.ts";
 import type { DomainPattern } from "../../../base/domain-pattern.ts";
 import type { IpRange } from "../../../base/ip.ts";
+import type { Closure } from "../../requirement.ts";
 import { clusterLabel, hostLabel, requiresOwner } from "./owner-labels.ts";
 import type { Pod } from "./pod.ts";
 import { type Selector, selects } from "./selector.ts";
@@ -32,6 +33,8 @@ export interface Policy {
   readonly egress: readonly Rule[] | undefined;
   /** Whether a rule denies whole hosts. Its IP blocks must then be updated whenever the address ring changes. */
   readonly deniesHosts?: boolean;
+  /** Present if the policy stands in for a record that some hosts cannot read (`closure.ts`). */
+  readonly closure?: Closure;
 }
 
 export interface Rule {

@@ -1,0 +1,56 @@
+/** Feature levels, which keep a mesh of mixed releases safe (docs/design/compatibility.md#feature-levels). */
+import * as v from "valibot";
+import { abridged, maxOf } from "../base/lists.ts";
+import { apiError } from "./error.ts";
+import { about } from "./schema.ts";
+
+/** The level of the first release. A host that announces no level has it, and a record that states none needs it. */
+export const firstLevel = 1;
+
+/**
+ * The highest level that this release can enforce. A release raises it by one if it adds anything that restricts
+ * access, such as a field of a policy or a term of membership.
+ */
+export const featureLevel: number = 1;
+
+/** A record that is about to be written. */
+export interface Need {
+  /** Names the record for the user, such as `policy/shop/db`. */
+  readonly what: string;
+  readonly level: number;
+}
+
+/** The request field with which an admin overrides `refuseOutdated`. */
+export const allowOutdated = v.optional(
+  about(
+    v.boolean(),
+    "Make the change even if members are below the feature level that it needs. Those hosts then block all traffic that it could affect.",
+  ),
+  false,
+);
+
+const namesShown = 10;
+
+/**
+ * Refuses records that a member is too old to enforce. Offline members count too, because they get the records later.
+ * @throws HOSTS_OUTDATED
+ */
+export function refuseOutdated(
+  needs: readonly Need[],
+  hosts: readonly { readonly name: string; readonly state: string; readonly featureLevel: number }[],
+): void {
+  const level = maxOf(
+    needs.map((need) => need.level),
+    firstLevel,
+  );
+  const outdated = hosts.filter((host) => host.state !== "ejected" && host.featureLevel < level);
+  if (outdated.length === 0) return;
+  const names = outdated.map(({ name }) => name).toSorted();
+  const what = needs.find((need) => need.level === level)?.what;
+  const [verb, them] = names.length === 1 ? ["runs", "that host"] : ["run", "those hosts"];
+  throw apiError(
+    "HOSTS_OUTDATED",
+    `${what} needs feature level ${level}, but ${abridged(names, namesShown)} ${verb} an older release of weave. Nothing was changed. Upgrade ${them} first, or repeat the command with --allow-outdated: ${them} will then block all traffic that the change could affect, until the upgrade`,
+    { hosts: names.join(" "), level },
+  );
+}

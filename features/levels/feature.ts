@@ -1,0 +1,138 @@
+/**
+ * Announces this host's feature level, and finds and reports the admins' records that it cannot read
+ * (docs/design/compatibility.md#feature-levels). Policies and membership block the traffic that these could affect.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { featureLevel, type Need, refuseOutdated } from "../../api/feature-level.ts";
+import { derived, type Input, Revision } from "../../base/input.ts";
+import { abridged } from "../../base/lists.ts";
+import type { Feature, FeatureContext } from "../feature.ts";
+import { type Closure, namespaceIn, type Scope } from "../requirement.ts";
+import { announcedLevel, hostLevels } from "./announcement.ts";
+import { type Demand, demandOf, type KindOf } from "./demands.ts";
+
+type Deps = Pick<
+  FeatureContext,
+  "self" | "values" | "watchValues" | "share" | "members" | "revisions" | "controllers" | "barrier"
+>;
+
+const problemsShown = 3;
+
+export class FeatureLevels implements Feature {
+  readonly name = "feature levels";
+  readonly warningKind = "policy";
+  readonly closures: Input<readonly Closure[]>;
+  readonly #deps: Deps;
+  readonly #demands = new Map<string, Demand>();
+  readonly #problems: Input<readonly string[]>;
+  readonly #announcer;
+
+  constructor(deps: Deps, kindOf: KindOf) {
+    this.#deps = deps;
+    const demands = new Revision();
+    const read = (names: Iterable<string>) => {
+      let isChanged = false;
+      for (const name of names) {
+        const demand = demandOf(name, deps.values.get(name), kindOf);
+        if (isDeepStrictEqual(demand, this.#demands.get(name))) continue;
+        if (demand === undefined) this.#demands.delete(name);
+        else this.#demands.set(name, demand);
+        isChanged = true;
+      }
+      if (isChanged) demands.advance();
+    };
+    read(Array.from(deps.values.all(), ([name]) => name));
+    deps.watchValues(read);
+
+    const levels = hostLevels.on(deps);
+    const { members } = deps.revisions;
+    this.closures = derived({ demands, members, levels: levels.entries }, () => this.#closed(), isDeepStrictEqual);
+    this.#problems = derived({ demands, members }, () => [...this.#valueProblems(), ...this.#termsProblems()]);
+    const own = { host: deps.self };
+    this.#announcer = deps.controllers.add({
+      name: "the announcement of this host's feature level",
+      warningKind: "members",
+      // After a downgrade, the newer release's announcement is in the store or comes back from other hosts.
+      inputs: { announced: levels.at(own) },
+      apply: () => levels.has(own, { level: featureLevel }) || levels.set(own, { level: featureLevel }),
+    });
+    const problem = () => this.problem();
+    deps.barrier.track({
+      name: "the rules from an admin's records",
+      get problem() {
+        return problem();
+      },
+      pending: () => undefined,
+    });
+  }
+
+  begin(): Promise<void> {
+    return this.#announcer.start();
+  }
+
+  /** Says which records this host cannot read, what it blocks instead, and what to do. Undefined if it reads all. */
+  problem(): string | undefined {
+    const problems = this.#problems.get();
+    if (problems.length === 0) return undefined;
+    const own = this.#deps.members().hosts.find(({ peer }) => peer === this.#deps.self);
+    return `${abridged(problems, problemsShown, "; ")}. Upgrade weave on ${own?.name ?? "this host"}, or undo the change on an admin`;
+  }
+
+  warnings(): readonly string[] {
+    const problem = this.problem();
+    return problem === undefined ? [] : [problem];
+  }
+
+  /** @throws HOSTS_OUTDATED if a member is below a level that is needed */
+  refuseOutdated(needs: readonly Need[]): void {
+    refuseOutdated(needs, this.#members());
+  }
+
+  #members() {
+    const { members, values, self } = this.#deps;
+    return members()
+      .hosts.filter(({ state }) => state !== "ejected")
+      .map((host) => ({
+        ...host,
+        featureLevel: host.peer === self ? featureLevel : announcedLevel(values, host.peer),
+      }));
+  }
+
+  #sortedDemands(): readonly Demand[] {
+    return [...this.#demands.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  #closed(): readonly Closure[] {
+    const demands = this.#sortedDemands().filter(({ scope }) => scope !== "approval");
+    const members = demands.length === 0 ? [] : this.#members();
+    // This host's name is never listed, so another host's announcement cannot change the rules here.
+    const ownName = members.find(({ peer }) => peer === this.#deps.self)?.name;
+    return demands.flatMap(({ name, scope, level = Number.POSITIVE_INFINITY, fault }) => {
+      const isClosedHere = fault !== undefined;
+      const others = members.filter((host) => host.name !== ownName && host.featureLevel < level !== isClosedHere);
+      if (!isClosedHere && others.length === 0) return [];
+      const otherHosts = others.map((host) => host.name).toSorted();
+      return { name, namespace: namespaceIn(scope), isClosedHere, otherHosts };
+    });
+  }
+
+  #valueProblems(): readonly string[] {
+    return this.#sortedDemands().flatMap(({ name, scope, fault }) =>
+      fault === undefined ? [] : `${name} ${fault}, so this host ${consequenceOf(scope)}`,
+    );
+  }
+
+  #termsProblems(): readonly string[] {
+    return this.#members().flatMap(({ peer, name, terms }) => {
+      if (terms.unknown === undefined) return [];
+      const traffic = peer === this.#deps.self ? "uses no network" : `blocks all traffic of ${name}`;
+      return `the membership of ${name} has terms from a newer release, so this host ${traffic}`;
+    });
+  }
+}
+
+function consequenceOf(scope: Scope): string {
+  if (scope === "approval") return "ignores that approval";
+  const namespace = namespaceIn(scope);
+  return `blocks all traffic of its containers${namespace === undefined ? "" : ` in the namespace ${namespace}`}`;
+}

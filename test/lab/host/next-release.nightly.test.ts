@@ -1,0 +1,147 @@
+/**
+ * This release beside the synthetic next one (test/next-release), with upgrades and downgrades. The steps build on each
+ * other. The admin h1 is upgraded first.
+ */
+import { beforeAll, expect, test } from "vitest";
+import { readLab } from "../../../weave-cli/lab/state.ts";
+import { networkOfNewTerm } from "../../next-release/additions.ts";
+import { installNextRelease } from "../../next-release/install.ts";
+import { type Box, clusterPolicy, containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
+import { switchRelease } from "../support/releases.ts";
+
+const lab = containerLab({ hosts: 3, containers: 0, launchers: () => ({}) });
+const releases = { current: "", next: "" };
+let boxes: Record<"client" | "newDb" | "oldDb" | "oldCache" | "oldBlog" | "guest", Box>;
+
+const startsWithDb = { matchExpressions: [{ key: "app", operator: "StartsWith", values: ["db"] }] };
+const closeDatabases = networkPolicy("shop/databases", { podSelector: startsWithDb });
+const telnet = [{ tcp: { destinationPort: { number: 23 } } }];
+const noTelnet = clusterPolicy("no-telnet", {
+  ingress: [{ action: "Deny", log: true, from: [{ namespaces: {} }], protocols: telnet }],
+});
+
+beforeAll(async () => {
+  releases.current = (await readLab(lab.name)).launchers?.["h1"] ?? "";
+  releases.next = installNextRelease(`${lab.folder}/next`);
+  const attach = (host: string, namespace: string, app: string) =>
+    lab.attach(host, `--namespace ${namespace} --label app=${app}`);
+  boxes = {
+    client: await attach("h1", "tools", "client"),
+    newDb: await attach("h1", "shop", "db-1"),
+    oldDb: await attach("h2", "shop", "db-2"),
+    oldCache: await attach("h2", "shop", "cache"),
+    oldBlog: await attach("h2", "blog", "web"),
+    guest: await attach("h3", "blog", "guest"),
+  };
+}, 120_000);
+
+/** The names of the containers that answer the client. */
+async function answering(): Promise<string> {
+  const others = Object.entries(boxes).filter(([name]) => name !== "client");
+  const answers = await Promise.all(others.map(([, { address }]) => lab.pings(boxes.client, address)));
+  return others.flatMap(([name], at) => (answers[at] ? name : [])).join(" ");
+}
+
+const all = "newDb oldDb oldCache oldBlog guest";
+const onAdmin = (words: string) => lab.attempt("h1", `${releases.next} ${words}`);
+const fileOf = (manifest: object) => lab.file("manifest.json", JSON.stringify(manifest));
+const levels = async () =>
+  (await lab.client("h1").call("GET /v1/members")).members.map(({ name, featureLevel }) => `${name}:${featureLevel}`);
+const levelProblem = async (host: string) =>
+  (await lab.client(host).call("GET /v1/ready")).checks.find(({ name, ok }) => name === "level" && !ok)?.detail;
+const isAllowed = async (host: string, to: Box) =>
+  (await lab.client(host).call("GET /v1/policy/verdict", { from: boxes.client.address, to: to.address, port: 80 }))
+    .allowed;
+
+test("the next release takes over this one's state, and its ordinary policies suit older hosts", async () => {
+  await lab.apply(networkPolicy("shop/before", selecting("db-1")));
+  await switchRelease(lab.name, "h1", releases.next);
+  await lab.settled("h1", "h2", "h3");
+  await soon(answering).toBe("oldDb oldCache oldBlog guest");
+  await lab.apply(networkPolicy("shop/before", selecting("db-2")));
+  await lab.settled();
+  expect(await answering()).toBe("newDb oldCache oldBlog guest");
+  expect(await lab.sh("h2", "weave host ls")).toMatch(/LEVEL.*\nh1 .* 2 .*\nh2 .* 1 /);
+  await lab.client("h1").call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace: "shop", name: "before" });
+});
+
+test("the admin refuses what older hosts cannot enforce, names them, and changes nothing", async () => {
+  await lab.client("h1").call("POST /v1/networks", { name: networkOfNewTerm });
+  const mesh = { networks: { extra: {} }, policies: [closeDatabases] };
+  for (const words of [
+    `policy apply ${await fileOf(closeDatabases)}`,
+    `apply ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
+    `host confine h3 weave ${networkOfNewTerm}`,
+  ]) {
+    const { status, stderr } = await onAdmin(words);
+    expect(stderr).toMatch(/needs feature level 2, but h2, h3 run an older release.*--allow-outdated/s);
+    expect(status).not.toBe(0);
+  }
+  await lab.settled();
+  expect(await lab.sh("h1", "weave network ls")).not.toContain("extra");
+  expect(await answering()).toBe(all);
+});
+
+test("after an override, an older host closes the policy's namespace and says so", async () => {
+  await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
+  await soon(answering).toBe("oldBlog guest");
+  const problem = "policy/shop/databases needs feature level 2, and this host has 1";
+  expect(await levelProblem("h2")).toContain(problem);
+  expect(await lab.warnings("h2")).toContain("in the namespace shop. Upgrade weave on h2");
+  expect(await lab.says("h2", "weave doctor")).toContain(problem);
+  const { hosts } = await lab.client("h1").call("POST /v1/applied", { timeoutMs: 30_000 });
+  expect(hosts.find(({ name }) => name === "h1")?.state).toBe("applied");
+  expect(hosts.find(({ name }) => name === "h2")).toMatchObject({
+    state: "failed",
+    reasons: [expect.stringContaining(problem)],
+  });
+  for (const host of ["h1", "h2"])
+    expect([await isAllowed(host, boxes.oldCache), await isAllowed(host, boxes.oldBlog)], host).toEqual([false, true]);
+});
+
+test("an upgrade reopens the namespace, and a downgrade closes it again", async () => {
+  await switchRelease(lab.name, "h2", releases.next);
+  await soon(answering).toBe("oldCache oldBlog guest");
+  await soon(levels).toEqual(["h1:2", "h2:2", "h3:1"]);
+  expect([await levelProblem("h2"), await isAllowed("h1", boxes.oldCache)]).toEqual([undefined, true]);
+  await switchRelease(lab.name, "h2", releases.current);
+  await soon(answering).toBe("oldBlog guest");
+  await soon(levels).toEqual(["h1:2", "h2:1", "h3:1"]);
+});
+
+test("a cluster policy closes all containers of older hosts, and its removal still reaches them", async () => {
+  await onAdmin("policy rm shop/databases");
+  await onAdmin(`apply --allow-outdated ${await fileOf({ policies: [noTelnet] })}`);
+  await soon(answering).toBe("newDb");
+  expect(await levelProblem("h3")).toContain("blocks all traffic of its containers.");
+  await onAdmin("policy rm no-telnet");
+  await soon(answering).toBe(all);
+  await lab.settled("h1", "h2", "h3");
+});
+
+test("older hosts cut off a host whose terms they cannot read, and a downgraded admin keeps these terms", async () => {
+  await switchRelease(lab.name, "h3", releases.next);
+  await onAdmin(`host confine --allow-outdated h3 weave ${networkOfNewTerm}`);
+  await soon(() => levelProblem("h2")).toContain("so this host blocks all traffic of h3");
+  await soon(() => lab.pings(boxes.guest, boxes.oldBlog.address)).toBe(false);
+  await soon(answering).toBe(all);
+
+  await switchRelease(lab.name, "h1", releases.current);
+  await soon(answering).toBe("newDb oldDb oldCache oldBlog");
+  await lab.client("h1").call("POST /v1/members/rename", { peer: "h3", name: "renamed" });
+  await soon(() => levelProblem("h2")).toContain("so this host blocks all traffic of renamed");
+  await switchRelease(lab.name, "h1", releases.next);
+  await soon(answering).toBe(all);
+  await onAdmin("host confine --undo renamed");
+  await soon(() => lab.pings(boxes.guest, boxes.oldBlog.address)).toBe(true);
+});
+
+test("a downgraded admin can remove a policy that it cannot read", async () => {
+  await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
+  await switchRelease(lab.name, "h1", releases.current);
+  await soon(answering).toBe("oldBlog guest");
+  expect(await lab.says("h1", "weave policy ls")).toContain("shop/databases");
+  await lab.attempt("h1", "weave policy rm shop/databases");
+  await soon(answering).toBe(all);
+  await lab.settled("h1", "h2");
+});

@@ -1,0 +1,40 @@
+/**
+ * Builds the synthetic next release: this tree with the edits of `additions.ts`, bundled as in the packages.
+ * As a program, it prints the path of that release's `weave`:
+ *
+ *     next=$(node test/next-release/install.ts)
+ */
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { edits } from "./additions.ts";
+
+const root = join(import.meta.dirname, "../..");
+
+/**
+ * Returns the path of the next release's `weave`. It uses this clone's native programs and packages.
+ * @param folder is replaced, so no host may be running from it
+ */
+export function installNextRelease(folder = join(root, "build/next-release")): string {
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(join(folder, "build"), { recursive: true });
+  const copy =
+    "git ls-files -z --cached --others --exclude-standard -- . ':!docs' ':!*.test.ts' | tar --null --ignore-failed-read -cT - | tar -xC \"$1\"";
+  execFileSync("sh", ["-c", copy, "sh", folder], { cwd: root });
+  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
+  for (const name of readdirSync(join(root, "build")))
+    if (/^(weave-.*|map|.*\.node|.*\.bpf\.o)$/.test(name))
+      symlinkSync(join(root, "build", name), join(folder, "build", name));
+  for (const { file, find, replace } of edits) {
+    const text = readFileSync(join(folder, file), "utf8");
+    if (!text.includes(find)) throw new Error(`${file} no longer has ${find}: adapt test/next-release/additions.ts`);
+    writeFileSync(
+      join(folder, file),
+      text.replace(find, () => replace),
+    );
+  }
+  execFileSync("sh", [join(folder, "test/lab/support/bundle.sh"), process.execPath], { stdio: ["ignore", 2, 2] });
+  return join(folder, "build/bundle/weave");
+}
+
+if (import.meta.main) process.stdout.write(`${installNextRelease(process.argv[2])}\n`);
