@@ -162,3 +162,10 @@ export const announcedRoutes = {
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
 } as const;
+
+/** Why a host's root must accept a route, for each value of `RouteView.unaccepted`. */
+export const unacceptedReasons = {
+  public: "it has public addresses",
+  "name-server": "it has a name server of this host",
+  limit: "this host joined for some networks only",
+} as const;

@@ -128,12 +128,21 @@ const path = {
   translatedBy: about(v.array(v.picklist(translators)), "The features that rewrote the destination, in order."),
   hops: about(v.array(HopView), "The hosts that the packet passes. docker-proxy adds a second hop on its host."),
   policies: about(v.array(PolicyFindingView), "The verdict at each end that a policy selects."),
+  notes: about(
+    v.array(DenialView),
+    "Why the packet probably misses the server that the user means, although nothing drops it. An example is a route that the sender does not use.",
+  ),
 };
 
 export type OutcomeView = Json<typeof OutcomeView>;
 const OutcomeView = v.variant("verdict", [
   v.object({ verdict: v.literal("allowed"), ...path }),
-  v.object({ verdict: v.literal("denied"), ...DenialView.entries, ...path }),
+  v.object({
+    verdict: v.literal("denied"),
+    ...DenialView.entries,
+    onlyReplies: v.optional(about(v.boolean(), "True if the client's packets arrive, but the replies are lost.")),
+    ...path,
+  }),
   v.object({
     verdict: v.literal("unknown"),
     reason: codesOf(unknownReasons),

@@ -1582,7 +1582,63 @@ paths:
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                     required: [direction, pod, allowed, policies, rule]
                                   description: The verdict at each end that a policy selects.
-                              required: [verdict, dialled, server, client, translatedBy, hops, policies]
+                                notes:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      reason:
+                                        enum:
+                                          [
+                                            policy_egress,
+                                            policy_ingress,
+                                            egress_label,
+                                            labels_unknown,
+                                            spoofed,
+                                            forged_source,
+                                            misaddressed,
+                                            isolated,
+                                            not_exposed,
+                                            no_gateway,
+                                            private_client,
+                                            local_only,
+                                            loop,
+                                            confined,
+                                            no_route,
+                                            no_address,
+                                            no_receiver,
+                                            no_path
+                                          ]
+                                        type: string
+                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `labels_unknown`: the container is cut off until its labels are known.
+                                          `spoofed`: a container used a source address or a role that it was not given.
+                                          `forged_source`: its source address cannot come from that interface or that
+                                          program. `misaddressed`: it is not for the container or the host that it
+                                          reached, or is an ICMP error about a packet from another address. `isolated`:
+                                          networks are separate. `not_exposed`: only weave expose and routes connect the
+                                          mesh with a host and its other networks. `no_gateway`: no announced route
+                                          allows it, or a published port or a service has no container.
+                                          `private_client`: a client of a published port has a private address and needs
+                                          --masquerade, or has no return route by its interface. `local_only`: its
+                                          protocol or address must stay on one host or link. `loop`: it would circle, or
+                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
+                                          other networks or routes. `no_route`: the sender or its host has no route to
+                                          the destination. `no_address`: the sender has no address of the destination's
+                                          IP family. `no_receiver`: no container or host has the destination address.
+                                          `no_path`: the other host is not reachable."
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                        description: The host that stops the packet.
+                                      sentence: {type: string}
+                                      remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                    required: [reason, host, sentence, remedy]
+                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                    route that the sender does not use.
+                              required: [verdict, dialled, server, client, translatedBy, hops, policies, notes]
                             - type: object
                               properties:
                                 verdict: {const: denied}
@@ -1633,6 +1689,7 @@ paths:
                                   description: The host that stops the packet.
                                 sentence: {type: string}
                                 remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                onlyReplies: {type: boolean, description: "True if the client's packets arrive, but the replies are lost."}
                                 dialled:
                                   type: object
                                   properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
@@ -1710,7 +1767,63 @@ paths:
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                     required: [direction, pod, allowed, policies, rule]
                                   description: The verdict at each end that a policy selects.
-                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                                notes:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      reason:
+                                        enum:
+                                          [
+                                            policy_egress,
+                                            policy_ingress,
+                                            egress_label,
+                                            labels_unknown,
+                                            spoofed,
+                                            forged_source,
+                                            misaddressed,
+                                            isolated,
+                                            not_exposed,
+                                            no_gateway,
+                                            private_client,
+                                            local_only,
+                                            loop,
+                                            confined,
+                                            no_route,
+                                            no_address,
+                                            no_receiver,
+                                            no_path
+                                          ]
+                                        type: string
+                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `labels_unknown`: the container is cut off until its labels are known.
+                                          `spoofed`: a container used a source address or a role that it was not given.
+                                          `forged_source`: its source address cannot come from that interface or that
+                                          program. `misaddressed`: it is not for the container or the host that it
+                                          reached, or is an ICMP error about a packet from another address. `isolated`:
+                                          networks are separate. `not_exposed`: only weave expose and routes connect the
+                                          mesh with a host and its other networks. `no_gateway`: no announced route
+                                          allows it, or a published port or a service has no container.
+                                          `private_client`: a client of a published port has a private address and needs
+                                          --masquerade, or has no return route by its interface. `local_only`: its
+                                          protocol or address must stay on one host or link. `loop`: it would circle, or
+                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
+                                          other networks or routes. `no_route`: the sender or its host has no route to
+                                          the destination. `no_address`: the sender has no address of the destination's
+                                          IP family. `no_receiver`: no container or host has the destination address.
+                                          `no_path`: the other host is not reachable."
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                        description: The host that stops the packet.
+                                      sentence: {type: string}
+                                      remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                    required: [reason, host, sentence, remedy]
+                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                    route that the sender does not use.
+                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                             - type: object
                               properties:
                                 verdict: {const: unknown}
@@ -1857,7 +1970,63 @@ paths:
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                     required: [direction, pod, allowed, policies, rule]
                                   description: The verdict at each end that a policy selects.
-                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                                notes:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      reason:
+                                        enum:
+                                          [
+                                            policy_egress,
+                                            policy_ingress,
+                                            egress_label,
+                                            labels_unknown,
+                                            spoofed,
+                                            forged_source,
+                                            misaddressed,
+                                            isolated,
+                                            not_exposed,
+                                            no_gateway,
+                                            private_client,
+                                            local_only,
+                                            loop,
+                                            confined,
+                                            no_route,
+                                            no_address,
+                                            no_receiver,
+                                            no_path
+                                          ]
+                                        type: string
+                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `labels_unknown`: the container is cut off until its labels are known.
+                                          `spoofed`: a container used a source address or a role that it was not given.
+                                          `forged_source`: its source address cannot come from that interface or that
+                                          program. `misaddressed`: it is not for the container or the host that it
+                                          reached, or is an ICMP error about a packet from another address. `isolated`:
+                                          networks are separate. `not_exposed`: only weave expose and routes connect the
+                                          mesh with a host and its other networks. `no_gateway`: no announced route
+                                          allows it, or a published port or a service has no container.
+                                          `private_client`: a client of a published port has a private address and needs
+                                          --masquerade, or has no return route by its interface. `local_only`: its
+                                          protocol or address must stay on one host or link. `loop`: it would circle, or
+                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
+                                          other networks or routes. `no_route`: the sender or its host has no route to
+                                          the destination. `no_address`: the sender has no address of the destination's
+                                          IP family. `no_receiver`: no container or host has the destination address.
+                                          `no_path`: the other host is not reachable."
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                        description: The host that stops the packet.
+                                      sentence: {type: string}
+                                      remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                    required: [reason, host, sentence, remedy]
+                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                    route that the sender does not use.
+                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                           description: "If the kernel chooses among several servers, this is the most permissive outcome: allowed, then unknown,
                             then denied."
                         alternatives:
@@ -1944,7 +2113,63 @@ paths:
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                       required: [direction, pod, allowed, policies, rule]
                                     description: The verdict at each end that a policy selects.
-                                required: [verdict, dialled, server, client, translatedBy, hops, policies]
+                                  notes:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        reason:
+                                          enum:
+                                            [
+                                              policy_egress,
+                                              policy_ingress,
+                                              egress_label,
+                                              labels_unknown,
+                                              spoofed,
+                                              forged_source,
+                                              misaddressed,
+                                              isolated,
+                                              not_exposed,
+                                              no_gateway,
+                                              private_client,
+                                              local_only,
+                                              loop,
+                                              confined,
+                                              no_route,
+                                              no_address,
+                                              no_receiver,
+                                              no_path
+                                            ]
+                                          type: string
+                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `labels_unknown`: the container is cut off until its labels are known.
+                                            `spoofed`: a container used a source address or a role that it was not
+                                            given. `forged_source`: its source address cannot come from that interface
+                                            or that program. `misaddressed`: it is not for the container or the host
+                                            that it reached, or is an ICMP error about a packet from another address.
+                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                            announced route allows it, or a published port or a service has no
+                                            container. `private_client`: a client of a published port has a private
+                                            address and needs --masquerade, or has no return route by its interface.
+                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                            confined a host to other networks or routes. `no_route`: the sender or its
+                                            host has no route to the destination. `no_address`: the sender has no
+                                            address of the destination's IP family. `no_receiver`: no container or host
+                                            has the destination address. `no_path`: the other host is not reachable."
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                          description: The host that stops the packet.
+                                        sentence: {type: string}
+                                        remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                      required: [reason, host, sentence, remedy]
+                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                      route that the sender does not use.
+                                required: [verdict, dialled, server, client, translatedBy, hops, policies, notes]
                               - type: object
                                 properties:
                                   verdict: {const: denied}
@@ -1995,6 +2220,7 @@ paths:
                                     description: The host that stops the packet.
                                   sentence: {type: string}
                                   remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                  onlyReplies: {type: boolean, description: "True if the client's packets arrive, but the replies are lost."}
                                   dialled:
                                     type: object
                                     properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
@@ -2072,7 +2298,63 @@ paths:
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                       required: [direction, pod, allowed, policies, rule]
                                     description: The verdict at each end that a policy selects.
-                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                                  notes:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        reason:
+                                          enum:
+                                            [
+                                              policy_egress,
+                                              policy_ingress,
+                                              egress_label,
+                                              labels_unknown,
+                                              spoofed,
+                                              forged_source,
+                                              misaddressed,
+                                              isolated,
+                                              not_exposed,
+                                              no_gateway,
+                                              private_client,
+                                              local_only,
+                                              loop,
+                                              confined,
+                                              no_route,
+                                              no_address,
+                                              no_receiver,
+                                              no_path
+                                            ]
+                                          type: string
+                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `labels_unknown`: the container is cut off until its labels are known.
+                                            `spoofed`: a container used a source address or a role that it was not
+                                            given. `forged_source`: its source address cannot come from that interface
+                                            or that program. `misaddressed`: it is not for the container or the host
+                                            that it reached, or is an ICMP error about a packet from another address.
+                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                            announced route allows it, or a published port or a service has no
+                                            container. `private_client`: a client of a published port has a private
+                                            address and needs --masquerade, or has no return route by its interface.
+                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                            confined a host to other networks or routes. `no_route`: the sender or its
+                                            host has no route to the destination. `no_address`: the sender has no
+                                            address of the destination's IP family. `no_receiver`: no container or host
+                                            has the destination address. `no_path`: the other host is not reachable."
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                          description: The host that stops the packet.
+                                        sentence: {type: string}
+                                        remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                      required: [reason, host, sentence, remedy]
+                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                      route that the sender does not use.
+                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                               - type: object
                                 properties:
                                   verdict: {const: unknown}
@@ -2219,7 +2501,63 @@ paths:
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                       required: [direction, pod, allowed, policies, rule]
                                     description: The verdict at each end that a policy selects.
-                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                                  notes:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        reason:
+                                          enum:
+                                            [
+                                              policy_egress,
+                                              policy_ingress,
+                                              egress_label,
+                                              labels_unknown,
+                                              spoofed,
+                                              forged_source,
+                                              misaddressed,
+                                              isolated,
+                                              not_exposed,
+                                              no_gateway,
+                                              private_client,
+                                              local_only,
+                                              loop,
+                                              confined,
+                                              no_route,
+                                              no_address,
+                                              no_receiver,
+                                              no_path
+                                            ]
+                                          type: string
+                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `labels_unknown`: the container is cut off until its labels are known.
+                                            `spoofed`: a container used a source address or a role that it was not
+                                            given. `forged_source`: its source address cannot come from that interface
+                                            or that program. `misaddressed`: it is not for the container or the host
+                                            that it reached, or is an ICMP error about a packet from another address.
+                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                            announced route allows it, or a published port or a service has no
+                                            container. `private_client`: a client of a published port has a private
+                                            address and needs --masquerade, or has no return route by its interface.
+                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                            confined a host to other networks or routes. `no_route`: the sender or its
+                                            host has no route to the destination. `no_address`: the sender has no
+                                            address of the destination's IP family. `no_receiver`: no container or host
+                                            has the destination address. `no_path`: the other host is not reachable."
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                          description: The host that stops the packet.
+                                        sentence: {type: string}
+                                        remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                      required: [reason, host, sentence, remedy]
+                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                      route that the sender does not use.
+                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                           description: The outcomes for the other servers, such as the replicas of a service.
                       required: [outcome, alternatives]
                     description: One for each connection, in the same order.
@@ -2372,7 +2710,63 @@ paths:
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                     required: [direction, pod, allowed, policies, rule]
                                   description: The verdict at each end that a policy selects.
-                              required: [verdict, dialled, server, client, translatedBy, hops, policies]
+                                notes:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      reason:
+                                        enum:
+                                          [
+                                            policy_egress,
+                                            policy_ingress,
+                                            egress_label,
+                                            labels_unknown,
+                                            spoofed,
+                                            forged_source,
+                                            misaddressed,
+                                            isolated,
+                                            not_exposed,
+                                            no_gateway,
+                                            private_client,
+                                            local_only,
+                                            loop,
+                                            confined,
+                                            no_route,
+                                            no_address,
+                                            no_receiver,
+                                            no_path
+                                          ]
+                                        type: string
+                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `labels_unknown`: the container is cut off until its labels are known.
+                                          `spoofed`: a container used a source address or a role that it was not given.
+                                          `forged_source`: its source address cannot come from that interface or that
+                                          program. `misaddressed`: it is not for the container or the host that it
+                                          reached, or is an ICMP error about a packet from another address. `isolated`:
+                                          networks are separate. `not_exposed`: only weave expose and routes connect the
+                                          mesh with a host and its other networks. `no_gateway`: no announced route
+                                          allows it, or a published port or a service has no container.
+                                          `private_client`: a client of a published port has a private address and needs
+                                          --masquerade, or has no return route by its interface. `local_only`: its
+                                          protocol or address must stay on one host or link. `loop`: it would circle, or
+                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
+                                          other networks or routes. `no_route`: the sender or its host has no route to
+                                          the destination. `no_address`: the sender has no address of the destination's
+                                          IP family. `no_receiver`: no container or host has the destination address.
+                                          `no_path`: the other host is not reachable."
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                        description: The host that stops the packet.
+                                      sentence: {type: string}
+                                      remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                    required: [reason, host, sentence, remedy]
+                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                    route that the sender does not use.
+                              required: [verdict, dialled, server, client, translatedBy, hops, policies, notes]
                             - type: object
                               properties:
                                 verdict: {const: denied}
@@ -2423,6 +2817,7 @@ paths:
                                   description: The host that stops the packet.
                                 sentence: {type: string}
                                 remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                onlyReplies: {type: boolean, description: "True if the client's packets arrive, but the replies are lost."}
                                 dialled:
                                   type: object
                                   properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
@@ -2500,7 +2895,63 @@ paths:
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                     required: [direction, pod, allowed, policies, rule]
                                   description: The verdict at each end that a policy selects.
-                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                                notes:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      reason:
+                                        enum:
+                                          [
+                                            policy_egress,
+                                            policy_ingress,
+                                            egress_label,
+                                            labels_unknown,
+                                            spoofed,
+                                            forged_source,
+                                            misaddressed,
+                                            isolated,
+                                            not_exposed,
+                                            no_gateway,
+                                            private_client,
+                                            local_only,
+                                            loop,
+                                            confined,
+                                            no_route,
+                                            no_address,
+                                            no_receiver,
+                                            no_path
+                                          ]
+                                        type: string
+                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `labels_unknown`: the container is cut off until its labels are known.
+                                          `spoofed`: a container used a source address or a role that it was not given.
+                                          `forged_source`: its source address cannot come from that interface or that
+                                          program. `misaddressed`: it is not for the container or the host that it
+                                          reached, or is an ICMP error about a packet from another address. `isolated`:
+                                          networks are separate. `not_exposed`: only weave expose and routes connect the
+                                          mesh with a host and its other networks. `no_gateway`: no announced route
+                                          allows it, or a published port or a service has no container.
+                                          `private_client`: a client of a published port has a private address and needs
+                                          --masquerade, or has no return route by its interface. `local_only`: its
+                                          protocol or address must stay on one host or link. `loop`: it would circle, or
+                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
+                                          other networks or routes. `no_route`: the sender or its host has no route to
+                                          the destination. `no_address`: the sender has no address of the destination's
+                                          IP family. `no_receiver`: no container or host has the destination address.
+                                          `no_path`: the other host is not reachable."
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                        description: The host that stops the packet.
+                                      sentence: {type: string}
+                                      remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                    required: [reason, host, sentence, remedy]
+                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                    route that the sender does not use.
+                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                             - type: object
                               properties:
                                 verdict: {const: unknown}
@@ -2647,7 +3098,63 @@ paths:
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                     required: [direction, pod, allowed, policies, rule]
                                   description: The verdict at each end that a policy selects.
-                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                                notes:
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      reason:
+                                        enum:
+                                          [
+                                            policy_egress,
+                                            policy_ingress,
+                                            egress_label,
+                                            labels_unknown,
+                                            spoofed,
+                                            forged_source,
+                                            misaddressed,
+                                            isolated,
+                                            not_exposed,
+                                            no_gateway,
+                                            private_client,
+                                            local_only,
+                                            loop,
+                                            confined,
+                                            no_route,
+                                            no_address,
+                                            no_receiver,
+                                            no_path
+                                          ]
+                                        type: string
+                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `labels_unknown`: the container is cut off until its labels are known.
+                                          `spoofed`: a container used a source address or a role that it was not given.
+                                          `forged_source`: its source address cannot come from that interface or that
+                                          program. `misaddressed`: it is not for the container or the host that it
+                                          reached, or is an ICMP error about a packet from another address. `isolated`:
+                                          networks are separate. `not_exposed`: only weave expose and routes connect the
+                                          mesh with a host and its other networks. `no_gateway`: no announced route
+                                          allows it, or a published port or a service has no container.
+                                          `private_client`: a client of a published port has a private address and needs
+                                          --masquerade, or has no return route by its interface. `local_only`: its
+                                          protocol or address must stay on one host or link. `loop`: it would circle, or
+                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
+                                          other networks or routes. `no_route`: the sender or its host has no route to
+                                          the destination. `no_address`: the sender has no address of the destination's
+                                          IP family. `no_receiver`: no container or host has the destination address.
+                                          `no_path`: the other host is not reachable."
+                                      host:
+                                        type: object
+                                        properties: {id: {type: string}, name: {type: string}}
+                                        required: [id, name]
+                                        description: The host that stops the packet.
+                                      sentence: {type: string}
+                                      remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                    required: [reason, host, sentence, remedy]
+                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                    route that the sender does not use.
+                              required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                           description: "If the kernel chooses among several servers, this is the most permissive outcome: allowed, then unknown,
                             then denied."
                         alternatives:
@@ -2734,7 +3241,63 @@ paths:
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                       required: [direction, pod, allowed, policies, rule]
                                     description: The verdict at each end that a policy selects.
-                                required: [verdict, dialled, server, client, translatedBy, hops, policies]
+                                  notes:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        reason:
+                                          enum:
+                                            [
+                                              policy_egress,
+                                              policy_ingress,
+                                              egress_label,
+                                              labels_unknown,
+                                              spoofed,
+                                              forged_source,
+                                              misaddressed,
+                                              isolated,
+                                              not_exposed,
+                                              no_gateway,
+                                              private_client,
+                                              local_only,
+                                              loop,
+                                              confined,
+                                              no_route,
+                                              no_address,
+                                              no_receiver,
+                                              no_path
+                                            ]
+                                          type: string
+                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `labels_unknown`: the container is cut off until its labels are known.
+                                            `spoofed`: a container used a source address or a role that it was not
+                                            given. `forged_source`: its source address cannot come from that interface
+                                            or that program. `misaddressed`: it is not for the container or the host
+                                            that it reached, or is an ICMP error about a packet from another address.
+                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                            announced route allows it, or a published port or a service has no
+                                            container. `private_client`: a client of a published port has a private
+                                            address and needs --masquerade, or has no return route by its interface.
+                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                            confined a host to other networks or routes. `no_route`: the sender or its
+                                            host has no route to the destination. `no_address`: the sender has no
+                                            address of the destination's IP family. `no_receiver`: no container or host
+                                            has the destination address. `no_path`: the other host is not reachable."
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                          description: The host that stops the packet.
+                                        sentence: {type: string}
+                                        remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                      required: [reason, host, sentence, remedy]
+                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                      route that the sender does not use.
+                                required: [verdict, dialled, server, client, translatedBy, hops, policies, notes]
                               - type: object
                                 properties:
                                   verdict: {const: denied}
@@ -2785,6 +3348,7 @@ paths:
                                     description: The host that stops the packet.
                                   sentence: {type: string}
                                   remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                  onlyReplies: {type: boolean, description: "True if the client's packets arrive, but the replies are lost."}
                                   dialled:
                                     type: object
                                     properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
@@ -2862,7 +3426,63 @@ paths:
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                       required: [direction, pod, allowed, policies, rule]
                                     description: The verdict at each end that a policy selects.
-                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                                  notes:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        reason:
+                                          enum:
+                                            [
+                                              policy_egress,
+                                              policy_ingress,
+                                              egress_label,
+                                              labels_unknown,
+                                              spoofed,
+                                              forged_source,
+                                              misaddressed,
+                                              isolated,
+                                              not_exposed,
+                                              no_gateway,
+                                              private_client,
+                                              local_only,
+                                              loop,
+                                              confined,
+                                              no_route,
+                                              no_address,
+                                              no_receiver,
+                                              no_path
+                                            ]
+                                          type: string
+                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `labels_unknown`: the container is cut off until its labels are known.
+                                            `spoofed`: a container used a source address or a role that it was not
+                                            given. `forged_source`: its source address cannot come from that interface
+                                            or that program. `misaddressed`: it is not for the container or the host
+                                            that it reached, or is an ICMP error about a packet from another address.
+                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                            announced route allows it, or a published port or a service has no
+                                            container. `private_client`: a client of a published port has a private
+                                            address and needs --masquerade, or has no return route by its interface.
+                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                            confined a host to other networks or routes. `no_route`: the sender or its
+                                            host has no route to the destination. `no_address`: the sender has no
+                                            address of the destination's IP family. `no_receiver`: no container or host
+                                            has the destination address. `no_path`: the other host is not reachable."
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                          description: The host that stops the packet.
+                                        sentence: {type: string}
+                                        remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                      required: [reason, host, sentence, remedy]
+                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                      route that the sender does not use.
+                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                               - type: object
                                 properties:
                                   verdict: {const: unknown}
@@ -3009,7 +3629,63 @@ paths:
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
                                       required: [direction, pod, allowed, policies, rule]
                                     description: The verdict at each end that a policy selects.
-                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies]
+                                  notes:
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        reason:
+                                          enum:
+                                            [
+                                              policy_egress,
+                                              policy_ingress,
+                                              egress_label,
+                                              labels_unknown,
+                                              spoofed,
+                                              forged_source,
+                                              misaddressed,
+                                              isolated,
+                                              not_exposed,
+                                              no_gateway,
+                                              private_client,
+                                              local_only,
+                                              loop,
+                                              confined,
+                                              no_route,
+                                              no_address,
+                                              no_receiver,
+                                              no_path
+                                            ]
+                                          type: string
+                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `labels_unknown`: the container is cut off until its labels are known.
+                                            `spoofed`: a container used a source address or a role that it was not
+                                            given. `forged_source`: its source address cannot come from that interface
+                                            or that program. `misaddressed`: it is not for the container or the host
+                                            that it reached, or is an ICMP error about a packet from another address.
+                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                            announced route allows it, or a published port or a service has no
+                                            container. `private_client`: a client of a published port has a private
+                                            address and needs --masquerade, or has no return route by its interface.
+                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                            confined a host to other networks or routes. `no_route`: the sender or its
+                                            host has no route to the destination. `no_address`: the sender has no
+                                            address of the destination's IP family. `no_receiver`: no container or host
+                                            has the destination address. `no_path`: the other host is not reachable."
+                                        host:
+                                          type: object
+                                          properties: {id: {type: string}, name: {type: string}}
+                                          required: [id, name]
+                                          description: The host that stops the packet.
+                                        sentence: {type: string}
+                                        remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
+                                      required: [reason, host, sentence, remedy]
+                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
+                                      route that the sender does not use.
+                                required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                           description: The outcomes for the other servers, such as the replicas of a service.
                       required: [protocol, firstPort, lastPort, outcome, alternatives]
                     description: They cover all ports. Each has the decision for its first port.

@@ -16,6 +16,7 @@ import type { Cidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { LateValues } from "../base/late.ts";
 import { cniFeature } from "../cni/feature.ts";
+import { allowlistsContribution } from "../features/allowlists/decision.ts";
 import { HostAllowlists } from "../features/allowlists/feature.ts";
 import { NodeRole } from "../features/cluster/feature.ts";
 import { intrudersFeature } from "../features/cluster/intruders.ts";
@@ -31,6 +32,7 @@ import { HostRecord } from "../features/containers/host-record.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { ownerBy, routeOwner } from "../features/containers/owners.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
+import { readRuntimePorts, runtimePortsContribution } from "../features/containers/runtime-ports.ts";
 import { StoredContainers } from "../features/containers/stored-containers.ts";
 import { StoredNames } from "../features/containers/stored-names.ts";
 import { Decisions } from "../features/decision/feature.ts";
@@ -62,11 +64,16 @@ import { policyContribution, policyIdentityOf } from "../features/policy/decisio
 import { policyFeature } from "../features/policy/feature.ts";
 import type { HostPolicy } from "../features/policy/host-policy.ts";
 import { SelectedLabels } from "../features/policy/selected-labels.ts";
+import { publishContribution } from "../features/publish/decision.ts";
 import { publishFeature } from "../features/publish/feature.ts";
+import { publishersIn } from "../features/publish/ports.ts";
+import { servicesContribution } from "../features/services/decision.ts";
 import { Services } from "../features/services/feature.ts";
 import { sourcesFeature } from "../features/sources/feature.ts";
 import { AcceptedRoutes } from "../features/subnet-routes/accepted-routes.ts";
+import { routesContribution } from "../features/subnet-routes/decision.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
+import { routeAccessOf } from "../features/subnet-routes/route-access.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
 import { wasReplaced } from "../mesh/members/member-records.ts";
@@ -361,7 +368,21 @@ export function featuresOf(
 
   // The models behind `decide`. If several checks would stop a packet on one host, the first one is reported.
   lateContributions.set([
-    containersContribution({ ...context, directory, networks, identityOf: policyIdentityOf }),
+    containersContribution({ ...context, containers, directory, networks, identityOf: policyIdentityOf }),
+    servicesContribution(() => services.facts()),
+    // A port of `weave publish` is translated before Docker's.
+    publishContribution(publish.facts),
+    runtimePortsContribution(() =>
+      readRuntimePorts(containers.bridged(), table.all(), platform.policy.readHostNetwork().hasProxy),
+    ),
+    allowlistsContribution(() => allowlists.facts()),
+    routesContribution(
+      () => ({
+        routes: routes.announcements.all(context.ipam().range),
+        access: routeAccessOf(context.values, undefined, context.settings().range, publishersIn(context.values)),
+      }),
+      () => routes.facts(),
+    ),
     policyContribution(() => policy.preview([]).objects),
   ]);
 

@@ -72,6 +72,11 @@ export class AddressReuse {
     return ended !== undefined && this.#deps.clock.now() <= ended.until ? ended.permissions : undefined;
   }
 
+  /** Returns the addresses for which `endedPermissions` may have a result. */
+  endedAddresses(): readonly string[] {
+    return [...this.#ended.keys()];
+  }
+
   #uses(): ReadonlySet<string> {
     return new Set(this.#rows.get().flatMap((row) => sourcesOf(row).map((address) => useOf(idOf(row), address))));
   }

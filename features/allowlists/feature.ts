@@ -21,6 +21,7 @@ import { ResolvedRules } from "../dns/resolved-rules.ts";
 import { type Feature, type FeatureContext, rowsOf } from "../feature.ts";
 import type { Judge } from "../policy/judge.ts";
 import { AddressReuse, sourcesOf } from "./address-reuse.ts";
+import type { AllowlistFacts } from "./decision.ts";
 import { permissionsOf, permits } from "./permissions.ts";
 import type { AllowlistsPlatform } from "./platform.ts";
 import { AllowlistScreen, type ScreenDeps } from "./query-screen.ts";
@@ -148,6 +149,19 @@ export class HostAllowlists implements Feature {
       return `the container ${row.name} got more than ${resolutionsMax} addresses by DNS within a minute, so connections to the oldest are refused until it queries their names again. Permit their networks too, not only their names`;
     });
     return [...this.#ownNetworkWarnings(), ...new Set(overflowing)];
+  }
+
+  /** Returns the permissions that were last sent to the kernel, and those of containers that have just stopped. */
+  facts(): readonly AllowlistFacts[] {
+    const running = Array.from(this.#plans.values(), ({ addresses, rows, permissions }) => {
+      const names = (allowlistOf(rows[0]) ?? []).filter((entry) => "name" in entry);
+      return { sources: addresses, names, permissions };
+    });
+    const ended = this.#reuse.endedAddresses().flatMap((address) => {
+      const permissions = this.#reuse.endedPermissions(address);
+      return permissions === undefined ? [] : { sources: [address], names: [], permissions };
+    });
+    return [...running, ...ended];
   }
 
   /** Wraps the policies' verdict function, so that it also denies connections that an allowlist does not permit. */

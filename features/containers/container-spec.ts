@@ -62,6 +62,15 @@ export interface ContainerSummary {
   readonly revision: unknown;
 }
 
+/** How a running container is connected to its runtime's own bridges. */
+export interface BridgedContainer {
+  readonly id: string;
+  readonly runtime: FollowedRuntime;
+  /** Its addresses on networks whose driver is not weave, without those on `docker_gwbridge`. */
+  readonly addresses: readonly string[];
+  readonly published: readonly PublishedPort[];
+}
+
 /**
  * Reads the containers of one runtime. An adapter changes nothing in the runtime, the kernel or the endpoint table.
  * `runtime-follower.ts` decides when to call it.
@@ -77,6 +86,8 @@ export interface RuntimeAdapter {
   readonly sweptAtOnce: number;
   /** False while the runtime's daemon does not answer. */
   readonly isUp: boolean;
+  /** Returns the running containers as they were last inspected. */
+  bridged(): readonly BridgedContainer[];
   /**
    * Returns the container's spec, or undefined if the container has been removed. The call may block until the
    * container has started.

@@ -31,7 +31,7 @@ import { idMeant } from "./container-id.ts";
 import type { ContainerKernel } from "./container-kernel.ts";
 import { ContainerNames, withName } from "./container-names.ts";
 import { checkRoutes, destinationsOf, routesNeedDefaultNetwork } from "./container-routes.ts";
-import type { RuntimeAdapter } from "./container-spec.ts";
+import type { BridgedContainer, RuntimeAdapter } from "./container-spec.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
 import { changeOfLabels, labelledIn, settingsIn } from "./descriptions.ts";
 import { type EndpointRow, hasVeth, withNames } from "./endpoint-row.ts";
@@ -143,6 +143,11 @@ export class Containers implements Feature {
     );
     this.#followers.set(adapter.runtime, follower);
     return follower;
+  }
+
+  /** Returns the running containers of all runtimes, including those that are on no weave network. */
+  bridged(): readonly BridgedContainer[] {
+    return [...this.#followers.values()].flatMap(({ adapter }) => adapter.bridged());
   }
 
   /** Asks a runtime for the labels of an image. */

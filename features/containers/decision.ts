@@ -12,6 +12,7 @@ import type { Contribution } from "../decision/model.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
+import type { Containers } from "./containers.ts";
 import type { DirectoryEntry, DirectoryView } from "./directory.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
 
@@ -20,6 +21,7 @@ interface Deps
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly directory: Pick<DirectoryView, "all">;
   readonly networks: Pick<Networks, "separate">;
+  readonly containers: Pick<Containers, "hostRoutes" | "bridged">;
   /** Returns how policies see the container of an entry. */
   readonly identityOf: (entry: DirectoryEntry) => Endpoint["identity"];
 }
@@ -101,22 +103,27 @@ function endpointOf(entry: DirectoryEntry, { identityOf }: Deps): Endpoint {
   };
 }
 
-function readInterfaces({ endpoints }: Deps): InterfaceFacts {
+function readInterfaces({ endpoints, containers }: Deps): InterfaceFacts {
   const addresses = Object.entries(networkInterfaces()).flatMap(([name, infos = []]) =>
     prefixesIn(infos.flatMap(({ cidr, internal, scopeid }) => (internal || scopeid ? [] : (cidr ?? [])))).map(
       (prefix) => ({ interface: name, prefix }),
     ),
   );
-  return { addresses, containers: endpoints.all().map(containerInterfaceOf) };
+  const bridged = new Map(containers.bridged().map(({ id, addresses }) => [id, addresses]));
+  const interfaces = endpoints.all().map((row) => ({
+    ...containerInterfaceOf(row),
+    routes: prefixesIn(containers.hostRoutes.firstRoutesOf(row)),
+    ownAddresses: bridged.get(idOf(row)) ?? [],
+  }));
+  return { addresses, containers: interfaces };
 }
 
-function containerInterfaceOf(row: EndpointRow): ContainerInterface {
+function containerInterfaceOf(row: EndpointRow): Omit<ContainerInterface, "routes" | "ownAddresses"> {
   return {
     id: idOf(row),
     network: row.network,
     addresses: prefixesIn([...row.addresses.map(formatCidr), ...row.ipv6]),
     allowed: row.allowed ?? [],
-    routes: prefixesIn(row.routes ?? []),
     egressAddresses: row.egressInterface?.addresses ?? [],
     isClosed: isClosed(row),
     usesGateway: (row.runtime?.kind === "cni" || row.runtime?.kind === "podman") && !row.isInternal,

@@ -42,13 +42,13 @@ export interface Packet {
 export type Side =
   /** A container's port on the bridge of `endpoint.network`. */
   | { readonly kind: "container"; readonly endpoint: Endpoint }
-  /** A container's interface on a bridge of its runtime, usually `docker_gwbridge`. */
+  /** A container's interface on `docker_gwbridge`. */
   | { readonly kind: "egress"; readonly endpoint: Endpoint }
   /** The path from or to another host, in the network with this number. */
   | { readonly kind: "mesh"; readonly host: Host; readonly network: number }
   /** A program on the host. */
   | { readonly kind: "host" }
-  /** Any other interface. Its name is undefined if it is not known. */
+  /** Any other interface, including the bridges of the runtimes' own networks. Its name is undefined if it is not known. */
   | { readonly kind: "outside"; readonly interface: string | undefined };
 
 /** A packet that has entered a host, before destination NAT. */
@@ -74,6 +74,11 @@ export interface Translated extends Arrival {
 /** A packet's passage through one host, as the filter stages see it: after routing, and before source NAT. */
 export interface Hop extends Translated {
   readonly exit: Side;
+}
+
+/** Whether the packet comes from a local container, through `docker_gwbridge` or a network of its runtime. */
+export function isFromRuntimeBridge({ entry }: Pick<Arrival, "entry">): boolean {
+  return entry.kind === "egress" || (entry.kind === "outside" && /^(docker|br-|podman)/.test(entry.interface ?? ""));
 }
 
 /** Returns the number of the network whose bridge the side belongs to, or undefined if it is not on a weave bridge. */

@@ -3,9 +3,18 @@
  * in the order of the packet filter's stages (docs/design/decision.md). The module is pure.
  */
 import type { PolicyFindingView, Translator } from "../../api/decision.ts";
-import { type Arrival, type Connection, type Hop, networkAt, type Packet, type Translated } from "./connection.ts";
+import {
+  type Arrival,
+  type Connection,
+  type Hop,
+  isFromRuntimeBridge,
+  networkAt,
+  type Packet,
+  type Side,
+  type Translated,
+} from "./connection.ts";
 import { type Endpoint, hostOf, meshState } from "./mesh.ts";
-import { denied, isStop, type Model, type Stop, type Unknown } from "./model.ts";
+import { denied, isStop, type Model, type Note, type Stop, type Unknown } from "./model.ts";
 import { bridgeExit, departureOf, holderOf, hostExit, hostSource, interfaceTowards, memberAt } from "./routing.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -18,6 +27,7 @@ export interface Path {
   readonly hops: readonly (Hop | Translated)[];
   /** The verdict at each end that a policy selects. */
   readonly policies: readonly PolicyFindingView[];
+  readonly notes: readonly Note[];
 }
 
 export type Outcome = Path & ({ readonly verdict: "allowed" } | Stop);
@@ -59,12 +69,21 @@ function end({ unknown, ...path }: Walk, stop?: Stop, unrouted?: Translated): re
   return [{ ...path, hops: unrouted ? [...path.hops, unrouted] : path.hops, ...verdict }];
 }
 
+/** Ends the walk of a packet that has reached its server, and checks the way back. */
+function endAtServer(snapshot: Snapshot, walk: Walk): readonly Outcome[] {
+  for (const hop of walk.unknown === undefined ? walk.hops.toReversed() : []) {
+    const lost = firstAnswer(snapshot, (model) => model.checkReplies?.(snapshot, hop, walk.packet.source));
+    if (lost !== undefined) return end(walk, lost.verdict === "denied" ? { ...lost, onlyReplies: true } : lost);
+  }
+  return end(walk);
+}
+
 function send(snapshot: Snapshot, connection: Connection): readonly Outcome[] {
   const { from, to, protocol, port } = connection;
   // An empty source is filled in when the sender's routes have chosen an interface.
   const source = connection.source ?? (from.kind === "outside" ? from.address : "");
   const packet = { source, destination: to, protocol, port };
-  const walk: Walk = { packet, translatedBy: [], hops: [], policies: [], unknown: undefined };
+  const walk: Walk = { packet, translatedBy: [], hops: [], policies: [], notes: [], unknown: undefined };
   if (from.kind === "container") return sendFromContainer(snapshot, connection, from.endpoint, walk);
   const host = hostOf(snapshot.get(meshState), from.host);
   const entry =
@@ -127,7 +146,11 @@ function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readon
       firstAnswer(snapshot, (model) => model.route?.(snapshot, translated)) ??
       ({ kind: "outside", interface: interfaceTowards(snapshot, host.key, packet.destination) } as const));
   if (isStop(exit)) return end(walk, exit, translated);
-  const source = packet.source || hostSource(snapshot, host, exit, packet.destination);
+  // A program's source is chosen before NAT, and for one of the host's own addresses it is that address.
+  const isRedirected = translated.translatedBy === "publish" || translated.translatedBy === "runtime_port";
+  const source =
+    packet.source ||
+    (isRedirected ? translated.original.destination : hostSource(snapshot, host, exit, packet.destination));
   if (isStop(source)) return end(walk, source, translated);
   const hop = { ...translated, exit, packet: { ...packet, source }, original: { ...translated.original, source } };
 
@@ -135,17 +158,17 @@ function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readon
   for (const model of snapshot.models)
     for (const result of [model.check?.(snapshot, hop) ?? []].flat()) {
       if (result.verdict === "denied") return end(checked, result);
-      checked =
-        result.verdict === "finding"
-          ? { ...checked, policies: [...checked.policies, result.policy] }
-          : { ...checked, unknown: checked.unknown ?? result };
+      if (result.verdict === "finding") checked = { ...checked, policies: [...checked.policies, result.policy] };
+      else if (result.verdict === "note") checked = { ...checked, notes: [...checked.notes, result] };
+      else checked = { ...checked, unknown: checked.unknown ?? result };
     }
   return exit.kind === "host" ? deliver(snapshot, checked, hop) : leave(snapshot, checked, hop);
 }
 
 function deliver(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
   const relayed = firstAnswer(snapshot, (model) => model.relay?.(snapshot, hop));
-  if (relayed === undefined || isStop(relayed)) return end(walk, relayed);
+  if (relayed === undefined) return endAtServer(snapshot, walk);
+  if (isStop(relayed)) return end(walk, relayed);
   const next = { ...walk, packet: relayed.packet, translatedBy: [...walk.translatedBy, relayed.by] };
   return forward(snapshot, next, {
     ...hop,
@@ -157,11 +180,15 @@ function deliver(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
   });
 }
 
+function isSameInterface(a: Side, b: Side): boolean {
+  return a.kind === "outside" && b.kind === "outside" && a.interface !== undefined && a.interface === b.interface;
+}
+
 /** Runs source NAT, and hands the packet to the next host, if there is one. */
 function leave(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
   const { connection, host, entry, exit, packet } = hop;
-  // The runtime masquerades whatever leaves its bridge for the outside.
-  const isMasqueraded = entry.kind === "egress" && exit.kind === "outside";
+  // The runtime masquerades whatever leaves its bridges for the outside.
+  const isMasqueraded = exit.kind === "outside" && isFromRuntimeBridge(hop) && !isSameInterface(entry, exit);
   const source =
     firstAnswer(snapshot, (model) => model.masquerade?.(snapshot, hop)) ??
     (isMasqueraded ? hostSource(snapshot, host, exit, packet.destination) : packet.source);
@@ -172,7 +199,7 @@ function leave(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
     return arrive(snapshot, sent, { connection, host: exit.host, entry: { ...exit, host }, isSwitched });
   }
   const member = exit.kind === "outside" ? memberAt(snapshot, packet.destination) : undefined;
-  if (member === undefined) return end(sent);
+  if (member === undefined) return endAtServer(snapshot, sent);
   const arriving = { kind: "outside", interface: interfaceTowards(snapshot, member.key, source) } as const;
   return arrive(snapshot, sent, { connection, host: member, entry: arriving, isSwitched: false });
 }

@@ -3,7 +3,7 @@ import type { DecisionView, HopView, OutcomeView } from "../../api/decision.ts";
 import type { Connection, Side } from "./connection.ts";
 import type { Decision, Outcome, Path } from "./decide.ts";
 import type { Host } from "./mesh.ts";
-import type { Stop } from "./model.ts";
+import type { Note, Stop } from "./model.ts";
 
 export function decisionView(dialled: Pick<Connection, "to" | "port">, decision: Decision): DecisionView {
   return {
@@ -13,7 +13,7 @@ export function decisionView(dialled: Pick<Connection, "to" | "port">, decision:
 }
 
 function outcomeView({ to, port }: Pick<Connection, "to" | "port">, outcome: Outcome): OutcomeView {
-  const { packet, translatedBy, hops, policies } = outcome;
+  const { packet, translatedBy, hops, policies, notes } = outcome;
   const path = {
     dialled: { address: to, port: port ?? null },
     server: { address: packet.destination, port: packet.port ?? null },
@@ -21,14 +21,16 @@ function outcomeView({ to, port }: Pick<Connection, "to" | "port">, outcome: Out
     translatedBy,
     hops: hops.map(hopView),
     policies,
+    notes: notes.map(stopView),
   };
   if (outcome.verdict === "allowed") return { verdict: "allowed", ...path };
-  if (outcome.verdict === "denied") return { verdict: "denied", ...stopView(outcome), ...path };
+  if (outcome.verdict === "denied")
+    return { verdict: "denied", ...stopView(outcome), ...(outcome.onlyReplies && { onlyReplies: true }), ...path };
   const expected = outcome.expected && { expected: stopView(outcome.expected) };
   return { verdict: "unknown", ...stopView(outcome), ...expected, ...path };
 }
 
-function stopView<Of extends Stop>({ reason, host, sentence, remedy }: Of) {
+function stopView<Of extends Stop | Note>({ reason, host, sentence, remedy }: Of) {
   return { reason: reason as Of["reason"], host: hostView(host), sentence, remedy: remedy ?? null };
 }
 

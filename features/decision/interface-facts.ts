@@ -4,7 +4,7 @@ import type { Parsed } from "../../api/schema.ts";
 import { parseIp, parsePrefix } from "../../base/ip.ts";
 import { listOf, parsed, textThat, wholeNumber } from "../../base/json/schema.ts";
 import { isPrintable } from "../../base/printable.ts";
-import type { Endpoint } from "./mesh.ts";
+import { type Endpoint, meshState } from "./mesh.ts";
 import { HostFacts, type Snapshot } from "./snapshot.ts";
 
 /** Schemas for the fields of any `HostFacts`. */
@@ -12,6 +12,7 @@ export const factFields = {
   address: textThat((text) => parseIp(text) === text, "an IP address"),
   prefix: parsed(parsePrefix, "an IP address with a prefix length"),
   name: textThat((text) => isPrintable(text, 256), "a printable name"),
+  text: textThat((text) => isPrintable(text, 2_048), "a printable sentence"),
   network: wholeNumber(0, 0xffff),
   port: wholeNumber(1, 65_535),
   /** The size of a host's response is limited too, so one generous limit serves all lists. */
@@ -31,6 +32,8 @@ const ContainerInterface = v.object({
   routes: list(prefix),
   /** The container's addresses on `docker_gwbridge`. */
   egressAddresses: list(address),
+  /** The container's addresses on networks of its runtime. The first of each family has the default route. */
+  ownAddresses: list(address),
   /** The port is cut off until the container's labels are known. */
   isClosed: v.boolean(),
   /** The container's default route leads to the host's gateway address on this network, as with podman and CNI. */
@@ -45,6 +48,12 @@ const InterfaceFacts = v.object({
 });
 
 export const interfaceFacts = new HostFacts<InterfaceFacts>("interfaces", InterfaceFacts);
+
+/** Returns the facts of all hosts that have reported this part. */
+export function factsOfAll<Value>(snapshot: Snapshot, part: HostFacts<Value>): readonly Value[] {
+  const hosts = [...snapshot.get(meshState).hosts.keys()];
+  return hosts.map((host) => snapshot.facts(host, part)).filter((facts) => facts !== undefined);
+}
 
 /** Returns what its host reports about an interface. Undefined if the facts are missing, or the endpoint is recorded. */
 export function interfaceOf(snapshot: Snapshot, endpoint: Endpoint): ContainerInterface | undefined {

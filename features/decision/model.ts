@@ -12,6 +12,13 @@ export interface Denial {
   /** Says what stops the packet, with names. It has no full stop. */
   readonly sentence: string;
   readonly remedy: string | undefined;
+  /** The client's packets arrive, but the replies are lost. So the connection fails, but the server is not protected. */
+  readonly onlyReplies?: boolean;
+}
+
+/** Says why the packet probably misses the server that the user means, although nothing drops it. */
+export interface Note extends Omit<Denial, "verdict"> {
+  readonly verdict: "note";
 }
 
 export interface Unknown {
@@ -59,11 +66,16 @@ export interface Model {
    */
   route?(snapshot: Snapshot, packet: Translated): Side | Stop | undefined;
   /** The filter stages. After an `Unknown` the packet goes on, because a later denial settles the question. */
-  check?(snapshot: Snapshot, hop: Hop): Stop | readonly (Stop | Finding)[] | undefined;
+  check?(snapshot: Snapshot, hop: Hop): Stop | Note | readonly (Stop | Finding | Note)[] | undefined;
   /** The stages `snat_*`. Returns the new source address. */
   masquerade?(snapshot: Snapshot, hop: Hop): string | Stop | undefined;
   /** For a packet that a program on the host receives: the connection that this program opens, as docker-proxy does. */
   relay?(snapshot: Snapshot, hop: Hop): { readonly by: Translator; readonly packet: Packet } | Stop | undefined;
+  /**
+   * Checks that replies get back through a hop. It runs only if the first packet has arrived. `client` is the source
+   * address that the server sees.
+   */
+  checkReplies?(snapshot: Snapshot, hop: Hop, client: string): Stop | undefined;
   /**
    * Returns every port at which this model's answer may differ from that for the port below: for a range, its first
    * port and the one after its last. Too many ports only cost time.

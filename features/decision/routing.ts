@@ -44,12 +44,40 @@ export function departureOf(snapshot: Snapshot, client: Endpoint, destination: s
     );
   if (isInRange(mesh, destination)) return by(client, true);
   if (client.isRecorded || destination === linkLocalAddress) return by(client, false);
-  const own = interfaceOf(snapshot, client);
-  if (own === undefined) return missingFacts(host, `the routes of ${client.name}`);
-  if (own.usesGateway || own.routes.some((route) => prefixContains(route, destination))) return by(client, false);
-  const source = ofFamily(own.egressAddresses, destination);
-  if (source !== undefined) return { entry: { kind: "egress", endpoint: client }, source, isSwitched: false };
-  return denied("no_route", host, `${client.name} has no route to ${destination}`);
+  const all = interfaces.flatMap((endpoint) => {
+    const facts = interfaceOf(snapshot, endpoint);
+    return facts === undefined ? [] : { endpoint, ...facts };
+  });
+  if (all.length === 0) return missingFacts(host, `the routes of ${client.name}`);
+  const egress = ofFamily(
+    all.flatMap((own) => own.egressAddresses),
+    destination,
+  );
+  const byEgress =
+    egress && ({ entry: { kind: "egress", endpoint: client }, source: egress, isSwitched: false } as const);
+  const byOwnNetwork = (source: string): Departure => {
+    const entry = { kind: "outside", interface: interfaceTowards(snapshot, host.key, source) } as const;
+    return { entry, source, isSwitched: false };
+  };
+  // The subnets of the runtime's bridges are more specific than the routes through the host.
+  const subnet = connectedTo(snapshot, host.key, destination)?.prefix;
+  const isOnLink = (own: string) => subnet !== undefined && prefixContains(subnet, own);
+  const ownAddresses = all[0]?.ownAddresses ?? [];
+  if (byEgress && isOnLink(byEgress.source)) return byEgress;
+  const onLink = ownAddresses.find(isOnLink);
+  if (onLink !== undefined) return byOwnNetwork(onLink);
+  const routing = all.find(({ routes }) => routes.some((route) => prefixContains(route, destination)));
+  if (routing !== undefined) return by(routing.endpoint, false);
+  if (byEgress) return byEgress;
+  const gateway = all.find(({ usesGateway }) => usesGateway);
+  if (gateway !== undefined) return by(gateway.endpoint, false);
+  const own = client.ownNetworks?.some(({ hasEgress }) => hasEgress) ? ofFamily(ownAddresses, destination) : undefined;
+  if (own !== undefined) return byOwnNetwork(own);
+  const remedy =
+    familyOf(destination) === "IPv6" && all.some(({ egressAddresses }) => egressAddresses.length > 0)
+      ? `Connect over IPv4, or create ${egressBridge} with IPv6`
+      : "Attach it to a network that is not internal, or give it the label weave.route";
+  return denied("no_route", host, `${client.name} has no route to ${destination}`, remedy);
 }
 
 /** Returns the side by which a frame leaves a host's bridge towards the holder of `address`. */

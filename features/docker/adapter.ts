@@ -30,7 +30,12 @@ import {
   type Sent,
   type SentInspection,
 } from "../../host/runtimes/runtime-container.ts";
-import type { ContainerSpec, ContainerSummary, RuntimeAdapter } from "../containers/container-spec.ts";
+import type {
+  BridgedContainer,
+  ContainerSpec,
+  ContainerSummary,
+  RuntimeAdapter,
+} from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import { sharedDetailsOf } from "../containers/shared-labels.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -206,6 +211,17 @@ export class DockerAdapter implements RuntimeAdapter {
     }
     const id = isOfNetwork ? actor.Attributes["container"] : actor.ID;
     if (typeof id === "string") changed(id);
+  }
+
+  bridged(): readonly BridgedContainer[] {
+    const running = [...this.#containers.values()].filter(({ isRunning }) => isRunning);
+    return running.map(({ id, ownMemberships, published }) => ({
+      id,
+      runtime: this.runtime,
+      addresses: ownMemberships.flatMap(({ addresses }) => addresses),
+      // Without Docker's firewall rules, docker-proxy opens all connections, like any other program of the host.
+      published: published.length > 0 && this.files.writesRules() ? published : [],
+    }));
   }
 
   async inspect(id: string): Promise<ContainerSpec | undefined> {

@@ -23,7 +23,12 @@ import {
   type SentInspection,
 } from "../../host/runtimes/runtime-container.ts";
 import { atMost } from "../../host/serialize.ts";
-import type { ContainerSpec, ContainerSummary, RuntimeAdapter } from "../containers/container-spec.ts";
+import type {
+  BridgedContainer,
+  ContainerSpec,
+  ContainerSummary,
+  RuntimeAdapter,
+} from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import { sharedDetailsOf, shareLabel } from "../containers/shared-labels.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
@@ -77,6 +82,8 @@ export class PodmanAdapter implements RuntimeAdapter {
   #networks = new Map<string, KnownNetwork>();
   /** The containers whose health is followed by events, keyed by id. */
   readonly #watched = new Map<string, Watched>();
+  /** The running containers that are on a network of podman's own, keyed by id. */
+  readonly #bridged = new Map<string, BridgedContainer>();
   /** The callback of the current subscription. Undefined if there is none. */
   #changed: ((id: string) => void) | undefined;
   /** Why `podman events` last exited. The next event clears it. */
@@ -149,11 +156,23 @@ export class PodmanAdapter implements RuntimeAdapter {
     return driver === "bridge" && hasDns;
   }
 
+  bridged(): readonly BridgedContainer[] {
+    return [...this.#bridged.values()];
+  }
+
+  #noteBridges(id: string, container: InspectedContainer | undefined): void {
+    const own = container?.networks.filter(({ network }) => !this.#networks.get(network)?.driver.startsWith("weave"));
+    const addresses = own?.flatMap((membership) => membership.addresses) ?? [];
+    if (!container?.isRunning || addresses.length === 0) this.#bridged.delete(id);
+    else this.#bridged.set(id, { id, runtime: this.runtime, addresses, published: container.published });
+  }
+
   inspect(id: string): Promise<ContainerSpec | undefined> {
     return this.#limited(async () => {
       const container = await this.#inspect(id);
       if (container?.networks.some(({ network }) => !this.#networks.has(network))) await this.#readNetworks();
       const spec = container && (await this.#specOf(container));
+      this.#noteBridges(id, container);
       const hasHealth = container !== undefined && mayChangeHealth(container);
       if (!hasHealth || spec?.networks.length === 0) this.#watched.delete(id);
       else if (!this.#watched.has(id)) {

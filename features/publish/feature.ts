@@ -5,6 +5,7 @@ import type { PublicationView } from "../../api/publish.ts";
 import type { Feature } from "../feature.ts";
 import { rivalsWarning } from "./binding.ts";
 import { ClosedPorts } from "./closed-ports.ts";
+import type { PublishFacts } from "./decision.ts";
 import { publicationViews, publishHandlers } from "./handlers.ts";
 import { type Publication, portsText } from "./ports.ts";
 import { Publisher } from "./publisher.ts";
@@ -19,6 +20,7 @@ const checkHostsEveryMs = 5_000;
 export function publishFeature(deps: ReturnRoutesDeps): Feature & {
   readonly returnRoutes: ReturnRoutes;
   readonly publications: () => readonly PublicationView[];
+  readonly facts: () => PublishFacts;
   readonly stored: () => readonly Publication[];
 } {
   const publisher = new Publisher(deps);
@@ -33,6 +35,7 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & {
   return {
     name: "Published",
     returnRoutes,
+    facts: () => publisher.facts(),
     stored: () => publisher.all,
     publications: () => publicationViews(deps, publisher),
     handlers: publishHandlers(deps, publisher, async () => {

@@ -7,6 +7,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input, Variable } from "../../base/input.ts";
+import type { Prefix } from "../../base/ip.ts";
 import { isSameJson, jsonIn } from "../../base/json/values.ts";
 import { nonPublicIpv4 } from "../../base/public-address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
@@ -26,6 +27,7 @@ import { validItems } from "../shared-value.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
 import { isDefault } from "../subnet-routes/destinations.ts";
 import { hasName, hostNameOf } from "./binding.ts";
+import type { PublishFacts } from "./decision.ts";
 import { type Clients, forwardingTable, publishedConnections, publishTable } from "./forwarding-rules.ts";
 import { ipv6Beside, ipv6NextHops } from "./ipv6.ts";
 import type { PublishPlatform } from "./platform.ts";
@@ -123,6 +125,8 @@ export class Publisher {
   readonly #uplinks: PublishedUplinks;
   /** The publications for which all steps of `#apply` have succeeded. Undefined until this router has done them. */
   #applied: readonly Publication[] | undefined;
+  /** The plan of the forwarding rules that the kernel has. */
+  #forwarded: Clients & { readonly all: readonly Publication[] } = { all: [], excluded: [], ofGateway: [] };
   /**
    * The publications whose flows conntrack may still translate. Besides the present ones, these are former targets on
    * which TCP connections may finish, and those of a run that failed halfway.
@@ -183,6 +187,17 @@ export class Publisher {
     return this.#controller.applied();
   }
 
+  facts(): PublishFacts {
+    const { all, excluded, ofGateway } = this.#forwarded;
+    const ports = all.map((publication) => ({
+      ...publication,
+      whyWaiting: publication.target ? undefined : this.#problemOf(publication, { tcp: [], udp: [] }),
+      whyIpv4Only: this.whyIpv4Only(publication),
+    }));
+    const gatewayClients = ofGateway.map(([bridge, source]) => ({ bridge, source }));
+    return { ports, excluded: excluded as readonly Prefix[], gatewayClients };
+  }
+
   /** Asks for a liveness check of the targets' hosts. */
   checkHosts(): void {
     const hosts = this.all.flatMap(({ target = "" }) => this.#deps.directory.at(target)?.host ?? []);
@@ -222,6 +237,7 @@ export class Publisher {
     const uplinkFailure = await this.#uplinks.update(routed, networkRevision).catch((error: Error) => error);
     const clients = all.length > 0 ? this.#clients() : { excluded: [], ofGateway: [] };
     await kernel.set("published ports", { tables: [forwardingTable(all, clients)] });
+    this.#forwarded = { all, ...clients };
     await networks.allowBetween(publishedConnections(all, clients));
     const ended = served.filter((old) => !all.some((now) => this.#mayStay(old, now)));
     if (served.length > 0 && (all !== this.#applied || ended.length > 0)) {

@@ -3,18 +3,21 @@ import { type Cidr, cidrsOverlap, formatCidr } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input, Revision, Variable } from "../../base/input.ts";
+import type { Prefix } from "../../base/ip.ts";
 import { withReading } from "../../base/metric.ts";
 import { shuffled } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { Containers } from "../containers/containers.ts";
-import type { EndpointRow } from "../containers/endpoint-row.ts";
+import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { withoutDomain } from "../dns/answer.ts";
 import { type NameIndex, replicaStateOf } from "../dns/name-index.ts";
 import type { NamesOverlay } from "../dns/responder.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import { keyOf, ServiceAddresses } from "./addresses.ts";
 import { ServiceClients } from "./clients.ts";
+import type { ServiceFacts } from "./decision.ts";
 import type { ServicesPlatform } from "./platform.ts";
 import { type IgnoredIn, replicaAddressesMax, withinReplicaLimit } from "./replica-limit.ts";
 import { ServiceNames, type ServiceNamesDeps } from "./service-names.ts";
@@ -123,6 +126,16 @@ export class Services implements Feature {
   namesFor(port: string | undefined, networks: readonly number[]): NamesOverlay | undefined {
     const table = this.#table.get();
     return table.all.length === 0 ? undefined : new ServiceNames(table, port, networks, this.#namesDeps);
+  }
+
+  facts(): ServiceFacts {
+    const services = this.#table
+      .get()
+      .all.flatMap(({ name, network, address, ready }) =>
+        address === undefined ? [] : { name: withoutDomain(name, this.#deps), network, address, ready },
+      );
+    const clients = this.#deps.endpoints.all().filter(({ hostInterface }) => this.#translation.hasRules(hostInterface));
+    return { range: formatCidr(this.block) as Prefix, services, clients: clients.map(idOf) };
   }
 
   statusLine(): string | undefined {

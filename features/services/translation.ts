@@ -224,6 +224,11 @@ export class Translation implements NamespaceOwner<Plan> {
     return networks.some(({ targets }) => targets.some((target) => target.address === address));
   }
 
+  /** Whether this interface's namespace has the rules, which reject all other addresses of the range. */
+  hasRules(port: string): boolean {
+    return this.#inForce.has(port);
+  }
+
   /** Whether the last attempt to write the rules into this interface's namespace failed. */
   hasFailed(port: string): boolean {
     return this.#failures.has(port);

@@ -4,11 +4,13 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
+import { unacceptedReasons } from "../../api/announced-routes.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input, Variable } from "../../base/input.ts";
+import type { Prefix } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
@@ -23,8 +25,10 @@ import { isNetwork } from "../host-access/ingress-rules.ts";
 import { type AcceptanceReason, type AcceptedRoutes, whyUnaccepted } from "./accepted-routes.ts";
 import { Announcements } from "./announcements.ts";
 import { clientAddress } from "./anonymous-client.ts";
+import type { RouteFacts } from "./decision.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import { type Candidate, type Election, elect, limitWarnings, probedMax, termToClaim } from "./election.ts";
+import type { GatewayRoutes } from "./gateway-routes.ts";
 import { OfferReview } from "./offer-review.ts";
 import { isAccepted } from "./offers.ts";
 import { conflictOf, exitAddressesOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
@@ -92,6 +96,8 @@ export class MeshRoutes {
   #isUsed: boolean | undefined;
   /** The JSON text of the state that was last written to the kernel. Undefined if the kernel's state is unknown. */
   #applied: string | undefined;
+  /** The tables and rules that the kernel has. Undefined while it has none, and in a routed mesh. */
+  #plan: GatewayRoutes | undefined;
   /** This host's address on the mesh at the time when other programs' firewalls were last opened for routes. */
   #address: Ipv4 | undefined;
   /** The destinations of the host's own routes and its IPv4 addresses, as of a value of `#kernelChanges`. */
@@ -266,6 +272,25 @@ export class MeshRoutes {
     return (route) => whyUnaccepted(route, facts);
   }
 
+  facts(): RouteFacts {
+    if (this.#plan === undefined) return { networks: [], unused: [] };
+    const tableOf = (routes: GatewayRoutes["hostRoutes"]) =>
+      Object.entries(routes).map(([destination, nextHop]) => ({ destination: destination as Prefix, nextHop }));
+    const { hostRoutes, containerRoutes } = this.#plan;
+    const plan = { ...this.#plan, hostRoutes: tableOf(hostRoutes), containerRoutes: tableOf(containerRoutes) };
+    const whyWaiting = this.acceptanceCheck();
+    const unused = this.#electionsHere().flatMap(({ network: route, gateway }): RouteFacts["unused"] => {
+      const network = formatCidr(route) as Prefix;
+      const conflict = this.conflictOf(route, gateway.offer !== undefined);
+      if (conflict !== undefined)
+        return [{ network, reason: `the host's own network ${formatCidr(conflict)} overlaps it` }];
+      const waiting = whyWaiting(route);
+      const remedy = `To agree, run weave route accept ${network}`;
+      return waiting === undefined ? [] : [{ network, reason: unacceptedReasons[waiting], remedy }];
+    });
+    return { plan, networks: this.#own?.networks.map(formatCidr) ?? [], unused } as RouteFacts;
+  }
+
   /** Returns the addresses of the containers that use routes, including their floating addresses. */
   #containers(): readonly Ipv4[] {
     const rows = this.#deps.endpoints.all().filter(({ routes }) => routes);
@@ -333,6 +358,7 @@ export class MeshRoutes {
     await this.#change([plan, this.announcements.ownApproved()], async () => {
       await this.#deps.ingress.apply();
       await this.#deps.platform.setGatewayRoutes(this.#deps.kernel, plan);
+      this.#plan = plan;
       const offered = own.routes.flatMap(({ network, services }) => (services ? network : []));
       await this.#deps.platform.setAnonymousClient(this.#deps, offered);
     });
@@ -392,6 +418,7 @@ export class MeshRoutes {
     this.#applied = undefined;
     await this.#deps.platform.setAnonymousClient(this.#deps, []);
     await this.#deps.platform.removeGatewayRoutes(this.#deps.kernel);
+    this.#plan = undefined;
     this.#address = undefined;
     await this.#deps.ingress.apply();
     this.#reportGateways([]);

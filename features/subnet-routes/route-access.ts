@@ -47,16 +47,16 @@ function serviceRangesIn(values: SharedValuesView): readonly Cidr[] {
 
 /**
  * Computes from the shared values which addresses lie behind routes, and which hosts may use them. `publishers` lists
- * the hosts that an admin has approved to publish a port. Takes O(shared values).
+ * the hosts that an admin has approved to publish a port. The routes of `self` count before their approval. Takes O(shared values).
  */
 export function routeAccessOf(
   values: SharedValuesView,
-  self: PeerKey,
+  self: PeerKey | undefined,
   range: Cidr,
   publishers: readonly Publisher[],
 ): RouteAccess {
   const gateways = approvalsIn(values, routeApprovals);
-  const own = announcements.read(values.get(announcements.nameOf({ host: self })))?.routes ?? [];
+  const own = (self && announcements.read(values.get(announcements.nameOf({ host: self })))?.routes) || [];
   const networks = [...[...gateways, ...own].map(({ network }) => network), ...serviceRangesIn(values)];
   const sites = addressesBehind(
     networks.filter((network) => !isDefault(network)),

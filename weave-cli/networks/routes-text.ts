@@ -1,5 +1,5 @@
 /** Routes as text: those that hosts announce, and those between the hosts of a routed mesh. */
-import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
+import { type RoutesView, type RouteView, unacceptedReasons } from "../../api/announced-routes.ts";
 import { hostLabel, hostLabels } from "../../api/host-label.ts";
 import type { DatapathView } from "../../api/status.ts";
 import { table } from "../render.ts";
@@ -32,12 +32,6 @@ export function routesText(
     ...(tunnels.length > 0 ? [table(tunnels, "  ")] : []),
   ].join("\n");
 }
-
-const unacceptedReasons = {
-  public: "it has public addresses",
-  "name-server": "it has a name server of this host",
-  limit: "this host joined for some networks only",
-} as const;
 
 /**
  * Explains why this host's root must accept a route, and gives the command. Returns null if no acceptance is missing.

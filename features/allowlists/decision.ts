@@ -1,0 +1,99 @@
+/** Describes the rules of the label `weave.egress` (rules.ts) to `decide`. */
+import * as v from "valibot";
+import type { Parsed } from "../../api/schema.ts";
+import { type DomainPattern, matchesDomain } from "../../base/domain-pattern.ts";
+import { familyOf, type Ip, prefixContains } from "../../base/ip.ts";
+import { isPublicAddress } from "../../base/public-address.ts";
+import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { egressLabel } from "../containers/allowlist.ts";
+import type { Hop } from "../decision/connection.ts";
+import { factFields, factsOfAll } from "../decision/interface-facts.ts";
+import { type Endpoint, meshState } from "../decision/mesh.ts";
+import { type Contribution, denied, type Model, missingFacts } from "../decision/model.ts";
+import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
+import type { Permit } from "./rules.ts";
+
+const { address, prefix, name, list } = factFields;
+const port = v.optional(factFields.port);
+
+/** The permissions of one container, which may have stopped a moment ago. */
+export type AllowlistFacts = Parsed<typeof AllowlistFacts>;
+const AllowlistFacts = v.object({
+  /** The addresses from which the container sends. */
+  sources: list(address),
+  /** The label's names. Their present addresses are in `permissions`. */
+  names: list(v.object({ name, port })),
+  permissions: v.object({
+    networks: list(v.object({ network: prefix, port })),
+    addresses: list(v.object({ address, port })),
+  }),
+});
+
+const allowlistFacts = new HostFacts<readonly AllowlistFacts[]>("allowlists", list(AllowlistFacts));
+
+const model: Model = {
+  check(snapshot, hop) {
+    const { host, entry, original } = hop;
+    // A pod cannot have the label. The rules match the address before NAT, which a recorded translation has lost.
+    if (!("endpoint" in entry) || entry.endpoint.isPod || hop.translatedBy === "recorded") return undefined;
+    if (entry.kind === "container" && original.destination === linkLocalAddress) return undefined;
+    const client = entry.endpoint;
+    const all = snapshot.facts(host.key, allowlistFacts);
+    if (all === undefined) return missingFacts(host, `whether ${client.name} has the label ${egressLabel}`);
+    const own = all.find(({ sources }) => client.addresses.some((own) => sources.includes(own)));
+    if (own === undefined) return undefined;
+    if (!client.isRecorded && !own.sources.includes(original.source))
+      return denied(
+        "egress_label",
+        host,
+        `${client.name} has the label ${egressLabel}, so it may send only from its own addresses`,
+      );
+    return permits(snapshot, own, hop) ? undefined : refusal(snapshot, own, client, hop);
+  },
+
+  portBoundaries(snapshot) {
+    const all = factsOfAll(snapshot, allowlistFacts).flat();
+    const entries = all.flatMap(({ names, permissions }) => [...names, ...permissions.networks]);
+    return entries.flatMap(({ port }) => (port === undefined ? [] : [port, port + 1]));
+  },
+};
+
+/** Mirrors the chain of `ownRules`. */
+function permits(snapshot: Snapshot, { names, permissions }: AllowlistFacts, hop: Hop): boolean {
+  const { destination, protocol, port } = hop.original;
+  const hasPort = (entry: Pick<Permit, "port">) =>
+    entry.port === undefined || (protocol !== "sctp" && entry.port === port);
+  if (permissions.networks.some((entry) => hasPort(entry) && prefixContains(entry.network, destination))) return true;
+  if (hop.exit.kind === "host") return false;
+  if (permissions.addresses.some((entry) => entry.address === destination && hasPort(entry))) return true;
+  // The response for a listed name permits its public addresses, even if the container has not asked for it yet.
+  const resolved = hop.connection.names ?? [];
+  return (
+    names.some(
+      (entry) => hasPort(entry) && resolved.some((name) => matchesDomain(entry.name as DomainPattern, name)),
+    ) && isPublicAddress(destination as Ip, snapshot.get(meshState).ranges)
+  );
+}
+
+function refusal(snapshot: Snapshot, { names }: AllowlistFacts, client: Endpoint, hop: Hop) {
+  const { destination, protocol, port } = hop.original;
+  const mesh = snapshot.get(meshState);
+  const isPublic = isPublicAddress(destination as Ip, mesh.ranges);
+  // A name permits neither a private address outside the mesh nor the host itself.
+  const resolved = isPublic && hop.exit.kind !== "host" ? hop.connection.names?.[0] : undefined;
+  const hasPort = protocol === "tcp" || protocol === "udp";
+  const literal = hasPort && familyOf(destination) === "IPv6" ? `[${destination}]` : destination;
+  const server = mesh.endpointAt(destination);
+  const wanted = `${resolved ?? server?.name ?? literal}${hasPort ? `:${port}` : ""}`;
+  const isUnresolved = isPublic && resolved === undefined && names.length > 0;
+  return denied(
+    "egress_label",
+    hop.host,
+    `the label ${egressLabel} of ${client.name} does not allow ${wanted}${isUnresolved ? ". Its names allow only the addresses that the container has received from DNS" : ""}`,
+    `Add ${wanted} to the label, and create the container again`,
+  );
+}
+
+export function allowlistsContribution(read: () => readonly AllowlistFacts[]): Contribution {
+  return { model, readings: [allowlistFacts.from(read)] };
+}

@@ -1,0 +1,266 @@
+/**
+ * Describes announced routes to `decide`: the routing tables of gateway-routes.ts, the rules of route-guard.ts, and the
+ * datapath's check of route-access.ts. The ingress guard decides what a gateway forwards.
+ */
+import * as v from "valibot";
+import type { Parsed } from "../../api/schema.ts";
+import { cidrContains, parseIpv4 } from "../../base/address.ts";
+import { familyOf, type Ip, ipValue, lengthOf, prefixContains } from "../../base/ip.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import { type Hop, networkAt, type Side } from "../decision/connection.ts";
+import { factFields } from "../decision/interface-facts.ts";
+import { hostOf, isInRange, meshState } from "../decision/mesh.ts";
+import {
+  type Contribution,
+  type Denial,
+  denied,
+  isStop,
+  type Model,
+  missingFacts,
+  type Stop,
+} from "../decision/model.ts";
+import { departureOf, holderOf, hostSource, isAddressOf } from "../decision/routing.ts";
+import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
+import { isUsual } from "./offers.ts";
+import {
+  type AnnouncedRoutes,
+  announcedRoutes,
+  closedRoute,
+  routeNameFor,
+  unusedRouteNote,
+  whyNoGateway,
+} from "./route-denials.ts";
+import { probePort } from "./route-guard.ts";
+
+const { address, prefix, name, text, list } = factFields;
+const intervals = list(v.object({ from: address, to: address }));
+const table = list(v.object({ destination: prefix, nextHop: name }));
+
+/** A host's `GatewayRoutes`, as they were last written to its kernel. */
+type Plan = Parsed<typeof Plan>;
+const Plan = v.object({
+  address,
+  hostRoutes: table,
+  containerRoutes: table,
+  containers: list(address),
+  origins: list(name),
+  /** Only on a Kubernetes node. */
+  pods: v.optional(list(v.object({ address, networks: list(prefix) }))),
+  hasNodeRole: v.optional(v.boolean()),
+  guard: v.object({
+    forwarded: intervals,
+    twoWay: intervals,
+    exitAddresses: intervals,
+    masqueraded: intervals,
+    usedByHost: intervals,
+  }),
+});
+
+export type RouteFacts = Parsed<typeof RouteFacts>;
+const RouteFacts = v.object({
+  /** Absent while the host has no tables for routes. */
+  plan: v.optional(Plan),
+  /** The destinations of the host's own routes. Empty without a plan. */
+  networks: list(prefix),
+  /** See `UnusedRoute` in route-denials.ts. */
+  unused: list(v.object({ network: prefix, reason: text, remedy: v.optional(text) })),
+});
+
+const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts);
+
+const has = (set: Plan["guard"]["forwarded"], address: string) =>
+  familyOf(address) === "IPv4" &&
+  set.some(
+    ({ from, to }) => ipValue(from as Ip) <= ipValue(address as Ip) && ipValue(address as Ip) <= ipValue(to as Ip),
+  );
+const isOnDefaultBridge = (side: Side) => networkAt(side) === defaultNetwork;
+const nodePorts = { first: 30_000, last: 32_767 };
+
+const model: Model = {
+  /** Only its cluster knows where kube-proxy sends a connection. */
+  translate(snapshot, { host, packet: { destination, port = 0 } }) {
+    const ipv4 = parseIpv4(destination);
+    if (host.cluster === undefined || ipv4 === undefined) return undefined;
+    const mesh = snapshot.get(meshState);
+    const isService =
+      !isInRange(mesh, destination) &&
+      (isUsual({ address: ipv4, prefixLength: 32 }) ||
+        snapshot
+          .get(announcedRoutes)
+          .routes.some(({ offer, network }) => offer?.cluster === host.cluster && cidrContains(network, ipv4)));
+    const isNodePort =
+      nodePorts.first <= port && port <= nodePorts.last && isAddressOf(snapshot, host.key, destination);
+    if (!isService && !isNodePort) return undefined;
+    const sentence = `${destination} ${isService ? "is in the range of Services" : "may have a NodePort"} of the cluster ${host.cluster}, and only kube-proxy knows the pod behind it`;
+    return {
+      verdict: "unknown",
+      reason: "cluster_policies",
+      host,
+      sentence,
+      remedy: "Ask about the pod's own address",
+    };
+  },
+
+  route(snapshot, translated) {
+    const { host, entry, packet } = translated;
+    if (familyOf(packet.destination) !== "IPv4" || entry.kind === "egress") return undefined;
+    const facts = snapshot.facts(host.key, routeFacts);
+    if (facts === undefined) return missingFacts(host, "its routes");
+    const nextHop = facts.plan ? nextHopOf(facts.plan, entry, packet) : "throw";
+    if (nextHop === "throw") return undefined;
+    const mesh = snapshot.get(meshState);
+    const gateway = nextHop === "unreachable" ? undefined : mesh.hostAddressAt(nextHop);
+    if (gateway === undefined) return whyNoGateway(snapshot, translated);
+    return { kind: "mesh", host: hostOf(mesh, gateway.host), network: defaultNetwork };
+  },
+
+  check(snapshot, hop) {
+    const { host, entry, exit, packet, isSwitched } = hop;
+    const closed =
+      entry.kind === "mesh" ? closedRoute(snapshot, entry.host, host, entry.network, hop.original) : undefined;
+    if (closed !== undefined || isSwitched || familyOf(packet.destination) !== "IPv4") return closed;
+    // A host that routes has given its facts for an earlier stage, or the decision is unknown already.
+    const facts = snapshot.facts(host.key, routeFacts);
+    const { plan } = facts ?? {};
+    const isProbe = packet.protocol === "tcp" && packet.port === probePort && packet.destination === plan?.address;
+    if (isProbe && isOnDefaultBridge(entry))
+      return denied(
+        "local_only",
+        host,
+        `${host.name} resets connections to port ${probePort}, where gateways are probed`,
+      );
+    if (plan !== undefined && exit.kind !== "host" && isStranded(plan, hop)) return whyNoGateway(snapshot, hop);
+    return exit.kind === "outside" ? unusedRouteNote(snapshot, hop, facts?.unused ?? []) : undefined;
+  },
+
+  masquerade(snapshot, hop) {
+    const { host, entry, exit, packet, original, translatedBy } = hop;
+    const plan = hop.isSwitched ? undefined : snapshot.facts(host.key, routeFacts)?.plan;
+    if (plan === undefined) return undefined;
+    const { forwarded, twoWay, exitAddresses, masqueraded, usedByHost } = plan.guard;
+    const own = () => hostSource(snapshot, host, exit, packet.destination);
+    if (isOnDefaultBridge(entry) && !isOnDefaultBridge(exit)) {
+      if (translatedBy !== undefined && has(exitAddresses, original.destination)) return original.destination;
+      if (translatedBy !== undefined && has(forwarded, original.destination)) return own();
+      if (has(twoWay, packet.destination)) return packet.source;
+      return has(forwarded, packet.destination) ? own() : undefined;
+    }
+    if (!isOnDefaultBridge(exit)) return undefined;
+    if (isOnDefaultBridge(entry) && has(masqueraded, packet.destination)) return own();
+    if (isOrigin(plan, entry) && has(usedByHost, packet.destination)) return own();
+    const keepsSource = entry.kind !== "host" && translatedBy === undefined && has(twoWay, packet.source);
+    return keepsSource ? packet.source : undefined;
+  },
+
+  checkReplies(snapshot, hop, source) {
+    const { host, entry, original } = hop;
+    if (familyOf(original.destination) !== "IPv4") return undefined;
+    if (entry.kind === "mesh") {
+      const reply = { source: original.destination, destination: original.source };
+      const closed = closedRoute(snapshot, host, entry.host, entry.network, reply);
+      if (closed !== undefined) return closed;
+    }
+    return (
+      fromAttachedNetwork(snapshot, hop) ?? divertedByHost(snapshot, hop) ?? divertedByServer(snapshot, hop, source)
+    );
+  },
+
+  portBoundaries: () => [probePort, probePort + 1, nodePorts.first, nodePorts.last + 1],
+};
+
+function isOrigin({ origins }: Plan, side: Side): boolean {
+  return side.kind === "outside" && origins.includes(side.interface ?? "");
+}
+
+/** Follows the routing rules of gateway-routes.ts. `throw` means that the host's own routes apply. */
+function nextHopOf(plan: Plan, entry: Side, { source, destination }: { source: string; destination: string }): string {
+  const lookUp = (routes: Plan["hostRoutes"]) =>
+    routes
+      .filter((route) => prefixContains(route.destination, destination))
+      .toSorted((a, b) => lengthOf(b.destination) - lengthOf(a.destination))[0]?.nextHop ?? "throw";
+  if (entry.kind === "host") return ["", plan.address].includes(source) ? lookUp(plan.hostRoutes) : "throw";
+  if (!isOnDefaultBridge(entry)) return isOrigin(plan, entry) ? lookUp(plan.hostRoutes) : "throw";
+  const chosen = choosesRoutes(plan, source, destination) ? lookUp(plan.containerRoutes) : "throw";
+  // A dedicated node uses the host's table only for connections to Services.
+  return chosen !== "throw" || (plan.pods !== undefined && !plan.hasNodeRole) ? chosen : lookUp(plan.hostRoutes);
+}
+
+function choosesRoutes({ containers, pods = [] }: Plan, source: string, destination: string): boolean {
+  const networks = pods.find(({ address }) => address === source)?.networks ?? [];
+  return containers.includes(source) || networks.some((network) => prefixContains(network, destination));
+}
+
+/** Whether the packet of a container with the label `weave.route` has no route, or would leave by the host's own. */
+function isStranded(plan: Plan, { entry, exit, packet, original, translatedBy }: Hop): boolean {
+  if (!isOnDefaultBridge(entry) || !plan.containers.includes(packet.source)) return false;
+  if (nextHopOf(plan, entry, packet) === "unreachable") return true;
+  const { forwarded, exitAddresses } = plan.guard;
+  const isPublished = translatedBy !== undefined && has([...forwarded, ...exitAddresses], original.destination);
+  return !isOnDefaultBridge(exit) && !has(forwarded, packet.destination) && !isPublished;
+}
+
+/** The source check drops an exit gateway's replies if their source is in one of the host's own networks. */
+function fromAttachedNetwork(snapshot: Snapshot, { host, exit, packet: { destination }, isSwitched }: Hop) {
+  if (isSwitched || exit.kind !== "mesh" || holderOf(snapshot.get(meshState), destination)) return undefined;
+  const attached = snapshot.facts(host.key, routeFacts)?.networks.find((own) => prefixContains(own, destination));
+  const ipv4 = parseIpv4(destination) ?? 0;
+  const isSite = snapshot
+    .get(announcedRoutes)
+    .routes.some(({ isApproved, network }) => isApproved && network.prefixLength > 0 && cidrContains(network, ipv4));
+  if (attached === undefined || isSite) return undefined;
+  return denied(
+    "forged_source",
+    host,
+    `${host.name} is attached to ${attached}, so it drops replies from there that come through the exit gateway`,
+    "Connect from a container without the label weave.route=default",
+  );
+}
+
+/** A host routes the replies of a container with the label `weave.route` like that container's own connections. */
+function divertedByHost(snapshot: Snapshot, hop: Hop): Denial | undefined {
+  const { host, entry, exit, packet, original } = hop;
+  if (exit.kind !== "container" || (entry.kind !== "outside" && entry.kind !== "egress")) return undefined;
+  const plan = snapshot.facts(host.key, routeFacts)?.plan;
+  const reply = { ...packet, source: packet.destination, destination: packet.source };
+  const back = { ...hop, entry: exit, exit: entry, packet: reply, original };
+  if (plan === undefined || !plan.containers.includes(reply.source)) return undefined;
+  if (nextHopOf(plan, exit, reply) === "throw" && !isStranded(plan, back)) return undefined;
+  return denied(
+    "no_gateway",
+    host,
+    `the label weave.route of ${exit.endpoint.name} sends its replies to ${packet.source} along the announced routes`,
+    "Remove that label, or run the container on another host",
+  );
+}
+
+/** A container replies by its own routes, so they must lead back through the interface on which the client came. */
+function divertedByServer(snapshot: Snapshot, hop: Hop, client: string): Stop | undefined {
+  const { host, exit, earlier, connection } = hop;
+  const mesh = snapshot.get(meshState);
+  if (!("endpoint" in exit) || exit.endpoint.isRecorded || connection.wasTranslated) return undefined;
+  const server = exit.endpoint;
+  const hops = [...earlier, hop];
+  // A port of `weave publish` has a return route of its own, and only a gateway's clients keep an outside address.
+  if (isInRange(mesh, client) || hops.some(({ translatedBy }) => translatedBy === "publish")) return undefined;
+  if (exit.kind === "container" && !hops.some(({ entry }) => entry.kind === "outside")) return undefined;
+  const departure = departureOf(snapshot, server, client);
+  if (isStop(departure) && departure.verdict === "unknown") return departure;
+  if (!isStop(departure) && departure.entry.kind === exit.kind) return undefined;
+  if (exit.kind === "egress")
+    return denied(
+      "no_route",
+      host,
+      `the label weave.route of ${server.name} sends its replies to ${client} into the mesh`,
+      "Publish the port with weave publish add on the gateway, or remove that label",
+    );
+  return denied(
+    "no_route",
+    host,
+    `${server.name} has no route through the mesh for its replies to ${client}`,
+    `Give it the label weave.route=${routeNameFor(snapshot, client)}`,
+  );
+}
+
+export function routesContribution(readShared: () => AnnouncedRoutes, readOwn: () => RouteFacts): Contribution {
+  return { model, readings: [announcedRoutes.from(readShared), routeFacts.from(readOwn)] };
+}

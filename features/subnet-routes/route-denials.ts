@@ -1,0 +1,177 @@
+/** Explains why a packet does not take an announced route, with the command that would change it. Pure. */
+import { hostArgument } from "../../api/host-label.ts";
+import { cidrContains, parseIpv4 } from "../../base/address.ts";
+import { type Prefix, prefixContains } from "../../base/ip.ts";
+import { publicIpv4 } from "../../base/public-address.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
+import type { Hop, Packet, Translated } from "../decision/connection.ts";
+import { type Host, hostOf, isInRange, type Mesh, meshState } from "../decision/mesh.ts";
+import { type Denial, denied, type Note } from "../decision/model.ts";
+import { interfaceTowards } from "../decision/routing.ts";
+import { SharedState, type Snapshot } from "../decision/snapshot.ts";
+import type { HostRoute } from "./announcements.ts";
+import { destinationText, isDefault } from "./destinations.ts";
+import type { RouteAccess } from "./route-access.ts";
+
+export interface AnnouncedRoutes {
+  /** The routes of all hosts, approved or not. */
+  readonly routes: readonly HostRoute[];
+  /** The limits of confined hosts, as the datapath has them. */
+  readonly access: RouteAccess;
+}
+
+/** A route that a host's own programs do not use. `reason` completes "it does not use the route, because". */
+interface UnusedRoute {
+  readonly network: Prefix;
+  readonly reason: string;
+  readonly remedy?: string | undefined;
+}
+
+export const announcedRoutes = new SharedState<AnnouncedRoutes>("announced routes");
+
+/** Returns the most specific approved route to an address, or else the most specific one that waits for an approval. */
+function routeFor(snapshot: Snapshot, address: string): HostRoute | undefined {
+  const ipv4 = parseIpv4(address);
+  if (ipv4 === undefined) return undefined;
+  const matching = snapshot
+    .get(announcedRoutes)
+    .routes.filter(({ network }) => (isDefault(network) ? publicIpv4.covers(ipv4) : cidrContains(network, ipv4)))
+    .toSorted((a, b) => b.network.prefixLength - a.network.prefixLength);
+  return matching.find(({ isApproved }) => isApproved) ?? matching[0];
+}
+
+/** Returns the value of the label `weave.route` with which a container reaches the address. */
+export function routeNameFor(snapshot: Snapshot, address: string): string {
+  const route = routeFor(snapshot, address);
+  return route === undefined ? `${address}/32` : destinationText(route.network);
+}
+
+const argumentFor = ({ hosts }: Mesh, host: Host) => hostArgument(host, hosts.values());
+
+/** Mirrors `usesClosedRoute` of the datapath, which checks the frames that `receiver` gets from a confined `sender`. */
+export function closedRoute(
+  snapshot: Snapshot,
+  sender: Host,
+  receiver: Host,
+  network: number,
+  { source, destination }: Pick<Packet, "source" | "destination">,
+): Denial | undefined {
+  if (sender.networks === undefined) return undefined;
+  const mesh = snapshot.get(meshState);
+  const isForMesh = isInRange(mesh, destination);
+  if (network !== defaultNetwork && !isForMesh) return undefined;
+  const { clients } = snapshot.get(announcedRoutes).access;
+  const isClient =
+    isForMesh && clients.some((range) => range.host === sender.key && range.network === network && has(range, source));
+  if (isClosed(snapshot, sender, destination)) return useDenial(snapshot, sender, receiver, destination);
+  return !isClient && isClosed(snapshot, sender, source) ? useDenial(snapshot, sender, receiver, source) : undefined;
+}
+
+function has({ start, end }: RouteAccess["behindRoutes"][number], address: string): boolean {
+  const ipv4 = parseIpv4(address);
+  return ipv4 !== undefined && start <= ipv4 && ipv4 < end;
+}
+
+function isClosed(snapshot: Snapshot, host: Host, address: string): boolean {
+  const { behindRoutes, permitted } = snapshot.get(announcedRoutes).access;
+  return (
+    host.networks !== undefined &&
+    behindRoutes.some((range) => has(range, address)) &&
+    !permitted.some((range) => range.host === host.key && has(range, address))
+  );
+}
+
+function useDenial(snapshot: Snapshot, confined: Host, dropping: Host, address: string): Denial {
+  const route = routeNameFor(snapshot, address);
+  const host = argumentFor(snapshot.get(meshState), confined);
+  return denied(
+    "confined",
+    dropping,
+    `${confined.name} is confined, and may not use the route to ${route}`,
+    route === "default"
+      ? `To allow public addresses, run on an admin: weave route approve --use default ${host}`
+      : `To allow this address, run on an admin: weave route approve --use ${address}/32 ${host}`,
+  );
+}
+
+/** Returns the reason, in the mesh's shared state, for which `host` cannot use the route. */
+function whyUnusable(snapshot: Snapshot, host: Host, route: HostRoute, address: string): Denial | undefined {
+  const mesh = snapshot.get(meshState);
+  const network = destinationText(route.network);
+  if (route.offer?.refusal !== undefined)
+    return denied("no_gateway", host, `hosts do not use the Services at ${network}: ${route.offer.refusal}`);
+  if (!route.isApproved)
+    return denied(
+      "no_gateway",
+      host,
+      `the route to ${network} is not approved`,
+      `On an admin, run weave route approve ${network} ${argumentFor(mesh, hostOf(mesh, route.host))}`,
+    );
+  return isClosed(snapshot, host, address) ? useDenial(snapshot, host, host, address) : undefined;
+}
+
+/** Explains why a host has no gateway for the packet of a container with the label `weave.route`. */
+export function whyNoGateway(snapshot: Snapshot, { host, packet, original }: Translated): Denial {
+  if (packet.destination !== original.destination)
+    return denied(
+      "no_gateway",
+      host,
+      `a container with the label weave.route reaches the published ports of ${host.name} only if ${host.name} is the route's gateway`,
+      "Connect to the published container directly",
+    );
+  const { destination } = packet;
+  const route = routeFor(snapshot, destination);
+  if (route === undefined)
+    return denied(
+      "no_gateway",
+      host,
+      `${destination} is outside the mesh, and no host announces a route to it`,
+      "See weave route add --help",
+    );
+  const network = destinationText(route.network);
+  const gateway = hostOf(snapshot.get(meshState), route.host);
+  const attached = `${gateway.name} is attached to the network of ${destination}, which its route default leaves out`;
+  return (
+    whyUnusable(snapshot, host, route, destination) ??
+    (route.host === host.key
+      ? denied("no_gateway", host, attached, "Announce that network too, with weave route add")
+      : denied("no_gateway", host, `the route to ${network} has no gateway yet`, `Run weave status on ${gateway.name}`))
+  );
+}
+
+/**
+ * Returns a note if a sender's packet leaves by its host's own routes, although another host announces a route to the
+ * destination. Nothing drops such a packet, but it usually misses the machine that the user means.
+ */
+export function unusedRouteNote(snapshot: Snapshot, hop: Hop, unused: readonly UnusedRoute[]): Note | undefined {
+  const { host, entry, packet, earlier } = hop;
+  const route = earlier.length > 0 || entry.kind === "outside" ? undefined : routeFor(snapshot, packet.destination);
+  if (route === undefined || isDefault(route.network) || route.host === host.key) return undefined;
+  const network = destinationText(route.network);
+  const client = "endpoint" in entry ? entry.endpoint : undefined;
+  const subject = `${client?.name ?? host.name} does not use the route to ${network}`;
+  const whyNot = (): Denial | undefined => {
+    if (client === undefined || route.offer !== undefined) {
+      const own = unused.find((candidate) => prefixContains(candidate.network, packet.destination));
+      if (own !== undefined) return denied("no_route", host, `${subject}, because ${own.reason}`, own.remedy);
+    }
+    if (client === undefined || interfaceTowards(snapshot, host.key, packet.destination) !== undefined)
+      return undefined;
+    const networks = snapshot
+      .get(meshState)
+      .interfacesOf(client)
+      .map((own) => own.network);
+    if (!networks.includes(defaultNetwork))
+      return denied(
+        "no_route",
+        host,
+        `${subject}, because only the network weave has routes`,
+        "Attach it to that network too",
+      );
+    if (client.isPod) return denied("no_route", host, subject, `Give it the annotation weave.route: ${network}`);
+    const remedy = `Give it the label weave.route=${network}, or run weave attach --route ${network} ${client.name}`;
+    return denied("no_route", host, subject, remedy);
+  };
+  const reason = whyUnusable(snapshot, host, route, packet.destination) ?? whyNot();
+  return reason && { ...reason, verdict: "note" };
+}
