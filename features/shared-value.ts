@@ -217,7 +217,8 @@ export function validItems<Item>(
     if (valid.length < items.length) ignoreError("invalid-or-surplus-item-is-left-out");
     return [...new Map(valid.map((parsed, at) => [identity(parsed, at), parsed])).values()];
   };
-  return v.pipe(v.array(v.unknown()), v.transform(read));
+  // The metadata lets test/compatibility.test.ts find the fields of the items.
+  return v.pipe(v.array(v.unknown()), v.metadata({ item }), v.transform(read));
 }
 
 /** The schema of a boolean that is read as false unless it is exactly `true`. */

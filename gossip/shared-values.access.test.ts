@@ -37,7 +37,8 @@ function mesh(hasAuthors = true) {
     confinementOf: (key: PeerKey) => confinements.get(key),
   };
   const validate = (_name: string, value: Uint8Array) => expect(value).not.toEqual(utf8Encode("unreadable"));
-  const deps = { crypto, validate, durable: { get: () => undefined, keys: () => [] } };
+  const isUnknown = (name: string) => name.includes("/newer/");
+  const deps = { crypto, validate, isUnknown, durable: { get: () => undefined, keys: () => [] } };
   const values = new SharedValues({ ...deps, authors: hasAuthors ? authors : undefined }, hosts.self);
   const offer = ({ author, name, value, epoch, version, slot, floor, signedAs }: typeof own) => {
     const named = { name: withKeys(name), value: value === undefined ? value : utf8Encode(value) };
@@ -201,4 +202,24 @@ testVariants(
     ["slot", "policy/other", false],
     ["floor", 4, false],
   ],
+);
+
+test.each([["before"], ["after"]])(
+  "a host that is confined %s it shares unknown kinds keeps only its newest 16, and all its other values",
+  (when) => {
+    const { confinements, offer, review, read } = mesh();
+    const names = Array.from({ length: 20 }, (_, at) => `MEMBER/newer/${at}`);
+    const offerAll = () => names.map((name, at) => offer({ ...own, name, version: 2 + at }));
+    const kept = () => [own.name, ...names].filter((name) => read(name) !== undefined);
+    offer(own);
+    if (when === "after") offerAll();
+    confinements.set(hosts.member.key, () => true);
+    review();
+    if (when === "before") offerAll();
+    expect(kept()).toEqual([own.name, ...names.slice(4)]);
+    confinements.clear();
+    review();
+    offerAll();
+    expect(kept()).toEqual([own.name, ...names]);
+  },
 );

@@ -8,7 +8,7 @@ export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false
 /**
  * The tag of the newest release before HEAD, so that no release is compared with itself. Without one, the baseline of the
  * formats: the last commit that changed this file. So until the first tag, a commit that breaks a format also edits this file.
- * The baseline has the formats of 0.3.0, the first release, with feature level 1.
+ * The baseline has the formats of 0.3.0, the first release, and feature level 1.
  */
 export function previousRelease(): string {
   const tags = git("tag", "--merged=HEAD", "--no-contains=HEAD", "--sort=-version:refname").split("\n");
@@ -27,6 +27,12 @@ export function releasedFiles(pattern: RegExp): readonly string[] {
 
 export function releasedText(path: string): string {
   return git("show", `${previousRelease()}:${path}`);
+}
+
+/** Extracts that release's files into `folder`. */
+export function extractRelease(folder: string): void {
+  const script = 'git archive "$1" -- . ":!docs" ":!*.test.ts" | tar -xC "$2"';
+  execFileSync("sh", ["-c", script, "sh", previousRelease(), folder], { cwd: join(import.meta.dirname, "..") });
 }
 
 function git(...words: readonly string[]): string {

@@ -16,7 +16,20 @@ type Deps = Pick<
   "self" | "values" | "watchValues" | "share" | "members" | "revisions" | "controllers" | "barrier"
 >;
 
-const problemsShown = 3;
+/** The barrier's activities that fail for an unreadable record, with the kinds of restriction that each puts in doubt. */
+const subjects = {
+  "the policies": ["policies"],
+  "the members' terms": ["members"],
+  "the approvals": ["routes", "names", "ports"],
+} as const;
+
+interface Problem {
+  readonly subject: keyof typeof subjects;
+  readonly text: string;
+}
+
+/** So few that the remedy after them still fits into the 512 bytes of a reason in the barrier's answer. */
+const problemsShown = 2;
 
 export class FeatureLevels implements Feature {
   readonly name = "feature levels";
@@ -24,7 +37,7 @@ export class FeatureLevels implements Feature {
   readonly closures: Input<readonly Closure[]>;
   readonly #deps: Deps;
   readonly #demands = new Map<string, Demand>();
-  readonly #problems: Input<readonly string[]>;
+  readonly #problems: Input<readonly Problem[]>;
   readonly #announcer;
 
   constructor(deps: Deps, kindOf: KindOf) {
@@ -52,18 +65,22 @@ export class FeatureLevels implements Feature {
     this.#announcer = deps.controllers.add({
       name: "the announcement of this host's feature level",
       warningKind: "members",
+      enforces: [],
       // After a downgrade, the newer release's announcement is in the store or comes back from other hosts.
       inputs: { announced: levels.at(own) },
       apply: () => levels.has(own, { level: featureLevel }) || levels.set(own, { level: featureLevel }),
     });
-    const problem = () => this.problem();
-    deps.barrier.track({
-      name: "the rules from an admin's records",
-      get problem() {
-        return problem();
-      },
-      pending: () => undefined,
-    });
+    for (const [name, enforces] of Object.entries(subjects)) {
+      const problem = () => this.#describe(this.#problems.get().filter(({ subject }) => subject === name));
+      deps.barrier.track({
+        name,
+        enforces,
+        get problem() {
+          return problem();
+        },
+        pending: () => undefined,
+      });
+    }
   }
 
   begin(): Promise<void> {
@@ -72,10 +89,7 @@ export class FeatureLevels implements Feature {
 
   /** Says which records this host cannot read, what it blocks instead, and what to do. Undefined if it reads all. */
   problem(): string | undefined {
-    const problems = this.#problems.get();
-    if (problems.length === 0) return undefined;
-    const own = this.#deps.members().hosts.find(({ peer }) => peer === this.#deps.self);
-    return `${abridged(problems, problemsShown, "; ")}. Upgrade weave on ${own?.name ?? "this host"}, or undo the change on an admin`;
+    return this.#describe(this.#problems.get());
   }
 
   warnings(): readonly string[] {
@@ -116,18 +130,28 @@ export class FeatureLevels implements Feature {
     });
   }
 
-  #valueProblems(): readonly string[] {
-    return this.#sortedDemands().flatMap(({ name, scope, fault }) =>
-      fault === undefined ? [] : `${name} ${fault}, so this host ${consequenceOf(scope)}`,
-    );
+  #valueProblems(): readonly Problem[] {
+    return this.#sortedDemands().flatMap(({ name, scope, fault }) => {
+      if (fault === undefined) return [];
+      const subject = scope === "approval" ? "the approvals" : "the policies";
+      return { subject, text: `${name} ${fault}, so this host ${consequenceOf(scope)}` };
+    });
   }
 
-  #termsProblems(): readonly string[] {
+  #termsProblems(): readonly Problem[] {
     return this.#members().flatMap(({ peer, name, terms }) => {
       if (terms.unknown === undefined) return [];
       const traffic = peer === this.#deps.self ? "uses no network" : `blocks all traffic of ${name}`;
-      return `the membership of ${name} has terms from a newer release, so this host ${traffic}`;
+      const text = `the membership of ${name} has terms from a newer release, so this host ${traffic}`;
+      return { subject: "the members' terms", text };
     });
+  }
+
+  #describe(problems: readonly Problem[]): string | undefined {
+    if (problems.length === 0) return undefined;
+    const own = this.#deps.members().hosts.find(({ peer }) => peer === this.#deps.self);
+    const texts = problems.map(({ text }) => text);
+    return `${abridged(texts, problemsShown, "; ")}. Upgrade weave on ${own?.name ?? "this host"}, or undo the change on an admin`;
   }
 }
 

@@ -28,7 +28,7 @@ import type { GrantedNetwork } from "../../mesh/members/terms.ts";
 
 type Kind = Pick<SharedValue<string, unknown>, "declaration" | "keyOf" | "read">;
 
-const kinds: readonly Kind[] = [
+export const kinds: readonly Kind[] = [
   recordPages,
   nameApprovals,
   hostAddresses,

@@ -63,7 +63,7 @@ export const areas: Readonly<Record<string, Area>> = {
       ],
       "mesh/members/membership.ts": { except: ["namingOf", "freeNameFor", "presentAdmins", "dismissalsFor"] },
       "mesh/members/member-records.ts": ["admitsDirectly", "#isDelayed"],
-      "mesh/members/terms.ts": ["stricter", "isSameNetwork", "grantsNetwork", "termsOut"],
+      "mesh/members/terms.ts": ["enforceable", "stricter", "isSameNetwork", "grantsNetwork", "termsOut"],
       "mesh/members/admin.ts": [
         "answer",
         "admitInvited",
@@ -99,6 +99,7 @@ export const areas: Readonly<Record<string, Area>> = {
       "mesh/members/members.access.test.ts",
       "mesh/members/members.test.ts",
       "mesh/members/network-limit.access.test.ts",
+      "mesh/members/unknown-terms.access.test.ts",
     ],
   },
   records: {

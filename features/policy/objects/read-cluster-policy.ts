@@ -109,6 +109,13 @@ const specFields = {
   egress: v.unknown(),
 };
 
+/** All schemas of a ClusterNetworkPolicy, which test/compatibility.test.ts compares with those of the previous release. */
+export const clusterPolicySchemas = {
+  clusterSpec: fieldsOf(specFields),
+  clusterIngress: Rules.ingress,
+  clusterEgress: Rules.egress,
+};
+
 /** A member with all addresses that the ring lets it use, in both families. */
 export interface HostAddresses extends SignedHost {
   readonly ranges: readonly IpRange[];

@@ -68,6 +68,9 @@ const specFields = {
   egress: parts,
 };
 
+/** All schemas of a NetworkPolicy, which test/compatibility.test.ts compares with those of the previous release. */
+export const networkPolicySchemas = { spec: fieldsOf(specFields), ...Rules, peer: Peer, port: Port };
+
 /**
  * Parses a NetworkPolicy.
  * @param tolerate called for each invalid rule, peer or port, which then allows nothing. The default throws instead

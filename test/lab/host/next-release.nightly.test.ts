@@ -2,6 +2,8 @@
  * This release beside the synthetic next one (test/next-release), with upgrades and downgrades. The steps build on each
  * other. The admin h1 is upgraded first.
  */
+import { writeFile } from "node:fs/promises";
+import { DatabaseSync } from "node:sqlite";
 import { beforeAll, expect, test } from "vitest";
 import { readLab } from "../../../weave-cli/lab/state.ts";
 import { networkOfNewTerm } from "../../next-release/additions.ts";
@@ -53,8 +55,37 @@ const isAllowed = async (host: string, to: Box) =>
   (await lab.client(host).call("GET /v1/policy/verdict", { from: boxes.client.address, to: to.address, port: 80 }))
     .allowed;
 
+/** Writes the mesh's records in the admin's store, in the form of test/compatibility/samples. */
+async function writeSample(): Promise<void> {
+  const { members } = await lab.client("h1").call("GET /v1/members");
+  const { router } = await lab.client("h1").call("GET /v1/status");
+  await lab.sh("h1", `cp ${router.stateDirectory}/weave.db* ${lab.folder}`);
+  using database = new DatabaseSync(`${lab.folder}/weave.db`);
+  const rows = database
+    .prepare(
+      "SELECT key, value FROM state WHERE key LIKE 'member%' OR key LIKE 'value/%' OR key LIKE 'ring/%' OR key LIKE 'ipam/%'",
+    )
+    .all() as { key: string; value: Uint8Array }[];
+  const sample = {
+    members: members
+      .map(
+        ({ name, state, networks }) => `${name} ${state} ${networks?.map((network) => network.name).join() ?? "all"}`,
+      )
+      .toSorted(),
+    store: Object.fromEntries(rows.map(({ key, value }) => [key, Buffer.from(value).toString("base64")])),
+  };
+  await writeFile("build/sample-state.json", `${JSON.stringify(sample, undefined, 2)}\n`);
+}
+
 test("the next release takes over this one's state, and its ordinary policies suit older hosts", async () => {
   await lab.apply(networkPolicy("shop/before", selecting("db-1")));
+  await lab.apply(
+    clusterPolicy("before", { ingress: [{ action: "Deny", from: [{ namespaces: {} }], protocols: telnet }] }),
+  );
+  await lab.client("h1").call("POST /v1/members/confine", { peer: "h3", networks: ["weave"] });
+  await lab.settled();
+  await writeSample();
+  await lab.client("h1").call("POST /v1/members/confine", { peer: "h3", networks: null });
   await switchRelease(lab.name, "h1", releases.next);
   await lab.settled("h1", "h2", "h3");
   await soon(answering).toBe("oldDb oldCache oldBlog guest");

@@ -1,4 +1,5 @@
 /** Hosts of the previous release and of this tree in one mesh, and an upgrade of the older admin. */
+
 import { beforeAll, expect, test } from "vitest";
 import { awaitRouter, processesOf, startRouter } from "../../../weave-cli/lab/host-process.ts";
 import { pingMatrix } from "../../../weave-cli/lab/ping-matrix.ts";
@@ -8,7 +9,9 @@ import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import { awaitConnections } from "../../../weave-cli/lab/up.ts";
 import { installCommit } from "../../bench/install-commit.ts";
 import { hasHistory, previousRelease } from "../../previous-release.ts";
+import { networkPolicy } from "../support/container-lab.ts";
 import { meshLab, until, weave } from "../support/mesh-lab.ts";
+import { switchRelease } from "../support/releases.ts";
 
 let previous = "";
 beforeAll(async () => {
@@ -52,6 +55,17 @@ test("an upgraded router reads the older state, and keeps the older datapath pro
   await awaitConnections(upgraded, performance.now() + 60_000);
   expect([await runsPrevious("h1", "router"), await runsPrevious("h1", "datapath")]).toEqual([false, true]);
   expect(await lab.ok("h1", weave, "ps")).toContain(lab.address("h1c1"));
+  await allReachAll(false);
+});
+
+test("an older host enforces the upgraded admin's policy, and the admin still does after a downgrade", async () => {
+  await lab.client("h1").call("POST /v1/policy/objects", { manifests: [networkPolicy("default/closed", {})] });
+  await pingEndsWith(1, "h2c1", lab.address("h3c1"));
+  await switchRelease(lab.name, "h1", previous);
+  await pingEndsWith(1, "h1", lab.address("h1c1"));
+  await lab.client("h1").call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace: "default", name: "closed" });
+  await allReachAll(false);
+  await switchRelease(lab.name, "h1", weave);
   await allReachAll(false);
 });
 
