@@ -47,6 +47,7 @@ import type { MeshQuestions } from "../features/enforcement/deps.ts";
 import { enforcementFeature } from "../features/enforcement/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
+import { hostAccessContribution } from "../features/host-access/decision.ts";
 import { Exposure } from "../features/host-access/exposure.ts";
 import { hostAccessHandlers } from "../features/host-access/handlers.ts";
 import { HostAddress } from "../features/host-access/host-address.ts";
@@ -56,6 +57,7 @@ import { FeatureLevels } from "../features/levels/feature.ts";
 import { MeshFileFeature } from "../features/mesh-file/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
 import { addressReserveFeature } from "../features/networks/address-reserve.ts";
+import { networksContribution } from "../features/networks/decision.ts";
 import { Networks } from "../features/networks/host-networks.ts";
 import { limitReportFeature } from "../features/networks/limit-report.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
@@ -69,6 +71,7 @@ import { publishFeature } from "../features/publish/feature.ts";
 import { publishersIn } from "../features/publish/ports.ts";
 import { servicesContribution } from "../features/services/decision.ts";
 import { Services } from "../features/services/feature.ts";
+import { sourcesContribution } from "../features/sources/decision.ts";
 import { sourcesFeature } from "../features/sources/feature.ts";
 import { AcceptedRoutes } from "../features/subnet-routes/accepted-routes.ts";
 import { routesContribution } from "../features/subnet-routes/decision.ts";
@@ -120,9 +123,13 @@ export function featuresOf(
   const lateNodeRole = late.add<NodeRole>("the node role");
   const lateContributions = late.add<readonly Contribution[]>("the models of the packet filter");
 
-  const decisions = new Decisions({ ...context, contributions: () => lateContributions.get() });
-
   const enforcement = enforcementFeature({ ...context, restrictions: questions.restrictions, ask: questions.ask });
+  const decisions = new Decisions({
+    ...context,
+    contributions: () => lateContributions.get(),
+    isEnforcedBy: (host, kind) => enforcement.isEnforcedBy(host, kind),
+    confirm: (kinds, timeoutMs) => enforcement.ask({ kinds }, timeoutMs),
+  });
 
   // Networks, this host's containers, and the directory of all hosts' containers.
   const networks = new Networks(context, config, platform.networks);
@@ -321,6 +328,10 @@ export function featuresOf(
   };
   const publish = publishFeature({ ...context, ...publishing, table, record, directory, ingress, networks });
   const returnRoutes = publish.returnRoutes;
+  const sources = sourcesFeature(
+    { ...context, table, announced: routes.announcements, returnRoutes },
+    platform.sources,
+  );
   const discovery = new Discovery({
     ...context,
     table,
@@ -368,7 +379,19 @@ export function featuresOf(
 
   // The models behind `decide`. If several checks would stop a packet on one host, the first one is reported.
   lateContributions.set([
-    containersContribution({ ...context, containers, directory, networks, identityOf: policyIdentityOf }),
+    containersContribution({
+      ...context,
+      containers,
+      directory,
+      networks,
+      platform: platform.containers,
+      identityOf: policyIdentityOf,
+    }),
+    networksContribution,
+    sourcesContribution(
+      () => sources.lists(),
+      (host, address) => context.ipam().addressOwners?.isOwner(host, address),
+    ),
     servicesContribution(() => services.facts()),
     // A port of `weave publish` is translated before Docker's.
     publishContribution(publish.facts),
@@ -383,7 +406,12 @@ export function featuresOf(
       }),
       () => routes.facts(),
     ),
-    policyContribution(() => policy.preview([]).objects),
+    // Its source NAT comes after that of published ports and routes.
+    hostAccessContribution(ingress, exposure),
+    policyContribution(() => policy.domains(), {
+      domain: config.dns.domain,
+      replicasOf: (name, interfaces) => names.replicasOf(name, interfaces),
+    }),
   ]);
 
   const shared = {
@@ -410,6 +438,7 @@ export function featuresOf(
     allowlists,
     publish,
     returnRoutes,
+    sources,
     discovery,
     discoverySockets,
     meshFile,
@@ -473,7 +502,7 @@ export function featuresOf(
     hostNameFeature(context, config),
     limitReportFeature(context),
     routes,
-    sourcesFeature({ ...context, table, announced: routes.announcements, returnRoutes }, platform.sources),
+    sources,
     // This feature ends the host's role as a Kubernetes node if that was revoked while no router ran. That changes
     // other features, so it begins after them.
     nodeRole,

@@ -12,6 +12,8 @@ const surveyKinds = [
   "settings-received",
   "labels-wanted",
   "labels-received",
+  "facts-wanted",
+  "facts-received",
   "flow-page-wanted",
   "flow-page-received",
   "probe-announced",

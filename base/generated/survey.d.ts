@@ -21,6 +21,8 @@ export namespace weave_survey {
         appliedAnswer?: (weave_survey.AppliedAnswer.$Properties|null);
         labelsQuestion?: (weave_survey.LabelsQuestion.$Properties|null);
         labelsAnswer?: (weave_survey.PageAnswer.$Properties|null);
+        factsQuestion?: (weave_survey.PageQuestion.$Properties|null);
+        factsAnswer?: (weave_survey.PageAnswer.$Properties|null);
         static encode(message: weave_survey.Message.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Message & weave_survey.Message.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -39,6 +41,8 @@ export namespace weave_survey {
             appliedAnswer?: (weave_survey.AppliedAnswer.$Properties|null);
             labelsQuestion?: (weave_survey.LabelsQuestion.$Properties|null);
             labelsAnswer?: (weave_survey.PageAnswer.$Properties|null);
+            factsQuestion?: (weave_survey.PageQuestion.$Properties|null);
+            factsAnswer?: (weave_survey.PageAnswer.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Message.$Properties;

@@ -31,6 +31,8 @@ export const weave_survey = $root.weave_survey = (() => {
         Message.prototype.appliedAnswer = null;
         Message.prototype.labelsQuestion = null;
         Message.prototype.labelsAnswer = null;
+        Message.prototype.factsQuestion = null;
+        Message.prototype.factsAnswer = null;
 
         Message.encode = function (message, writer, _depth) {
             if (!writer)
@@ -61,6 +63,10 @@ export const weave_survey = $root.weave_survey = (() => {
                 $root.weave_survey.LabelsQuestion.encode(message.labelsQuestion, writer.uint32(82).fork(), _depth + 1).ldelim();
             if (message.labelsAnswer != null && $Object.hasOwnProperty.call(message, "labelsAnswer"))
                 $root.weave_survey.PageAnswer.encode(message.labelsAnswer, writer.uint32(90).fork(), _depth + 1).ldelim();
+            if (message.factsQuestion != null && $Object.hasOwnProperty.call(message, "factsQuestion"))
+                $root.weave_survey.PageQuestion.encode(message.factsQuestion, writer.uint32(98).fork(), _depth + 1).ldelim();
+            if (message.factsAnswer != null && $Object.hasOwnProperty.call(message, "factsAnswer"))
+                $root.weave_survey.PageAnswer.encode(message.factsAnswer, writer.uint32(106).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -158,6 +164,18 @@ export const weave_survey = $root.weave_survey = (() => {
                         if (wireType !== 2)
                             break;
                         message.labelsAnswer = $root.weave_survey.PageAnswer.decode(reader, reader.size(), $undefined, _depth + 1, message.labelsAnswer);
+                        continue;
+                    }
+                case 12: {
+                        if (wireType !== 2)
+                            break;
+                        message.factsQuestion = $root.weave_survey.PageQuestion.decode(reader, reader.size(), $undefined, _depth + 1, message.factsQuestion);
+                        continue;
+                    }
+                case 13: {
+                        if (wireType !== 2)
+                            break;
+                        message.factsAnswer = $root.weave_survey.PageAnswer.decode(reader, reader.size(), $undefined, _depth + 1, message.factsAnswer);
                         continue;
                     }
                 }

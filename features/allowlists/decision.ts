@@ -29,7 +29,9 @@ const AllowlistFacts = v.object({
   }),
 });
 
-const allowlistFacts = new HostFacts<readonly AllowlistFacts[]>("allowlists", list(AllowlistFacts));
+const allowlistFacts = new HostFacts<readonly AllowlistFacts[]>("allowlists", list(AllowlistFacts), "admins");
+/** The addresses of the containers that have the label. Unlike their permissions, they show nothing about their peers. */
+const restrictedFacts = new HostFacts<readonly string[]>("allowlisted", list(address), "members");
 
 const model: Model = {
   check(snapshot, hop) {
@@ -39,7 +41,12 @@ const model: Model = {
     if (entry.kind === "container" && original.destination === linkLocalAddress) return undefined;
     const client = entry.endpoint;
     const all = snapshot.facts(host.key, allowlistFacts);
-    if (all === undefined) return missingFacts(host, `whether ${client.name} has the label ${egressLabel}`);
+    if (all === undefined) {
+      const restricted = snapshot.facts(host.key, restrictedFacts);
+      if (restricted === undefined) return missingFacts(host, `whether ${client.name} has the label ${egressLabel}`);
+      const hasLabel = client.addresses.some((own) => restricted.includes(own));
+      return hasLabel ? missingFacts(host, `the label ${egressLabel} of ${client.name}`) : undefined;
+    }
     const own = all.find(({ sources }) => client.addresses.some((own) => sources.includes(own)));
     if (own === undefined) return undefined;
     if (!client.isRecorded && !own.sources.includes(original.source))
@@ -95,5 +102,6 @@ function refusal(snapshot: Snapshot, { names }: AllowlistFacts, client: Endpoint
 }
 
 export function allowlistsContribution(read: () => readonly AllowlistFacts[]): Contribution {
-  return { model, readings: [allowlistFacts.from(read)] };
+  const readRestricted = () => read().flatMap(({ sources }) => sources);
+  return { model, readings: [allowlistFacts.from(read), restrictedFacts.from(readRestricted)] };
 }

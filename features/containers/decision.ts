@@ -1,5 +1,4 @@
 /** Describes hosts and containers to `decide`, from the directory and the endpoint table. */
-import { networkInterfaces } from "node:os";
 import { formatCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf, type Prefix, parsePrefix } from "../../base/ip.ts";
@@ -15,19 +14,41 @@ import { defaultNetworkName } from "../networks/network.ts";
 import type { Containers } from "./containers.ts";
 import type { DirectoryEntry, DirectoryView } from "./directory.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
+import type { ContainersPlatform } from "./platform.ts";
+import { portModel } from "./port-decision.ts";
 
 interface Deps
-  extends Pick<FeatureContext, "self" | "port" | "members" | "present" | "clusterOf" | "settings" | "ipam"> {
+  extends Pick<
+    FeatureContext,
+    | "self"
+    | "port"
+    | "members"
+    | "present"
+    | "clusterOf"
+    | "settings"
+    | "ipam"
+    | "peers"
+    | "hasNodeRole"
+    | "confinement"
+  > {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly directory: Pick<DirectoryView, "all">;
   readonly networks: Pick<Networks, "separate">;
   readonly containers: Pick<Containers, "hostRoutes" | "bridged">;
+  readonly platform: Pick<ContainersPlatform, "readHostAddresses" | "listHostRoutes">;
   /** Returns how policies see the container of an entry. */
   readonly identityOf: (entry: DirectoryEntry) => Endpoint["identity"];
 }
 
 export function containersContribution(deps: Deps): Contribution {
-  return { readings: [meshState.from(() => readMesh(deps)), interfaceFacts.from(() => readInterfaces(deps))] };
+  let routes: InterfaceFacts["routes"];
+  return {
+    model: portModel,
+    readings: [meshState.from(() => readMesh(deps)), interfaceFacts.from(() => ({ ...readInterfaces(deps), routes }))],
+    async refresh() {
+      routes = await deps.platform.listHostRoutes();
+    },
+  };
 }
 
 const prefixesIn = (texts: readonly string[]) => texts.flatMap((text) => parsePrefix(text) ?? []);
@@ -36,17 +57,21 @@ const prefixesIn = (texts: readonly string[]) => texts.flatMap((text) => parsePr
 function readMesh(deps: Deps): Mesh {
   const { range, isRouted } = deps.settings();
   const { ipv6Prefix } = deps.ipam();
-  const entries = deps.directory.all();
+  const hosts = readHosts(deps);
+  // Any host can claim a floating address or one outside the range, so the claims of confined hosts come last.
+  const rank = ({ host }: DirectoryEntry) => (hosts.get(host)?.networks === undefined ? 0 : 1);
+  const entries = deps.directory.all().toSorted((a, b) => rank(a) - rank(b));
   const endpoints = entries.filter(({ kind }) => kind === "container").map((entry) => endpointOf(entry, deps));
-  const byAddress = new Map<string, Endpoint>();
-  for (const endpoint of endpoints) for (const address of endpoint.floating ?? []) byAddress.set(address, endpoint);
-  for (const endpoint of endpoints) for (const address of endpoint.addresses) byAddress.set(address, endpoint);
+  const byAddress = new Map<string, Endpoint[]>();
+  for (const field of ["addresses", "floating"] as const)
+    for (const endpoint of endpoints)
+      for (const address of endpoint[field] ?? []) getOrCreate(byAddress, address, () => []).push(endpoint);
   const containers = Map.groupBy(endpoints, ({ host, id }) => `${host} ${id}`);
   const hostAddresses = new Map<string, HostAddress>();
   const byHost = new Map<PeerKey, HostAddress[]>();
-  for (const { host, network, addresses } of entries.filter(({ kind }) => kind === "host"))
-    for (const address of addresses.flatMap((text) => withIpv6(text, ipv6Prefix))) {
-      hostAddresses.set(address, { host, network, address });
+  for (const { host, network, addresses, outside } of entries.filter(({ kind }) => kind === "host"))
+    for (const address of [...addresses.flatMap((text) => withIpv6(text, ipv6Prefix)), ...outside]) {
+      if (!hostAddresses.has(address)) hostAddresses.set(address, { host, network, address });
       getOrCreate(byHost, host, () => []).push({ host, network, address });
     }
   return {
@@ -54,11 +79,12 @@ function readMesh(deps: Deps): Mesh {
     isRouted,
     controlPort: deps.port,
     ranges: prefixesIn([formatCidr(range), ...(ipv6Prefix ? [ipv6Of(ipv6Prefix, range)] : [])]),
-    hosts: readHosts(deps),
+    hosts,
     networks: [{ name: defaultNetworkName, number: 0, subnet: range }, ...deps.networks.separate()].map(
       ({ name, number, subnet }) => ({ name, number, subnet: formatCidr(subnet) as Prefix }),
     ),
-    endpointAt: (address) => byAddress.get(address),
+    endpointAt: (address) => byAddress.get(address)?.[0],
+    endpointsAt: (address) => byAddress.get(address) ?? [],
     interfacesOf: (endpoint) => containers.get(`${endpoint.host} ${endpoint.id}`) ?? [endpoint],
     hostAddressAt: (address) => hostAddresses.get(address),
     addressesOf: (host) => byHost.get(host) ?? [],
@@ -72,27 +98,32 @@ function withIpv6(text: string, ipv6Prefix: Uint8Array | undefined): readonly st
   return [text, ipOf(ipv6Of(ipv6Prefix, { address, prefixLength: 32 }))];
 }
 
-function readHosts({ self, members, present, clusterOf }: Deps): ReadonlyMap<PeerKey, Host> {
-  const hosts = members().hosts.filter(({ state }) => state !== "ejected");
+function readHosts(deps: Deps): ReadonlyMap<PeerKey, Host> {
+  const { self, present, clusterOf, hasNodeRole } = deps;
+  const peers = deps.peers();
+  const hosts = deps.members().hosts.filter(({ state }) => state !== "ejected");
   return new Map(
     hosts.map(({ peer: key, id, name, terms }) => {
-      const networks = terms.networks?.map(({ number }) => number);
-      return [
-        key,
-        { key, id, name, isReachable: key === self || present().has(key), networks, cluster: clusterOf(key) },
-      ];
+      // This host's root may have accepted fewer networks than the admins have granted.
+      const networks = (key === self ? deps.confinement() : terms.networks)?.map(({ number }) => number);
+      const cluster = clusterOf(key);
+      const isDedicatedNode = cluster !== undefined && !hasNodeRole(key);
+      const isReachable = key === self || present().has(key);
+      const underlay = peers?.get(key)?.underlay?.host;
+      return [key, { key, id, name, isReachable, networks, cluster, isDedicatedNode, underlay }];
     }),
   );
 }
 
 function endpointOf(entry: DirectoryEntry, { identityOf }: Deps): Endpoint {
-  const { host, id, name = id, network, floating, cluster, isPod, resolvers, ownNetworks } = entry;
+  const { host, id, name = id, network, priority, floating, cluster, isPod, resolvers, ownNetworks } = entry;
   const addresses = [...entry.addresses, ...entry.outside];
   return {
     host,
     id,
     name,
     network,
+    priority,
     addresses,
     floating,
     identity: identityOf(entry),
@@ -103,19 +134,14 @@ function endpointOf(entry: DirectoryEntry, { identityOf }: Deps): Endpoint {
   };
 }
 
-function readInterfaces({ endpoints, containers }: Deps): InterfaceFacts {
-  const addresses = Object.entries(networkInterfaces()).flatMap(([name, infos = []]) =>
-    prefixesIn(infos.flatMap(({ cidr, internal, scopeid }) => (internal || scopeid ? [] : (cidr ?? [])))).map(
-      (prefix) => ({ interface: name, prefix }),
-    ),
-  );
+function readInterfaces({ endpoints, containers, platform }: Deps): InterfaceFacts {
   const bridged = new Map(containers.bridged().map(({ id, addresses }) => [id, addresses]));
   const interfaces = endpoints.all().map((row) => ({
     ...containerInterfaceOf(row),
     routes: prefixesIn(containers.hostRoutes.firstRoutesOf(row)),
     ownAddresses: bridged.get(idOf(row)) ?? [],
   }));
-  return { addresses, containers: interfaces };
+  return { addresses: platform.readHostAddresses(), containers: interfaces };
 }
 
 function containerInterfaceOf(row: EndpointRow): Omit<ContainerInterface, "routes" | "ownAddresses"> {
@@ -126,6 +152,11 @@ function containerInterfaceOf(row: EndpointRow): Omit<ContainerInterface, "route
     allowed: row.allowed ?? [],
     egressAddresses: row.egressInterface?.addresses ?? [],
     isClosed: isClosed(row),
-    usesGateway: (row.runtime?.kind === "cni" || row.runtime?.kind === "podman") && !row.isInternal,
+    gatewayRoutes: prefixesIn(gatewayRoutesOf(row)),
   };
+}
+
+function gatewayRoutesOf({ runtime, isInternal }: EndpointRow): readonly string[] {
+  if (runtime?.kind === "cni") return runtime.configuredRoutes;
+  return runtime?.kind === "podman" && !isInternal ? ["0.0.0.0/0", "::/0"] : [];
 }

@@ -31,7 +31,7 @@ const RuntimePort = v.object({
   hasProxy: v.boolean(),
 });
 
-const runtimePorts = new HostFacts<readonly RuntimePort[]>("runtime-ports", list(RuntimePort));
+const runtimePorts = new HostFacts<readonly RuntimePort[]>("runtime-ports", list(RuntimePort), "members");
 
 /** Returns the ports of all containers, including those that are on no weave network. */
 export function readRuntimePorts(

@@ -13,9 +13,19 @@ import {
   type Side,
   type Translated,
 } from "./connection.ts";
+import { ifEnforced } from "./enforcement.ts";
 import { type Endpoint, hostOf, meshState } from "./mesh.ts";
 import { denied, isStop, type Model, type Note, type Stop, type Unknown } from "./model.ts";
-import { bridgeExit, departureOf, holderOf, hostExit, hostSource, interfaceTowards, memberAt } from "./routing.ts";
+import {
+  bridgeExit,
+  departureOf,
+  holderOf,
+  hostExit,
+  hostSource,
+  interfaceTowards,
+  isOwnAddress,
+  memberAt,
+} from "./routing.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** The packet's way, as far as it got. */
@@ -49,9 +59,9 @@ const hopsMax = 8;
 const permissiveness = { allowed: 0, unknown: 1, denied: 2 };
 
 export function decide(snapshot: Snapshot, connection: Connection): Decision {
-  const [first, ...alternatives] = send(snapshot, connection).toSorted(
-    (a, b) => permissiveness[a.verdict] - permissiveness[b.verdict],
-  );
+  const [first, ...alternatives] = send(snapshot, connection)
+    .map((outcome) => (outcome.verdict === "denied" ? { ...outcome, ...ifEnforced(snapshot, outcome) } : outcome))
+    .toSorted((a, b) => permissiveness[a.verdict] - permissiveness[b.verdict]);
   return { ...(first as Outcome), alternatives };
 }
 
@@ -76,6 +86,11 @@ function endAtServer(snapshot: Snapshot, walk: Walk): readonly Outcome[] {
     if (lost !== undefined) return end(walk, lost.verdict === "denied" ? { ...lost, onlyReplies: true } : lost);
   }
   return end(walk);
+}
+
+/** An expected denial says more than an earlier missing fact. */
+function moreTelling(earlier: Unknown | undefined, later: Unknown): Unknown {
+  return earlier === undefined || (later.expected && !earlier.expected) ? later : earlier;
 }
 
 function send(snapshot: Snapshot, connection: Connection): readonly Outcome[] {
@@ -105,7 +120,7 @@ function sendFromContainer(snapshot: Snapshot, connection: Connection, client: E
   return walks.flatMap((walk) => {
     const { destination } = walk.packet;
     // A packet to the container's own address never leaves its namespace.
-    if (mesh.interfacesOf(client).some(({ addresses }) => addresses.includes(destination)))
+    if (isOwnAddress(snapshot, client, destination))
       return end({ ...walk, packet: { ...walk.packet, source: destination } });
     const departure = departureOf(snapshot, client, destination);
     if (isStop(departure)) return end(walk, departure);
@@ -156,11 +171,12 @@ function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readon
 
   let checked: Walk = { ...walk, packet: hop.packet, hops: [...walk.hops, hop] };
   for (const model of snapshot.models)
-    for (const result of [model.check?.(snapshot, hop) ?? []].flat()) {
+    for (const found of [model.check?.(snapshot, hop) ?? []].flat()) {
+      const result = found.verdict === "denied" ? ifEnforced(snapshot, found) : found;
       if (result.verdict === "denied") return end(checked, result);
       if (result.verdict === "finding") checked = { ...checked, policies: [...checked.policies, result.policy] };
       else if (result.verdict === "note") checked = { ...checked, notes: [...checked.notes, result] };
-      else checked = { ...checked, unknown: checked.unknown ?? result };
+      else checked = { ...checked, unknown: moreTelling(checked.unknown, result) };
     }
   return exit.kind === "host" ? deliver(snapshot, checked, hop) : leave(snapshot, checked, hop);
 }

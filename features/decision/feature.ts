@@ -1,20 +1,32 @@
 /** Takes snapshots for `decide`, and serves the API's decisions. */
 import type { DecisionProtocol, SenderRequest } from "../../api/decision.ts";
 import { apiError } from "../../api/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { getOrCreate } from "../../base/maps.ts";
+import type { RestrictionKind } from "../../base/restriction-kinds.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Sender } from "./connection.ts";
 import { decide } from "./decide.ts";
 import { decisionView } from "./decision-view.ts";
+import { confirmedKinds, type EnforcementDeps, enforcementContribution } from "./enforcement.ts";
+import { FactsExchange, type FetchedFacts } from "./facts-exchange.ts";
 import { meshState } from "./mesh.ts";
 import type { Contribution } from "./model.ts";
 import { decidePorts } from "./port-ranges.ts";
-import { type Part, Snapshot } from "./snapshot.ts";
+import { HostFacts, type Part, type Reading, Snapshot } from "./snapshot.ts";
 
-export interface DecisionDeps extends Pick<FeatureContext, "self" | "clock" | "peerKeyOf"> {
+export interface DecisionDeps
+  extends Pick<FeatureContext, "clock" | "peerKeyOf" | "present" | "survey" | "members" | "isAdmin">,
+    EnforcementDeps {
   /** The features' models and readings. Their checks run in this order. */
   contributions(): readonly Contribution[];
+  /** Asks all reachable hosts whether they enforce these kinds of restriction, for `isEnforcedBy`. It never rejects. */
+  confirm(kinds: readonly RestrictionKind[], timeoutMs: Millis): Promise<unknown>;
 }
+
+/** How long a complete snapshot waits for hosts that are still applying a change. */
+const confirmationMs: Millis = 2_000;
 
 /** The number of connections that a request decides before it yields to the router's other work. */
 const decidedAtOnce = 200;
@@ -46,9 +58,11 @@ export class Decisions implements Feature {
     },
   };
   readonly #deps: DecisionDeps;
+  readonly #exchange: FactsExchange;
 
   constructor(deps: DecisionDeps) {
     this.#deps = deps;
+    this.#exchange = new FactsExchange({ ...deps, factsFor: (requester) => this.#factsFor(requester) });
   }
 
   /**
@@ -56,21 +70,57 @@ export class Decisions implements Feature {
    * call is cheap, and the snapshot should be used at once.
    */
   local(): Snapshot {
-    const contributions = this.#deps.contributions();
-    const readers = new Map(
-      contributions.flatMap(({ readings = [] }) => readings).map(({ part, read }) => [part, read]),
-    );
-    const values = new Map<Part, unknown>();
+    return this.#snapshotWith(new Map());
+  }
+
+  /** Returns a snapshot that also has the facts and confirmations of all hosts that answer. It never rejects. */
+  async complete(): Promise<Snapshot> {
+    const { self, present } = this.#deps;
+    // The facts come second, so that they show the changes that the hosts have confirmed.
+    await this.#deps.confirm(confirmedKinds, confirmationMs);
+    const others = [...present()].filter((host) => host !== self);
+    const [fetched] = await Promise.all([this.#exchange.fetch(others, this.#hostFacts()), this.#refresh()]);
+    return this.#snapshotWith(fetched);
+  }
+
+  #snapshotWith(fetched: FetchedFacts): Snapshot {
+    const { self } = this.#deps;
+    const readers = new Map(this.#readings().map(({ part, read }) => [part, read]));
+    const own = new Map<Part, unknown>();
     return new Snapshot(
-      contributions.flatMap(({ model }) => model ?? []),
-      (part, host = this.#deps.self) =>
-        host === this.#deps.self ? getOrCreate(values, part, () => readers.get(part)?.()) : undefined,
+      this.#contributions().flatMap(({ model }) => model ?? []),
+      (part, host = self) =>
+        host === self ? getOrCreate(own, part, () => readers.get(part)?.()) : fetched.get(host)?.get(part),
     );
   }
 
-  /** Returns a snapshot that also has the facts of all hosts that answer. It never rejects. */
-  async complete(): Promise<Snapshot> {
-    return this.local();
+  #contributions(): readonly Contribution[] {
+    return [...this.#deps.contributions(), enforcementContribution(this.#deps)];
+  }
+
+  #readings(): readonly Reading[] {
+    return this.#contributions().flatMap(({ readings = [] }) => readings);
+  }
+
+  #hostFacts(): readonly HostFacts<unknown>[] {
+    return this.#readings().flatMap(({ part }) => (part instanceof HostFacts ? part : []));
+  }
+
+  async #refresh(): Promise<void> {
+    await Promise.allSettled(this.#contributions().map(async (contribution) => contribution.refresh?.()));
+  }
+
+  /** A confined host gets no facts, because they name the containers and addresses of other networks. */
+  async #factsFor(requester: PeerKey): Promise<object> {
+    const { self, members, isAdmin } = this.#deps;
+    const member = members().hosts.find(({ peer, state }) => peer === requester && state !== "ejected");
+    if (member === undefined || member.terms.networks !== undefined) return {};
+    await this.#refresh();
+    const snapshot = this.local();
+    const allowed = this.#hostFacts().filter(({ audience }) => audience === "members" || isAdmin(requester));
+    // The requester may ask while the features are still starting, and then gets the facts that can be read.
+    const entries = await Promise.allSettled(allowed.map(async (part) => [part.name, snapshot.facts(self, part)]));
+    return Object.fromEntries(entries.flatMap((entry) => (entry.status === "fulfilled" ? [entry.value] : [])));
   }
 
   /** @throws CONTAINER_UNKNOWN, PEER_UNKNOWN, PEER_AMBIGUOUS */

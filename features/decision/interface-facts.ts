@@ -36,18 +36,20 @@ const ContainerInterface = v.object({
   ownAddresses: list(address),
   /** The port is cut off until the container's labels are known. */
   isClosed: v.boolean(),
-  /** The container's default route leads to the host's gateway address on this network, as with podman and CNI. */
-  usesGateway: v.boolean(),
+  /** The networks that the container routes through the host's gateway address, as with podman and CNI. */
+  gatewayRoutes: list(prefix),
 });
 
 export type InterfaceFacts = Parsed<typeof InterfaceFacts>;
 const InterfaceFacts = v.object({
   /** The host's addresses with their prefix lengths, on all interfaces except the loopback. */
   addresses: list(v.object({ interface: name, prefix })),
+  /** The main table's routes outside the mesh, best first. Absent until they have been read. */
+  routes: v.optional(list(v.object({ interface: name, prefix, source: v.optional(address) }))),
   containers: list(ContainerInterface),
 });
 
-export const interfaceFacts = new HostFacts<InterfaceFacts>("interfaces", InterfaceFacts);
+export const interfaceFacts = new HostFacts<InterfaceFacts>("interfaces", InterfaceFacts, "members");
 
 /** Returns the facts of all hosts that have reported this part. */
 export function factsOfAll<Value>(snapshot: Snapshot, part: HostFacts<Value>): readonly Value[] {

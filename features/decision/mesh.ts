@@ -13,6 +13,10 @@ export interface Host {
   readonly networks: readonly number[] | undefined;
   /** The Kubernetes cluster of which the host is a node. */
   readonly cluster: string | undefined;
+  /** The cluster runs the host's router, so the mesh's policies do not know the host's addresses. */
+  readonly isDedicatedNode?: boolean;
+  /** The address of the host's tunnel endpoint, as other hosts see it. */
+  readonly underlay?: string | undefined;
 }
 
 /** One interface of a container or pod, as the directory describes it. */
@@ -22,6 +26,8 @@ export interface Endpoint {
   readonly id: string;
   readonly name: string;
   readonly network: number;
+  /** Docker's `--gw-priority`, which orders the networks in which the container's names are looked up. */
+  readonly priority?: number | undefined;
   /** The interface's own IPv4 and IPv6 addresses. */
   readonly addresses: readonly string[];
   /** The single addresses of `--allow-address`. */
@@ -72,6 +78,8 @@ export interface Mesh {
   readonly networks: readonly MeshNetwork[];
   /** Returns the interface that has the address as its own, or else as a floating address. */
   endpointAt(address: string): Endpoint | undefined;
+  /** Returns all interfaces that may have the address, in the order of `endpointAt`. */
+  endpointsAt(address: string): readonly Endpoint[];
   /** Returns all interfaces of the endpoint's container. */
   interfacesOf(endpoint: Endpoint): readonly Endpoint[];
   hostAddressAt(address: string): HostAddress | undefined;
@@ -102,12 +110,16 @@ export function withEndpoints(snapshot: Snapshot, endpoints: readonly Endpoint[]
   return snapshot.with(meshState, {
     ...mesh,
     endpointAt: (address) => addedAt(address) ?? mesh.endpointAt(address),
+    endpointsAt: (address) => {
+      const added = addedAt(address);
+      return added ? [added] : mesh.endpointsAt(address);
+    },
     hostAddressAt: (address) => (addedAt(address) ? undefined : mesh.hostAddressAt(address)),
     interfacesOf: (endpoint) => (endpoints.includes(endpoint) ? [endpoint] : mesh.interfacesOf(endpoint)),
   });
 }
 
-/** Returns a snapshot in which the host is confined to the networks with these numbers, or to none if undefined. */
+/** Returns a snapshot in which the host is confined to the networks with these numbers, or is not confined if undefined. */
 export function withConfinement(snapshot: Snapshot, host: PeerKey, networks: Host["networks"]): Snapshot {
   const mesh = snapshot.get(meshState);
   const hosts = new Map(mesh.hosts).set(host, { ...hostOf(mesh, host), networks });

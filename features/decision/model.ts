@@ -87,6 +87,8 @@ export interface Model {
 export interface Contribution {
   readonly model?: Model;
   readonly readings?: readonly Reading[];
+  /** Reads from the kernel what the readings cannot wait for. It runs before a user or another host gets the facts. */
+  refresh?(): Promise<void>;
 }
 
 export function denied(reason: DenialReason, host: Host, sentence: string, remedy?: string): Denial {

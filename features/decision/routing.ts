@@ -1,12 +1,13 @@
 /** Models the routing tables of containers and hosts, and the bridges between them. */
 import type { PeerKey } from "../../base/host-id.ts";
-import { familyOf, ipOf, isLoopback, lengthOf, type Prefix, prefixContains } from "../../base/ip.ts";
-import { linkLocalAddress } from "../../host/devices/bridge.ts";
-import { egressBridge, networkOfBridge } from "../../host/devices/network-devices.ts";
+import { familyOf, ipOf, isLoopback, lengthOf, type Prefix, prefixContains, prefixOf } from "../../base/ip.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
+import { bridgeOf, defaultNetwork, egressBridge } from "../../host/devices/network-devices.ts";
+import { isInternalDevice } from "../../host/underlay/underlay-devices.ts";
 import type { Arrival, Side, Translated } from "./connection.ts";
-import { interfaceFacts, interfaceOf } from "./interface-facts.ts";
+import { type ContainerInterface, interfaceFacts, interfaceOf } from "./interface-facts.ts";
 import { type Endpoint, type Host, hostOf, isInRange, type Mesh, meshState, networkName } from "./mesh.ts";
-import { denied, missingFacts, type Stop } from "./model.ts";
+import { type Denial, denied, isStop, missingFacts, type Stop } from "./model.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** How a container's packet enters its host. */
@@ -22,33 +23,98 @@ export function holderOf(mesh: Mesh, address: string): Pick<Endpoint, "host" | "
   return mesh.endpointAt(address) ?? mesh.hostAddressAt(address);
 }
 
+/** Whether a container's packet to this address stays inside its namespace. */
+export function isOwnAddress(snapshot: Snapshot, client: Endpoint, address: string): boolean {
+  const interfaces = snapshot.get(meshState).interfacesOf(client);
+  const addressesOf = (own: Endpoint) => [...own.addresses, ...(interfaceOf(snapshot, own)?.egressAddresses ?? [])];
+  return isLoopback(address) || interfaces.some((own) => addressesOf(own).includes(address));
+}
+
+/** Returns the denial by which `enforcer` keeps a confined host out of a network, or undefined if the host may use it. */
+export function confinementDenial(mesh: Mesh, host: Host, network: number, enforcer: Host): Denial | undefined {
+  if (host.networks === undefined || host.networks.includes(network)) return undefined;
+  const names = host.networks.map((number) => networkName(mesh, number));
+  const granted = names.length === 0 ? "no network" : `network ${names.join(" and ")}`;
+  const sentence = `${host.name} is confined to ${granted}, and has no access to network ${networkName(mesh, network)}`;
+  return denied("confined", enforcer, sentence, "An admin can change that: see weave host confine --help");
+}
+
+/** Returns the number of the network that an address of the mesh belongs to. */
+function networkOf(mesh: Mesh, address: string): number {
+  const bySubnet = () => mesh.networks.findLast(({ subnet }) => prefixContains(subnet, address))?.number;
+  return holderOf(mesh, address)?.network ?? bySubnet() ?? defaultNetwork;
+}
+
+/** Explains why a container has no way to an address of the mesh. */
+export function separation(mesh: Mesh, client: Endpoint, destination: string): Denial {
+  const host = hostOf(mesh, client.host);
+  const network = networkOf(mesh, destination);
+  const name = networkName(mesh, network);
+  const sentence = mesh.interfacesOf(client).some((own) => own.network === network)
+    ? `${client.name} has no route to ${destination}, which is in another subnet`
+    : `${client.name} is not on the network ${name}`;
+  return (
+    confinementDenial(mesh, host, network, host) ?? denied("isolated", host, sentence, "Attach both to one network")
+  );
+}
+
+function departureBy(mesh: Mesh, endpoint: Endpoint, destination: string, isSwitched: boolean): Departure | Denial {
+  const source = ofFamily([...endpoint.addresses, ...(endpoint.floating ?? [])], destination);
+  if (source !== undefined) return { entry: { kind: "container", endpoint }, source, isSwitched };
+  const sentence = `${endpoint.name} has no ${familyOf(destination)} address`;
+  return denied("no_address", hostOf(mesh, endpoint.host), sentence, "Use IPv4, or turn IPv6 on for its network");
+}
+
+type KnownInterface = ContainerInterface & { readonly endpoint: Endpoint };
+
 /** Chooses the interface and the source address with which a container sends to `destination`. */
 export function departureOf(snapshot: Snapshot, client: Endpoint, destination: string): Departure | Stop {
   const mesh = snapshot.get(meshState);
-  const host = hostOf(mesh, client.host);
-  const holder = holderOf(mesh, destination);
   const interfaces = mesh.interfacesOf(client);
-  const by = (endpoint: Endpoint, isSwitched: boolean): Departure | Stop => {
-    const source = ofFamily([...endpoint.addresses, ...(endpoint.floating ?? [])], destination);
-    if (source !== undefined) return { entry: { kind: "container", endpoint }, source, isSwitched };
-    return denied("no_address", host, `${client.name} has no ${familyOf(destination)} address`);
-  };
-  const neighbour = interfaces.find(({ network }) => network === holder?.network);
-  if (neighbour !== undefined) return by(neighbour, true);
-  if (holder !== undefined)
-    return denied(
-      "isolated",
-      host,
-      `${client.name} is not on the network ${networkName(mesh, holder.network)}`,
-      "Attach both to one network",
-    );
-  if (isInRange(mesh, destination)) return by(client, true);
-  if (client.isRecorded || destination === linkLocalAddress) return by(client, false);
   const all = interfaces.flatMap((endpoint) => {
     const facts = interfaceOf(snapshot, endpoint);
     return facts === undefined ? [] : { endpoint, ...facts };
   });
-  if (all.length === 0) return missingFacts(host, `the routes of ${client.name}`);
+  if (destination === linkLocalAddress) return departureBy(mesh, interfaces[0] ?? client, destination, false);
+  const isInMesh = isInRange(mesh, destination);
+  const network = networkOf(mesh, destination);
+  const onLink = onLinkSubnet(mesh, all, destination);
+  if (onLink !== undefined)
+    return isInMesh && onLink.endpoint.network !== network
+      ? separation(mesh, client, destination)
+      : { entry: { kind: "container", endpoint: onLink.endpoint }, source: ipOf(onLink.prefix), isSwitched: true };
+  const neighbour = interfaces.find((own) => own.network === network);
+  // Without its host's facts, a container is taken to be in the subnet of its network, as nearly all are.
+  if (isInMesh && neighbour && (all.length === 0 || !ofFamily(neighbour.addresses, destination)))
+    return departureBy(mesh, neighbour, destination, true);
+  if (isInMesh) {
+    const routed = all.length === 0 ? undefined : departureByRoute(snapshot, client, all, destination);
+    return routed === undefined || isStop(routed) ? separation(mesh, client, destination) : routed;
+  }
+  if (client.isRecorded) return departureBy(mesh, client, destination, holderOf(mesh, destination) !== undefined);
+  if (all.length === 0) return missingFacts(hostOf(mesh, client.host), `the routes of ${client.name}`);
+  return departureByRoute(snapshot, client, all, destination);
+}
+
+/** Returns the most specific subnet of a container's interfaces that has the destination. */
+function onLinkSubnet(mesh: Mesh, interfaces: readonly KnownInterface[], destination: string) {
+  const subnets = interfaces.flatMap(({ endpoint, addresses }) => addresses.map((prefix) => ({ endpoint, prefix })));
+  // A single address comes with a route to the mesh: in a routed mesh, and beside Docker's separate networks.
+  const hasMeshRoute = (prefix: Prefix) =>
+    prefix === prefixOf(ipOf(prefix)) && familyOf(prefix) === familyOf(destination) && isInRange(mesh, destination);
+  return mostSpecific(subnets, destination) ?? subnets.find(({ prefix }) => hasMeshRoute(prefix));
+}
+
+/** Follows a container's routes for a destination that is in none of its subnets on the mesh. */
+function departureByRoute(
+  snapshot: Snapshot,
+  client: Endpoint,
+  all: readonly KnownInterface[],
+  destination: string,
+): Departure | Stop {
+  const mesh = snapshot.get(meshState);
+  const host = hostOf(mesh, client.host);
+  const by = (endpoint: Endpoint) => departureBy(mesh, endpoint, destination, false);
   const egress = ofFamily(
     all.flatMap((own) => own.egressAddresses),
     destination,
@@ -67,28 +133,28 @@ export function departureOf(snapshot: Snapshot, client: Endpoint, destination: s
   const onLink = ownAddresses.find(isOnLink);
   if (onLink !== undefined) return byOwnNetwork(onLink);
   const routing = all.find(({ routes }) => routes.some((route) => prefixContains(route, destination)));
-  if (routing !== undefined) return by(routing.endpoint, false);
+  if (routing !== undefined) return by(routing.endpoint);
   if (byEgress) return byEgress;
-  const gateway = all.find(({ usesGateway }) => usesGateway);
-  if (gateway !== undefined) return by(gateway.endpoint, false);
+  const gateway = all.find(({ gatewayRoutes }) => gatewayRoutes.some((route) => prefixContains(route, destination)));
+  if (gateway !== undefined) return by(gateway.endpoint);
   const own = client.ownNetworks?.some(({ hasEgress }) => hasEgress) ? ofFamily(ownAddresses, destination) : undefined;
   if (own !== undefined) return byOwnNetwork(own);
   const remedy =
     familyOf(destination) === "IPv6" && all.some(({ egressAddresses }) => egressAddresses.length > 0)
       ? `Connect over IPv4, or create ${egressBridge} with IPv6`
       : "Attach it to a network that is not internal, or give it the label weave.route";
-  return denied("no_route", host, `${client.name} has no route to ${destination}`, remedy);
+  return denied("no_route", host, `${client.name} has no route to ${destination} that weave knows of`, remedy);
 }
 
 /** Returns the side by which a frame leaves a host's bridge towards the holder of `address`. */
 export function bridgeExit(mesh: Mesh, host: Host, network: number, address: string): Side | Stop {
-  const endpoint = mesh.endpointAt(address);
+  const holders = mesh.endpointsAt(address).filter((own) => own.network === network);
+  const endpoint = holders.find((own) => own.host === host.key) ?? holders[0];
   const holder = endpoint ?? mesh.hostAddressAt(address);
   if (holder?.network !== network)
-    return denied(
-      "no_receiver",
-      host,
-      `nothing on the network ${networkName(mesh, network)} has the address ${address}`,
+    return (
+      confinementDenial(mesh, host, networkOf(mesh, address), host) ??
+      denied("no_receiver", host, `nothing on the network ${networkName(mesh, network)} has the address ${address}`)
     );
   if (holder.host !== host.key) return { kind: "mesh", host: hostOf(mesh, holder.host), network };
   return endpoint === undefined ? { kind: "host" } : { kind: "container", endpoint };
@@ -98,28 +164,63 @@ export function bridgeExit(mesh: Mesh, host: Host, network: number, address: str
 export function isAddressOf(snapshot: Snapshot, host: PeerKey, address: string): boolean | undefined {
   const mesh = snapshot.get(meshState);
   if (address === linkLocalAddress || isLoopback(address)) return true;
-  if (holderOf(mesh, address) !== undefined) return mesh.hostAddressAt(address)?.host === host;
+  if (isInRange(mesh, address) && holderOf(mesh, address) !== undefined)
+    return mesh.hostAddressAt(address)?.host === host;
   return snapshot.facts(host, interfaceFacts)?.addresses.some(({ prefix }) => ipOf(prefix) === address);
+}
+
+function mostSpecific<Item extends { readonly prefix: Prefix }>(items: readonly Item[], address: string) {
+  return items
+    .filter(({ prefix }) => prefixContains(prefix, address))
+    .toSorted((a, b) => lengthOf(b.prefix) - lengthOf(a.prefix))[0];
 }
 
 /** Returns the host's address whose subnet has `address` and is the most specific. */
 function connectedTo(snapshot: Snapshot, host: PeerKey, address: string) {
-  return snapshot
-    .facts(host, interfaceFacts)
-    ?.addresses.filter(({ prefix }) => prefixContains(prefix, address))
-    .toSorted((a, b) => lengthOf(b.prefix) - lengthOf(a.prefix))[0];
+  return mostSpecific(snapshot.facts(host, interfaceFacts)?.addresses ?? [], address);
 }
 
-/** Returns the interface by which the host reaches an outside address, or undefined if it is not known. */
+/** Looks an address up in the host's main routing table. */
+function routeTo(snapshot: Snapshot, host: PeerKey, address: string) {
+  const { addresses = [], routes = [] } = snapshot.facts(host, interfaceFacts) ?? {};
+  const connected = addresses.map((own) => ({ ...own, source: ipOf(own.prefix) }));
+  // A host with an address on the default network routes the whole IPv4 range there.
+  const own = connected.find((held) => held.interface === overlayBridge && familyOf(held.source) === "IPv4");
+  const toRange = snapshot
+    .get(meshState)
+    .ranges.flatMap((prefix) => (own && familyOf(prefix) === "IPv4" ? { ...own, prefix } : []));
+  return mostSpecific([...connected, ...routes, ...toRange], address);
+}
+
+/** Returns the interface by which the host reaches an address, or undefined if it is not known. */
 export function interfaceTowards(snapshot: Snapshot, host: PeerKey, address: string): string | undefined {
-  return connectedTo(snapshot, host, address)?.interface;
+  return routeTo(snapshot, host, address)?.interface;
+}
+
+/** Whether the host's route to the address leads to a network's bridge. Undefined without the host's facts. */
+export function hasBridgeRoute(snapshot: Snapshot, host: PeerKey, network: number, address: string) {
+  if (snapshot.facts(host, interfaceFacts) === undefined) return undefined;
+  return interfaceTowards(snapshot, host, address) === bridgeOf(network);
 }
 
 /** Routes a packet that the host's IP stack handles. Returns undefined if the destination is outside the mesh. */
 export function hostExit(snapshot: Snapshot, { host, packet: { destination } }: Translated): Side | Stop | undefined {
   const mesh = snapshot.get(meshState);
   const holder = holderOf(mesh, destination);
-  if (holder !== undefined) return bridgeExit(mesh, host, holder.network, destination);
+  const isInMesh = isInRange(mesh, destination);
+  const held = snapshot.facts(host.key, interfaceFacts)?.addresses;
+  const isExpected = mesh.hostAddressAt(destination)?.host === host.key;
+  if (
+    isExpected &&
+    familyOf(destination) === "IPv6" &&
+    held?.some(({ prefix }) => ipOf(prefix) === destination) === false
+  ) {
+    const remedy = `Use IPv4, or turn IPv6 forwarding on and run weave expose on ${host.name}`;
+    return denied("no_address", host, `${host.name} does not have the address ${destination}`, remedy);
+  }
+  // Any host can claim an address outside the range, so such a claim counts only where this host routes it to a bridge.
+  if (holder !== undefined && (isInMesh || hasBridgeRoute(snapshot, host.key, holder.network, destination)))
+    return bridgeExit(mesh, host, holder.network, destination);
   const isOwn = isAddressOf(snapshot, host.key, destination);
   if (isOwn === undefined) return missingFacts(host, "its addresses");
   if (isOwn) return { kind: "host" };
@@ -128,37 +229,58 @@ export function hostExit(snapshot: Snapshot, { host, packet: { destination } }: 
     ?.containers.find(({ egressAddresses }) => egressAddresses.includes(destination));
   const endpoint = mesh.endpointAt(ipOf(behindEgress?.addresses[0] ?? ""));
   if (endpoint !== undefined) return { kind: "egress", endpoint };
-  if (isInRange(mesh, destination)) return denied("no_receiver", host, `nothing has the address ${destination}`);
-  return undefined;
+  return isInMesh ? bridgeExit(mesh, host, networkOf(mesh, destination), destination) : undefined;
 }
 
 /** Returns the source address that the host's own packets get on a side, which is also that of masqueraded packets. */
 export function hostSource(snapshot: Snapshot, host: Host, exit: Side, destination: string): string | Stop {
-  const mesh = snapshot.get(meshState);
   if (exit.kind === "host") return destination;
   if (exit.kind === "container" || exit.kind === "mesh") {
     const network = exit.kind === "mesh" ? exit.network : exit.endpoint.network;
-    const held = mesh.addressesOf(host.key).flatMap((own) => (own.network === network ? own.address : []));
-    const name = networkName(mesh, network);
-    return (
-      ofFamily(held, destination) ??
-      denied(
-        "no_route",
-        host,
-        `${host.name} has no ${familyOf(destination)} address on the network ${name}`,
-        `Run weave expose --network ${name} on ${host.name}`,
-      )
-    );
+    return bridgeSource(snapshot, host, network, destination);
   }
   const facts = snapshot.facts(host.key, interfaceFacts);
   if (facts === undefined) return missingFacts(host, "its addresses");
-  const isUplink = (name: string) => networkOfBridge(name) === undefined && name !== egressBridge;
-  const uplinks = facts.addresses.flatMap((own): Prefix[] => (isUplink(own.interface) ? [own.prefix] : []));
-  const prefix = connectedTo(snapshot, host.key, destination)?.prefix ?? ofFamily(uplinks, destination);
-  return prefix === undefined ? denied("no_route", host, `${host.name} has no route to ${destination}`) : ipOf(prefix);
+  const route = routeTo(snapshot, host.key, destination);
+  const addressOn = (isMeant: (name: string) => boolean) =>
+    ofFamily(
+      facts.addresses.flatMap((own) => (isMeant(own.interface) ? ipOf(own.prefix) : [])),
+      destination,
+    );
+  const source =
+    route?.source ?? addressOn((name) => name === route?.interface) ?? addressOn((name) => !isInternalDevice(name));
+  return source ?? denied("no_route", host, `${host.name} has no route to ${destination}`);
 }
 
-/** Returns the member that has an address outside the mesh, as far as the snapshot has the hosts' facts. */
+function bridgeSource(snapshot: Snapshot, host: Host, network: number, destination: string): string | Stop {
+  const mesh = snapshot.get(meshState);
+  const route = routeTo(snapshot, host.key, destination);
+  if (route?.interface === bridgeOf(network) && route.source !== undefined) return route.source;
+  // The packet is for a gateway, or the host's facts are missing.
+  const isGuessed = holderOf(mesh, destination) === undefined || snapshot.facts(host.key, interfaceFacts) === undefined;
+  const held = mesh.addressesOf(host.key).flatMap((own) => (own.network === network ? own.address : []));
+  const source = isGuessed ? ofFamily(held, destination) : undefined;
+  if (source !== undefined) return source;
+  const name = networkName(mesh, network);
+  const sentence = `${host.name} has no ${familyOf(destination)} address on the network ${name} from which it reaches ${destination}`;
+  const remedy = `Run weave expose${network === defaultNetwork ? "" : ` --network ${name}`} on ${host.name}`;
+  return (
+    confinementDenial(mesh, host, network, host) ??
+    denied("no_route", host, sentence, mesh.isRouted ? undefined : remedy)
+  );
+}
+
+/**
+ * Returns the member that has an address outside the mesh, as far as the snapshot has the hosts' facts. A confined host
+ * could claim any address to change the verdict on others' connections, so it counts only at its tunnel's endpoint.
+ */
 export function memberAt(snapshot: Snapshot, address: string): Host | undefined {
-  return [...snapshot.get(meshState).hosts.values()].find(({ key }) => isAddressOf(snapshot, key, address));
+  const hasAddress = ({ key }: Host) =>
+    snapshot
+      .facts(key, interfaceFacts)
+      ?.addresses.some((own) => ipOf(own.prefix) === address && !isInternalDevice(own.interface));
+  const claimants = [...snapshot.get(meshState).hosts.values()].filter(hasAddress);
+  return (
+    claimants.find(({ networks }) => networks === undefined) ?? claimants.find(({ underlay }) => underlay === address)
+  );
 }

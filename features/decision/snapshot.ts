@@ -25,8 +25,11 @@ export class HostFacts<Value> {
   readonly name: string;
   /** Another host may lie, so the schema must set limits. */
   readonly schema: v.GenericSchema<unknown, Value>;
+  /** The hosts that get these facts. A host that is confined to networks gets none. */
+  readonly audience: "admins" | "members";
 
-  constructor(name: string, schema: v.GenericSchema<unknown, Value>) {
+  constructor(name: string, schema: v.GenericSchema<unknown, Value>, audience: "admins" | "members" = "admins") {
+    this.audience = audience;
     this.name = name;
     this.schema = schema;
   }

@@ -18,7 +18,7 @@ import type { ExposedFlag } from "../containers/exposed-flag.ts";
 import { exposedOwner, gatewayOwner, hostOwner } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { gatewayState, translationTable } from "./gateway.ts";
+import { gatewayState, type Translation, translationTable } from "./gateway.ts";
 import type { HostAddress } from "./host-address.ts";
 import type { Ingress } from "./ingress.ts";
 import type { HostAccessPlatform } from "./platform.ts";
@@ -55,6 +55,8 @@ export class BridgeAddresses {
   /** The number of running `allocating` calls. */
   #allocating = 0;
   #translates = false;
+  /** The subnets of the NAT rules that are in the kernel. */
+  translation: Pick<Translation, "leaving" | "entering"> = { leaving: [], entering: [] };
   /** The addresses of each bridge. */
   #declared: ReadonlyMap<string, readonly string[]> = new Map();
 
@@ -232,13 +234,14 @@ export class BridgeAddresses {
       ipv4: subnet,
       ipv6: (await this.ipv6For([subnet]))[0],
     });
-    const table = translationTable(anyBridge, {
+    const translation = {
       range: await translated(this.#deps.settings().range),
       leaving: await Promise.all(leaving.map(translated)),
       entering: await Promise.all(entering.map(translated)),
       isNode,
-    });
-    await this.#deps.kernel.set("address translation", { tables: [table] });
+    };
+    await this.#deps.kernel.set("address translation", { tables: [translationTable(anyBridge, translation)] });
+    this.translation = translation;
     this.#translates = isNeeded;
   }
 }

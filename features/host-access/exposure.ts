@@ -185,6 +185,11 @@ export class Exposure {
     }));
   }
 
+  /** Returns the subnets that the host masquerades. */
+  translation(): BridgeAddresses["translation"] {
+    return this.#bridges.translation;
+  }
+
   /**
    * Gives the host an address that containers can use as their gateway, and returns it.
    * @param masquerade whether the containers' traffic that leaves the mesh gets the host's address as its source

@@ -202,9 +202,9 @@ function gatewayClientRules({ gateways }: IngressGuard, isClient: Rule): readonl
   return bridgesOf(gateways).map((bridge) => [match("iifname", "==", bridge), ...isClient, accept]);
 }
 
-const kubeletPort = 10_250;
+export const kubeletPort = 10_250;
 /** The default of the API server's `--service-node-port-range`. */
-const nodePorts = { from: 30_000, to: 32_767 };
+export const nodePorts = { from: 30_000, to: 32_767 };
 
 /** The addresses by which the cluster knows a host with the node role. */
 const nodeRoleAddresses = ({ hasNodeRole, gateways }: IngressGuard) =>

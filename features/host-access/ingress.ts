@@ -81,6 +81,8 @@ export class Ingress {
     { isExit: false, bridges: [] },
     isDeepStrictEqual,
   );
+  /** The guard that is in the kernel. Undefined while the host has none. */
+  guard: IngressGuard | undefined;
   readonly #servesDns: boolean;
   /**
    * Whether the host forwards for the mesh. The rules then depend on its other interfaces, and are rewritten when those
@@ -210,6 +212,7 @@ export class Ingress {
         const openedBridges = bridges.filter((name) => names.includes(name));
         const tables = ingressRules({ ...guard, opened, openedBridges });
         await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
+        this.guard = { ...guard, opened, openedBridges };
       },
     );
     const isExit = guard.exitAddresses.length > 0;
@@ -257,6 +260,7 @@ export class Ingress {
     await this.#deps.platform.forwardFrom(this.#deps.kernel, noInterfaces, this.#deps.forwardingFile, () =>
       this.#deps.kernel.set(this.name, { tables }),
     );
+    this.guard = undefined;
   }
 }
 

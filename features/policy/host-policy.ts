@@ -31,6 +31,7 @@ import { rowsOf } from "../feature.ts";
 import { AddressHandovers } from "./address-handovers.ts";
 import { ClusterDomain } from "./cluster-domain.ts";
 import { ConnectionCheck } from "./connection-check.ts";
+import type { PolicyDomains } from "./decision.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { DomainRules } from "./domain-rules.ts";
 import { type Judge, judgeOf, snapshotOf } from "./judge.ts";
@@ -355,6 +356,11 @@ export class HostPolicy {
   openings(from: string, to: string): PolicyOpeningsView {
     const { objects, ends, host } = this.#connectionMeant(from, to);
     return this.#withLabelNote({ ...this.state(), ...policyOpeningsView(objects, ends, host) });
+  }
+
+  /** Returns the current objects of both policy domains, for decisions. */
+  domains(): PolicyDomains {
+    return { mesh: this.#mesh.objects, cluster: this.#cluster.isKnown ? this.#cluster.objects : undefined };
   }
 
   /** Returns a function that tells how the current policies protect the container with an address, on any host. */

@@ -14,7 +14,7 @@ import { appliedOf, byDefault, decidingWithoutPort } from "./compiler/tiers.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { contains, type NumberedIp, parseBlock, readIp } from "./objects/ip.ts";
 import { noNamespace, type Pod } from "./objects/pod.ts";
-import { type Direction, type Peer, protocols, type Rule, selectsPod } from "./objects/policy.ts";
+import { type Direction, directions, type Peer, protocols, type Rule, selectsPod } from "./objects/policy.ts";
 
 export interface Ends {
   readonly from: NumberedIp;
@@ -225,19 +225,22 @@ export const unjudged: Decision = { verdict: "unjudged", policies: [] };
 export function decisionOn(relation: Relation, service: Service | undefined): Decision {
   const { exempt, egress, ingress } = relation;
   if (exempt !== undefined || [egress, ingress].every(({ rules }) => rules[0] === byDefault)) return unjudged;
-  const applied = service && verdictOn(relation, service).applied;
-  const ends = (["egress", "ingress"] as const).map((direction) => {
-    const { rules, isolatedBy } = relation[direction];
-    const rule = applied ? applied[direction].find(({ action }) => action !== "Pass") : decidingWithoutPort(rules);
-    // Built-in rules belong to no policy.
-    const policies = rule === undefined ? isolatedBy : (/^\S+(?= (in|e)gress )/.exec(rule.id)?.slice(0, 1) ?? []);
-    return { isAllowed: rule?.action === "Accept", policies };
-  });
+  const ends = directions.map((direction) => verdictAt(relation, direction, service));
   // Report only the first end that denies, because a packet that the egress rules deny never reaches the ingress rules.
   const denying = ends.find(({ isAllowed }) => !isAllowed);
   if (denying !== undefined) return { verdict: "denied", policies: denying.policies };
   if ([egress, ingress].some(({ otherDomain }) => otherDomain?.cluster)) return unjudged;
   return { verdict: "allowed", policies: [...new Set(ends.flatMap(({ policies }) => policies))] };
+}
+
+/** Returns the verdict of one end's rules, with the deciding rule and its policy, or else the isolating policies. */
+export function verdictAt(relation: Relation, direction: Direction, service: Service | undefined) {
+  const { rules, isolatedBy } = relation[direction];
+  const applied = service && verdictOn(relation, service).applied;
+  const rule = applied ? applied[direction].find(({ action }) => action !== "Pass") : decidingWithoutPort(rules);
+  // Built-in rules belong to no policy.
+  const policies = rule === undefined ? isolatedBy : (/^\S+(?= (in|e)gress )/.exec(rule.id)?.slice(0, 1) ?? []);
+  return { isAllowed: rule?.action === "Accept", rule, policies };
 }
 
 /** All ports that are open from one end to the other. */

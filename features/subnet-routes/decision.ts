@@ -66,7 +66,7 @@ const RouteFacts = v.object({
   unused: list(v.object({ network: prefix, reason: text, remedy: v.optional(text) })),
 });
 
-const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts);
+const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts, "members");
 
 const has = (set: Plan["guard"]["forwarded"], address: string) =>
   familyOf(address) === "IPv4" &&

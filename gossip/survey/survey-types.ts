@@ -10,6 +10,7 @@ import type {
   AnnouncedProbe,
   AppliedAnswer,
   AppliedQuestion,
+  FactsQuestion,
   LabelsQuestion,
   PageQuestion,
   SettingsQuestion,
@@ -67,9 +68,21 @@ export type LabelsOutput =
   /** The answer to `ask-labels`. */
   | { readonly kind: "labels-received"; readonly host: PeerKey; readonly page: Uint8Array };
 
+export type FactsInput =
+  /** Asks a host for the page of its facts with the number `after`. Replaces any open question to that host. */
+  | { readonly kind: "ask-facts"; readonly host: PeerKey; readonly after: string }
+  /** The answer to `facts-wanted`. */
+  | { readonly kind: "facts"; readonly host: PeerKey; readonly question: FactsQuestion; readonly page: Uint8Array };
+
+export type FactsOutput =
+  /** A host asks for this host's facts. It may have no right to them. */
+  | { readonly kind: "facts-wanted"; readonly host: PeerKey; readonly question: FactsQuestion }
+  /** The answer to `ask-facts`. */
+  | { readonly kind: "facts-received"; readonly host: PeerKey; readonly page: Uint8Array };
+
 /** The messages that the router's features send and receive. */
-export type FeatureInput = FlowInput | SettingsInput | LabelsInput;
-export type FeatureOutput = FlowOutput | SettingsOutput | LabelsOutput;
+export type FeatureInput = FlowInput | SettingsInput | LabelsInput | FactsInput;
+export type FeatureOutput = FlowOutput | SettingsOutput | LabelsOutput | FactsOutput;
 
 /** Whether a host has applied the records of a question, and if not, why. */
 export interface AppliedOutcome {

@@ -12,6 +12,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { Answers } from "./answers.ts";
 import { AppliedMessages } from "./applied-messages.ts";
+import { FactsMessages } from "./facts-messages.ts";
 import { FlowMessages, unicast } from "./flow-messages.ts";
 import { LabelMessages } from "./label-messages.ts";
 import { Questions } from "./questions.ts";
@@ -26,6 +27,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   readonly #flows: FlowMessages;
   readonly #settings: SettingsMessages;
   readonly #labels: LabelMessages;
+  readonly #facts: FactsMessages;
   readonly #applied: AppliedMessages;
   #refused = 0;
 
@@ -36,6 +38,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
     this.#flows = new FlowMessages(deps);
     this.#settings = new SettingsMessages(deps);
     this.#labels = new LabelMessages(deps);
+    this.#facts = new FactsMessages(deps);
     this.#applied = new AppliedMessages(deps);
   }
 
@@ -52,6 +55,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         this.#flows.peers(others);
         this.#settings.peers(others);
         this.#labels.peers(others);
+        this.#facts.peers(others);
         return [];
       }
       case "unicast":
@@ -70,6 +74,10 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         return this.#labels.ask(input.host, input.ids);
       case "labels":
         return this.#labels.answer(input.host, input.question, input.page);
+      case "ask-facts":
+        return this.#facts.ask(input.host, input.after);
+      case "facts":
+        return this.#facts.answer(input.host, input.question, input.page);
       case "ask-applied":
         return this.#applied.ask(input);
       case "end-applied":
@@ -115,6 +123,10 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         return this.#labels.asked(now, source, message);
       case "labelsAnswer":
         return this.#labels.answered(source, message);
+      case "factsQuestion":
+        return this.#facts.asked(now, source, message);
+      case "factsAnswer":
+        return this.#facts.answered(source, message);
       case "appliedQuestion":
         return this.#applied.asked(now, source, message);
       case "appliedAnswer":

@@ -75,6 +75,8 @@ const messages = {
   settingsAnswer: caseOf("settingsAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
   labelsQuestion: caseOf("labelsQuestion", { ...question, ids: listOf(printableUpTo(128), idsPerQuestionMax) }),
   labelsAnswer: caseOf("labelsAnswer", { ...question, page: bytesUpTo(labelPageBytesMax + boxOverheadBytes) }),
+  factsQuestion: caseOf("factsQuestion", { ...question, after: v.pipe(v.string(), v.regex(/^\d{1,3}$/)) }),
+  factsAnswer: caseOf("factsAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
   appliedQuestion: caseOf("appliedQuestion", {
     ...question,
     records: listOf(RecordVersionView, recordsPerQuestionMax),
@@ -105,6 +107,8 @@ export type SettingsQuestion = v.InferOutput<typeof messages.settingsQuestion>;
 export type SettingsAnswer = v.InferOutput<typeof messages.settingsAnswer>;
 export type LabelsQuestion = v.InferOutput<typeof messages.labelsQuestion>;
 export type LabelsAnswer = v.InferOutput<typeof messages.labelsAnswer>;
+export type FactsQuestion = v.InferOutput<typeof messages.factsQuestion>;
+export type FactsAnswer = v.InferOutput<typeof messages.factsAnswer>;
 export type AppliedQuestion = v.InferOutput<typeof messages.appliedQuestion>;
 export type AppliedAnswer = v.InferOutput<typeof messages.appliedAnswer>;
 type Message =
@@ -115,6 +119,8 @@ type Message =
   | SettingsAnswer
   | LabelsQuestion
   | LabelsAnswer
+  | FactsQuestion
+  | FactsAnswer
   | AppliedQuestion
   | AppliedAnswer;
 

@@ -50,6 +50,8 @@ const inputWires: Wires<Exclude<RouterInput, { readonly kind: "wake" | "flush" |
   settings: ["survey"],
   "ask-labels": ["survey"],
   labels: ["survey"],
+  "ask-facts": ["survey"],
+  facts: ["survey"],
   "announce-probe": ["survey"],
   "ask-applied": ["survey"],
   "end-applied": ["survey"],

@@ -416,6 +416,8 @@ export class Host {
       case "applied-received":
       case "applied-wanted":
       case "contacts-changed":
+      case "facts-received":
+      case "facts-wanted":
       case "flow-page-received":
       case "flow-page-wanted":
       case "ipam-changed":

@@ -5,7 +5,7 @@
 
 import { formatIpv4, type Ipv4 } from "../../../base/address.ts";
 import { assert } from "../../../base/assert.ts";
-import { ipOf } from "../../../base/ip.ts";
+import { ipOf, type Prefix } from "../../../base/ip.ts";
 import type { Millis } from "../../../base/time.ts";
 import { MemoryDnsPlatform } from "../../../features/dns/testing/memory-platform.ts";
 import { noInterfaces } from "../../../features/host-access/forwarding-interfaces.ts";
@@ -56,6 +56,9 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
       kernel: machine.veths.containerKernel(inKernel),
       resolveContainer: notModelled("containers that a user names"),
       readRefusedSenders: none,
+      readHostAddresses: () =>
+        machine.addresses().map(({ device, address }) => ({ interface: device, prefix: address as Prefix })),
+      listHostRoutes: none,
       randomMac: () => ["02", ...Buffer.from(router.context.random.bytes(5)).toString("hex").match(/../g)!].join(":"),
       unixMs,
       uptimeMs: () => world.skippedMs + world.time.now,

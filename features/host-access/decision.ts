@@ -1,0 +1,275 @@
+/**
+ * Describes the ingress guard (ingress-rules.ts) and the host's source NAT (gateway.ts) to `decide`. Each function
+ * follows the chain that its comment names, rule by rule.
+ */
+import * as v from "valibot";
+import type { Parsed } from "../../api/schema.ts";
+import { formatCidr } from "../../base/address.ts";
+import { familyOf, parseIpOrPrefix, parsePrefix, prefixContains } from "../../base/ip.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
+import { bridgeOf, egressBridge } from "../../host/devices/network-devices.ts";
+import { dnsPort } from "../../host/filter/dns-ports.ts";
+import type { DualAddress } from "../containers/dual-address.ts";
+import { type Hop, networkAt, type Side } from "../decision/connection.ts";
+import { factFields } from "../decision/interface-facts.ts";
+import { intervalsOf, intervalsSchema, isInIntervals } from "../decision/intervals.ts";
+import { isInRange, type Mesh, meshState, networkName } from "../decision/mesh.ts";
+import { type Contribution, type Denial, denied, type Model, missingFacts } from "../decision/model.ts";
+import { hasBridgeRoute, hostSource, interfaceTowards, separation } from "../decision/routing.ts";
+import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
+import type { Exposure } from "./exposure.ts";
+import type { Ingress } from "./ingress.ts";
+import { type IngressGuard, isNetwork, kubeletPort, nodePorts } from "./ingress-rules.ts";
+
+const { address, prefix, name, list } = factFields;
+const bridgeAddresses = list(v.object({ bridge: name, address }));
+
+/** The fields of `IngressGuard` that decide on a connection's first packet. */
+type Guard = Parsed<typeof Guard>;
+const Guard = v.object({
+  hidden: list(address),
+  exposed: bridgeAddresses,
+  gateways: bridgeAddresses,
+  dnsAddresses: list(address),
+  delegated: list(address),
+  origins: list(v.object({ bridge: name, origin: name })),
+  opened: v.object({ IPv4: list(name), IPv6: list(name) }),
+  isNode: v.boolean(),
+  hasNodeRole: v.boolean(),
+  announced: intervalsSchema,
+  twoWay: intervalsSchema,
+  sites: intervalsSchema,
+  exitAddresses: list(address),
+});
+
+export type AccessFacts = Parsed<typeof AccessFacts>;
+const AccessFacts = v.object({
+  /** Absent if the host has no address on a bridged mesh. */
+  guard: v.optional(Guard),
+  /** The subnets of `Translation` in gateway.ts. */
+  leaving: list(prefix),
+  entering: list(prefix),
+});
+
+export const accessFacts = new HostFacts<AccessFacts>("host-access", AccessFacts, "members");
+
+const model: Model = {
+  check(snapshot, hop) {
+    const { host, entry, exit, isSwitched } = hop;
+    const mesh = snapshot.get(meshState);
+    if (isSwitched || entry.kind === "host") return undefined;
+    if (mesh.isRouted) return inRoutedMesh(hop);
+    const facts = snapshot.facts(host.key, accessFacts);
+    if (facts === undefined) return missingFacts(host, "where it is exposed");
+    const { guard } = facts;
+    if (guard === undefined) return withoutGuard(mesh, hop);
+    const forged = arriving(snapshot, guard, hop);
+    if (forged !== undefined) return forged;
+    if (exit.kind === "host") return isDelivered(mesh, guard, hop) ? undefined : hostRefusal(mesh, guard, hop);
+    return isForwarded(mesh, guard, hop) ? missingRoute(snapshot, hop) : forwardingRefusal(mesh, hop);
+  },
+
+  masquerade(snapshot, { host, entry, exit, packet: { source, destination }, isSwitched }) {
+    const facts = isSwitched ? undefined : snapshot.facts(host.key, accessFacts);
+    if (facts === undefined) return undefined;
+    const mesh = snapshot.get(meshState);
+    const isTranslated = isBridge(exit)
+      ? !isBridge(entry) && !isInRange(mesh, source) && facts.entering.some((net) => prefixContains(net, destination))
+      : !isInRange(mesh, destination) && facts.leaving.some((subnet) => prefixContains(subnet, source));
+    return isTranslated ? hostSource(snapshot, host, exit, destination) : undefined;
+  },
+
+  portBoundaries: () => [dnsPort, dnsPort + 1, kubeletPort, kubeletPort + 1, nodePorts.from, nodePorts.to + 1],
+};
+
+const isBridge = (side: Side) => networkAt(side) !== undefined;
+
+/** Returns the interface that nftables sees on a side. */
+function interfaceAt(side: Side): string | undefined {
+  if (side.kind === "outside") return side.interface;
+  if (side.kind === "egress") return egressBridge;
+  return side.kind === "host" ? "lo" : bridgeOf(networkAt(side) ?? 0);
+}
+
+const isOn = (held: Guard["exposed"], side: Side, address?: string) =>
+  held.some((own) => own.bridge === interfaceAt(side) && (address === undefined || own.address === address));
+
+function isInOrigin(origin: string, source: string): boolean {
+  const network = isNetwork(origin) ? parseIpOrPrefix(origin) : undefined;
+  return network !== undefined && prefixContains(network, source);
+}
+
+/** Returns the bridges whose containers the packet's sender may reach, by `weave expose --from` or a two-way route. */
+function admittingBridges({ origins, twoWay }: Guard, { entry, packet: { source } }: Hop): readonly string[] {
+  const named = origins.filter(({ origin }) => origin === interfaceAt(entry) || isInOrigin(origin, source));
+  return [...named.map(({ bridge }) => bridge), ...(isInIntervals(twoWay, source) ? [overlayBridge] : [])];
+}
+
+/** `arrivingRules`, and `forgeryRule` of route-guard.ts. */
+function arriving(snapshot: Snapshot, guard: Guard, { host, entry, original }: Hop): Denial | undefined {
+  if (isBridge(entry)) return undefined;
+  const { source, destination } = original;
+  const mesh = snapshot.get(meshState);
+  if (isInRange(mesh, source) && !guard.delegated.includes(source))
+    return denied("forged_source", host, `${source} is an address of the mesh, and cannot come from outside`);
+  const isNamed = guard.origins.some(({ origin }) => isInOrigin(origin, source)) || isInIntervals(guard.twoWay, source);
+  const [back, actual] = [interfaceTowards(snapshot, host.key, source), interfaceAt(entry)];
+  if (!isNamed || !isInRange(mesh, destination) || actual === undefined || back === actual) return undefined;
+  return denied("forged_source", host, `the route from ${host.name} to ${source} does not lead through ${actual}`);
+}
+
+/** `deliveredRules`. */
+function isDelivered(mesh: Mesh, guard: Guard, hop: Hop): boolean {
+  const { entry, packet, original, translatedBy } = hop;
+  const { destination } = packet;
+  const { hidden, exposed, gateways, isNode } = guard;
+  if (destination === linkLocalAddress) return true;
+  if (!isBridge(entry)) return isDeliveredFromOutside(mesh, guard, hop);
+  if (interfaceAt(entry) === overlayBridge && isInIntervals(guard.sites, original.destination)) return true;
+  if (!isOn([...exposed, ...gateways], entry)) return false;
+  const isKubelet = packet.protocol === "tcp" && packet.port === kubeletPort;
+  if (isAtNodeAddress(guard, entry, destination) && (isKubelet || isOn(exposed, entry))) return true;
+  const isOwnContainer = entry.kind === "container";
+  const isToGateway = gateways.some(({ address }) => address === destination);
+  if (gateways.length > 0 && !isNode && !isOwnContainer && (!isOn(exposed, entry) || isToGateway)) return false;
+  if (hidden.includes(destination)) return false;
+  if (translatedBy !== undefined || isOn([...exposed, ...gateways], entry, destination)) return true;
+  return !isInRange(mesh, destination) && isOn(gateways, entry) && (isNode || isOwnContainer);
+}
+
+function isDeliveredFromOutside(mesh: Mesh, guard: Guard, hop: Hop): boolean {
+  const { destination, protocol, port } = hop.packet;
+  const { hidden, exposed, gateways, dnsAddresses } = guard;
+  if (!isInRange(mesh, destination) && !hidden.includes(destination)) return true;
+  // `dnsRules` redirects the queries of the default network's origins.
+  const isQuery = port === dnsPort && (protocol === "tcp" || protocol === "udp") && dnsAddresses.includes(destination);
+  if (isQuery && admittingBridges({ ...guard, twoWay: [] }, hop).includes(overlayBridge)) return true;
+  if (hidden.includes(destination)) return false;
+  const held = [...exposed, ...gateways].filter(({ address }) => address === destination);
+  const reaches = (bridge: string) => held.every((own) => own.bridge === bridge);
+  return hop.translatedBy !== undefined || admittingBridges(guard, hop).some(reaches);
+}
+
+function isAtNodeAddress({ hasNodeRole, gateways }: Guard, entry: Side, address: string): boolean {
+  return hasNodeRole && interfaceAt(entry) === overlayBridge && isOn(gateways, entry, address);
+}
+
+/** `forwardedRules`. */
+function isForwarded(mesh: Mesh, guard: Guard, hop: Hop): boolean {
+  const { entry, exit, packet, translatedBy } = hop;
+  if (isBridge(entry)) return isBridge(exit) || mayLeave(mesh, guard, hop);
+  if (!isBridge(exit)) return !guard.opened[familyOf(packet.source)].includes(interfaceAt(entry) ?? "");
+  return translatedBy !== undefined || admittingBridges(guard, hop).includes(interfaceAt(exit) ?? "");
+}
+
+/** `leavingRules`. */
+function mayLeave(mesh: Mesh, guard: Guard, { entry, packet, original, translatedBy }: Hop): boolean {
+  const { hidden, exposed, gateways, isNode } = guard;
+  const dialled = original.destination;
+  const isTranslated = translatedBy !== undefined;
+  if (hidden.includes(dialled)) return false;
+  if (entry.kind === "container" && isOn(gateways, entry)) return true;
+  if (isTranslated && isOn([...exposed, ...(isNode ? gateways : [])], entry, dialled)) return true;
+  if (interfaceAt(entry) !== overlayBridge) return false;
+  const isNodePort = nodePorts.from <= (original.port ?? 0) && (original.port ?? 0) <= nodePorts.to;
+  if (isTranslated && isNodePort && isAtNodeAddress(guard, entry, dialled)) return true;
+  if (isTranslated && isInIntervals(guard.sites, dialled)) return true;
+  const isRouted = guard.exitAddresses.includes(dialled) || isInIntervals(guard.announced, packet.destination);
+  return (isRouted && isInRange(mesh, packet.source)) || guard.delegated.includes(packet.destination);
+}
+
+/** The host forwards to a container only in a subnet where it has an address. Published ports have their own routes. */
+function missingRoute(snapshot: Snapshot, { host, exit, packet: { destination }, translatedBy }: Hop) {
+  const mesh = snapshot.get(meshState);
+  const network = networkAt(exit);
+  if (network === undefined || translatedBy !== undefined || !isInRange(mesh, destination)) return undefined;
+  if (hasBridgeRoute(snapshot, host.key, network, destination) !== false) return undefined;
+  const remedy = `Run ${exposeCommand(mesh, network)} on ${host.name}, with an address in that subnet`;
+  return denied("no_route", host, `${host.name} has no route to ${destination}`, remedy);
+}
+
+/** A host without an address on the mesh has no guard, but also no route into the mesh or back to a container. */
+function withoutGuard(mesh: Mesh, hop: Hop): Denial | undefined {
+  const { entry, exit, packet, translatedBy } = hop;
+  if (packet.destination === linkLocalAddress || translatedBy === "recorded") return undefined;
+  if (!isBridge(entry) && !isBridge(exit)) return undefined;
+  return exit.kind === "host" ? hostRefusal(mesh, undefined, hop) : forwardingRefusal(mesh, hop);
+}
+
+/** The stage `input_access` of datapath/kernel/routed-rules.ts. */
+function inRoutedMesh({ host, entry, exit, packet }: Hop): Denial | undefined {
+  if (!isBridge(entry) || exit.kind !== "host" || packet.destination === linkLocalAddress) return undefined;
+  return denied("not_exposed", host, `${host.name} accepts no connections from containers, because the mesh is routed`);
+}
+
+const exposeCommand = (mesh: Mesh, network: number) =>
+  `weave expose${network === 0 ? "" : ` --network ${networkName(mesh, network)}`}`;
+
+/** Returns the value for `--from` that admits the sender. */
+const originOf = ({ entry, packet }: Hop) => (entry.kind === "egress" ? egressBridge : packet.source);
+
+function hostRefusal(mesh: Mesh, guard: Guard | undefined, hop: Hop): Denial {
+  const { host, entry, packet } = hop;
+  const network = networkAt(entry);
+  if (network === undefined) {
+    const command = exposeCommand(mesh, mesh.hostAddressAt(packet.destination)?.network ?? 0);
+    const sentence = `${host.name} accepts no connections from ${packet.source} at its address on the mesh`;
+    return denied("not_exposed", host, sentence, `Run ${command} --from ${originOf(hop)} on ${host.name}`);
+  }
+  const isOwn = ({ bridge, address }: Guard["exposed"][number]) =>
+    bridge === interfaceAt(entry) && familyOf(address) === familyOf(packet.destination);
+  const exposed = guard?.exposed.find(isOwn)?.address;
+  if (exposed !== undefined)
+    return denied("not_exposed", host, `${host.name} is not exposed at ${packet.destination}`, `Connect to ${exposed}`);
+  const from = network === 0 ? "the mesh" : `the network ${networkName(mesh, network)}`;
+  const remedy = `To allow them, run ${exposeCommand(mesh, network)} on ${host.name}`;
+  return denied("not_exposed", host, `${host.name} accepts no connections from ${from}`, remedy);
+}
+
+function forwardingRefusal(mesh: Mesh, hop: Hop): Denial {
+  const { host, entry, exit, packet, original } = hop;
+  const network = networkAt(exit);
+  if (network !== undefined && "endpoint" in entry) return separation(mesh, entry.endpoint, packet.destination);
+  if (network !== undefined) {
+    const remedy = `Publish the port, or run ${exposeCommand(mesh, network)} --from ${originOf(hop)} on ${host.name}`;
+    return denied("not_exposed", host, `${host.name} lets no connections from ${packet.source} into the mesh`, remedy);
+  }
+  if (!isBridge(entry))
+    return denied("not_exposed", host, `${host.name} forwards from ${interfaceAt(entry)} only into the mesh`);
+  if (hop.translatedBy !== undefined) return hostRefusal(mesh, undefined, { ...hop, packet: original });
+  const remedy = "Announce a route to it: see weave route add --help";
+  return denied("not_exposed", host, `${host.name} does not forward from the mesh to ${packet.destination}`, remedy);
+}
+
+function guardFactsOf(guard: IngressGuard): Guard {
+  const { hidden, exposed, gateways, dnsAddresses, delegated, opened, isNode, hasNodeRole, exitAddresses } = guard;
+  return {
+    hidden,
+    exposed,
+    gateways,
+    dnsAddresses,
+    delegated,
+    opened,
+    isNode,
+    hasNodeRole,
+    exitAddresses,
+    origins: Object.entries(guard.origins).flatMap(([bridge, named]) => named.map((origin) => ({ bridge, origin }))),
+    announced: intervalsOf(guard.announced),
+    twoWay: intervalsOf(guard.twoWay),
+    sites: intervalsOf(guard.sites),
+  };
+}
+
+export function hostAccessContribution(
+  ingress: Pick<Ingress, "guard">,
+  exposure: Pick<Exposure, "translation">,
+): Contribution {
+  const prefixesOf = (subnets: readonly DualAddress[]) =>
+    subnets.flatMap(({ ipv4, ipv6 = "" }) => [formatCidr(ipv4), ipv6].flatMap((text) => parsePrefix(text) ?? []));
+  const read = () => {
+    const { leaving, entering } = exposure.translation();
+    const guard = ingress.guard && guardFactsOf(ingress.guard);
+    return { guard, leaving: prefixesOf(leaving), entering: prefixesOf(entering) };
+  };
+  return { model, readings: [accessFacts.from(read)] };
+}
