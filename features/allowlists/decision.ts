@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import type { Parsed } from "../../api/schema.ts";
 import { type DomainPattern, matchesDomain } from "../../base/domain-pattern.ts";
-import { familyOf, type Ip, prefixContains } from "../../base/ip.ts";
+import { familyOf, type Ip } from "../../base/ip.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { egressLabel } from "../containers/allowlist.ts";
@@ -11,7 +11,7 @@ import { factFields, factsOfAll } from "../decision/interface-facts.ts";
 import { type Endpoint, meshState } from "../decision/mesh.ts";
 import { type Contribution, denied, type Model, missingFacts } from "../decision/model.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
-import type { Permit } from "./rules.ts";
+import { permits } from "./permissions.ts";
 
 const { address, prefix, name, list } = factFields;
 const port = v.optional(factFields.port);
@@ -55,7 +55,7 @@ const model: Model = {
         host,
         `${client.name} has the label ${egressLabel}, so it may send only from its own addresses`,
       );
-    return permits(snapshot, own, hop) ? undefined : refusal(snapshot, own, client, hop);
+    return isPermitted(snapshot, own, hop) ? undefined : refusal(snapshot, own, client, hop);
   },
 
   portBoundaries(snapshot) {
@@ -65,21 +65,20 @@ const model: Model = {
   },
 };
 
-/** Mirrors the chain of `ownRules`. */
-function permits(snapshot: Snapshot, { names, permissions }: AllowlistFacts, hop: Hop): boolean {
-  const { destination, protocol, port } = hop.original;
-  const hasPort = (entry: Pick<Permit, "port">) =>
-    entry.port === undefined || (protocol !== "sctp" && entry.port === port);
-  if (permissions.networks.some((entry) => hasPort(entry) && prefixContains(entry.network, destination))) return true;
-  if (hop.exit.kind === "host") return false;
-  if (permissions.addresses.some((entry) => entry.address === destination && hasPort(entry))) return true;
+const withPorts = { tcp: "TCP", udp: "UDP", sctp: "SCTP", icmp: undefined, other: undefined } as const;
+
+function isPermitted(snapshot: Snapshot, { names, permissions }: AllowlistFacts, hop: Hop): boolean {
+  const { destination, port = 0 } = hop.original;
   // The response for a listed name permits its public addresses, even if the container has not asked for it yet.
-  const resolved = hop.connection.names ?? [];
-  return (
-    names.some(
-      (entry) => hasPort(entry) && resolved.some((name) => matchesDomain(entry.name as DomainPattern, name)),
-    ) && isPublicAddress(destination as Ip, snapshot.get(meshState).ranges)
+  const isPublic = isPublicAddress(destination as Ip, snapshot.get(meshState).ranges);
+  const resolved = (isPublic ? (hop.connection.names ?? []) : []).flatMap((name) =>
+    names.flatMap((entry) =>
+      matchesDomain(entry.name as DomainPattern, name) ? { ...entry, address: destination } : [],
+    ),
   );
+  const addresses = hop.exit.kind === "host" ? [] : [...resolved, ...permissions.addresses];
+  const protocol = withPorts[hop.original.protocol];
+  return permits({ ...permissions, addresses }, destination, protocol && { protocol, port });
 }
 
 function refusal(snapshot: Snapshot, { names }: AllowlistFacts, client: Endpoint, hop: Hop) {

@@ -123,7 +123,10 @@ function sendFromContainer(snapshot: Snapshot, connection: Connection, client: E
     if (isOwnAddress(snapshot, client, destination))
       return end({ ...walk, packet: { ...walk.packet, source: destination } });
     const departure = departureOf(snapshot, client, destination);
-    if (isStop(departure)) return end(walk, departure);
+    if (isStop(departure)) {
+      const whyNoRoute = (model: Model) => model.whyNoRoute?.(snapshot, client, destination);
+      return end(walk, (departure.reason === "no_route" && firstAnswer(snapshot, whyNoRoute)) || departure);
+    }
     const { source, ...way } = departure;
     const packet = { ...walk.packet, source: walk.packet.source || source };
     return arrive(snapshot, { ...walk, packet }, { connection, host: hostOf(mesh, client.host), ...way });

@@ -58,6 +58,8 @@ export interface Model {
     client: Endpoint,
     connection: Connection,
   ): readonly Translation[] | Stop | undefined;
+  /** For a container that has no route to the destination: a better explanation than that fact alone. */
+  whyNoRoute?(snapshot: Snapshot, client: Endpoint, destination: string): Denial | undefined;
   /** The stages `dnat_*` and `output_dnat_*`, and the runtime's NAT. Switched frames do not get here. */
   translate?(snapshot: Snapshot, arrival: Arrival): readonly Translation[] | Stop | undefined;
   /**

@@ -5,10 +5,12 @@
 import * as v from "valibot";
 import type { Parsed } from "../../api/schema.ts";
 import { cidrContains, parseIpv4 } from "../../base/address.ts";
-import { familyOf, type Ip, ipValue, lengthOf, prefixContains } from "../../base/ip.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { familyOf, lengthOf, prefixContains } from "../../base/ip.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { type Hop, networkAt, type Side } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
+import { intervalsSchema, isInIntervals } from "../decision/intervals.ts";
 import { hostOf, isInRange, meshState } from "../decision/mesh.ts";
 import {
   type Contribution,
@@ -19,21 +21,21 @@ import {
   missingFacts,
   type Stop,
 } from "../decision/model.ts";
-import { departureOf, holderOf, hostSource, isAddressOf } from "../decision/routing.ts";
+import { departureOf, holderOf, hostSource, interfaceTowards, isAddressOf } from "../decision/routing.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
+import { nodePorts } from "../host-access/ingress-rules.ts";
 import { isUsual } from "./offers.ts";
 import {
   type AnnouncedRoutes,
   announcedRoutes,
   closedRoute,
   routeNameFor,
-  unusedRouteNote,
   whyNoGateway,
+  whyUnused,
 } from "./route-denials.ts";
 import { probePort } from "./route-guard.ts";
 
 const { address, prefix, name, text, list } = factFields;
-const intervals = list(v.object({ from: address, to: address }));
 const table = list(v.object({ destination: prefix, nextHop: name }));
 
 /** A host's `GatewayRoutes`, as they were last written to its kernel. */
@@ -48,11 +50,11 @@ const Plan = v.object({
   pods: v.optional(list(v.object({ address, networks: list(prefix) }))),
   hasNodeRole: v.optional(v.boolean()),
   guard: v.object({
-    forwarded: intervals,
-    twoWay: intervals,
-    exitAddresses: intervals,
-    masqueraded: intervals,
-    usedByHost: intervals,
+    forwarded: intervalsSchema,
+    twoWay: intervalsSchema,
+    exitAddresses: intervalsSchema,
+    masqueraded: intervalsSchema,
+    usedByHost: intervalsSchema,
   }),
 });
 
@@ -66,15 +68,9 @@ const RouteFacts = v.object({
   unused: list(v.object({ network: prefix, reason: text, remedy: v.optional(text) })),
 });
 
-const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts, "members");
+const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts, "members", "members");
 
-const has = (set: Plan["guard"]["forwarded"], address: string) =>
-  familyOf(address) === "IPv4" &&
-  set.some(
-    ({ from, to }) => ipValue(from as Ip) <= ipValue(address as Ip) && ipValue(address as Ip) <= ipValue(to as Ip),
-  );
 const isOnDefaultBridge = (side: Side) => networkAt(side) === defaultNetwork;
-const nodePorts = { first: 30_000, last: 32_767 };
 
 const model: Model = {
   /** Only its cluster knows where kube-proxy sends a connection. */
@@ -88,8 +84,7 @@ const model: Model = {
         snapshot
           .get(announcedRoutes)
           .routes.some(({ offer, network }) => offer?.cluster === host.cluster && cidrContains(network, ipv4)));
-    const isNodePort =
-      nodePorts.first <= port && port <= nodePorts.last && isAddressOf(snapshot, host.key, destination);
+    const isNodePort = nodePorts.from <= port && port <= nodePorts.to && isAddressOf(snapshot, host.key, destination);
     if (!isService && !isNodePort) return undefined;
     const sentence = `${destination} ${isService ? "is in the range of Services" : "may have a NodePort"} of the cluster ${host.cluster}, and only kube-proxy knows the pod behind it`;
     return {
@@ -100,6 +95,15 @@ const model: Model = {
       remedy: "Ask about the pod's own address",
     };
   },
+
+  whyNoRoute: (snapshot, client, destination) =>
+    whyUnused(
+      snapshot,
+      hostOf(snapshot.get(meshState), client.host),
+      client,
+      destination,
+      unusedOn(snapshot, client.host),
+    ),
 
   route(snapshot, translated) {
     const { host, entry, packet } = translated;
@@ -120,8 +124,7 @@ const model: Model = {
       entry.kind === "mesh" ? closedRoute(snapshot, entry.host, host, entry.network, hop.original) : undefined;
     if (closed !== undefined || isSwitched || familyOf(packet.destination) !== "IPv4") return closed;
     // A host that routes has given its facts for an earlier stage, or the decision is unknown already.
-    const facts = snapshot.facts(host.key, routeFacts);
-    const { plan } = facts ?? {};
+    const plan = snapshot.facts(host.key, routeFacts)?.plan;
     const isProbe = packet.protocol === "tcp" && packet.port === probePort && packet.destination === plan?.address;
     if (isProbe && isOnDefaultBridge(entry))
       return denied(
@@ -130,7 +133,14 @@ const model: Model = {
         `${host.name} resets connections to port ${probePort}, where gateways are probed`,
       );
     if (plan !== undefined && exit.kind !== "host" && isStranded(plan, hop)) return whyNoGateway(snapshot, hop);
-    return exit.kind === "outside" ? unusedRouteNote(snapshot, hop, facts?.unused ?? []) : undefined;
+    if (exit.kind !== "outside" || hop.earlier.length > 0 || hop.connection.from.kind === "outside") return undefined;
+    // Nothing drops a packet that ignores an announced route, but it usually misses the machine that the user means.
+    const { from } = hop.connection;
+    const client = from.kind === "container" ? from.endpoint : undefined;
+    if (client !== undefined && interfaceTowards(snapshot, host.key, packet.destination) !== undefined)
+      return undefined;
+    const reason = whyUnused(snapshot, host, client, packet.destination, unusedOn(snapshot, host.key));
+    return reason && { ...reason, verdict: "note" };
   },
 
   masquerade(snapshot, hop) {
@@ -140,15 +150,15 @@ const model: Model = {
     const { forwarded, twoWay, exitAddresses, masqueraded, usedByHost } = plan.guard;
     const own = () => hostSource(snapshot, host, exit, packet.destination);
     if (isOnDefaultBridge(entry) && !isOnDefaultBridge(exit)) {
-      if (translatedBy !== undefined && has(exitAddresses, original.destination)) return original.destination;
-      if (translatedBy !== undefined && has(forwarded, original.destination)) return own();
-      if (has(twoWay, packet.destination)) return packet.source;
-      return has(forwarded, packet.destination) ? own() : undefined;
+      if (translatedBy !== undefined && isInIntervals(exitAddresses, original.destination)) return original.destination;
+      if (translatedBy !== undefined && isInIntervals(forwarded, original.destination)) return own();
+      if (isInIntervals(twoWay, packet.destination)) return packet.source;
+      return isInIntervals(forwarded, packet.destination) ? own() : undefined;
     }
     if (!isOnDefaultBridge(exit)) return undefined;
-    if (isOnDefaultBridge(entry) && has(masqueraded, packet.destination)) return own();
-    if (isOrigin(plan, entry) && has(usedByHost, packet.destination)) return own();
-    const keepsSource = entry.kind !== "host" && translatedBy === undefined && has(twoWay, packet.source);
+    if (isOnDefaultBridge(entry) && isInIntervals(masqueraded, packet.destination)) return own();
+    if (isOrigin(plan, entry) && isInIntervals(usedByHost, packet.destination)) return own();
+    const keepsSource = entry.kind !== "host" && translatedBy === undefined && isInIntervals(twoWay, packet.source);
     return keepsSource ? packet.source : undefined;
   },
 
@@ -165,8 +175,10 @@ const model: Model = {
     );
   },
 
-  portBoundaries: () => [probePort, probePort + 1, nodePorts.first, nodePorts.last + 1],
+  portBoundaries: () => [probePort, probePort + 1, nodePorts.from, nodePorts.to + 1],
 };
+
+const unusedOn = (snapshot: Snapshot, host: PeerKey) => snapshot.facts(host, routeFacts)?.unused ?? [];
 
 function isOrigin({ origins }: Plan, side: Side): boolean {
   return side.kind === "outside" && origins.includes(side.interface ?? "");
@@ -195,8 +207,9 @@ function isStranded(plan: Plan, { entry, exit, packet, original, translatedBy }:
   if (!isOnDefaultBridge(entry) || !plan.containers.includes(packet.source)) return false;
   if (nextHopOf(plan, entry, packet) === "unreachable") return true;
   const { forwarded, exitAddresses } = plan.guard;
-  const isPublished = translatedBy !== undefined && has([...forwarded, ...exitAddresses], original.destination);
-  return !isOnDefaultBridge(exit) && !has(forwarded, packet.destination) && !isPublished;
+  const isPublished =
+    translatedBy !== undefined && isInIntervals([...forwarded, ...exitAddresses], original.destination);
+  return !isOnDefaultBridge(exit) && !isInIntervals(forwarded, packet.destination) && !isPublished;
 }
 
 /** The source check drops an exit gateway's replies if their source is in one of the host's own networks. */

@@ -4,10 +4,9 @@ import { cidrContains, parseIpv4 } from "../../base/address.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { publicIpv4 } from "../../base/public-address.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { Hop, Packet, Translated } from "../decision/connection.ts";
-import { type Host, hostOf, isInRange, type Mesh, meshState } from "../decision/mesh.ts";
-import { type Denial, denied, type Note } from "../decision/model.ts";
-import { interfaceTowards } from "../decision/routing.ts";
+import type { Packet, Translated } from "../decision/connection.ts";
+import { type Endpoint, type Host, hostOf, isInRange, type Mesh, meshState } from "../decision/mesh.ts";
+import { type Denial, denied } from "../decision/model.ts";
 import { SharedState, type Snapshot } from "../decision/snapshot.ts";
 import type { HostRoute } from "./announcements.ts";
 import { destinationText, isDefault } from "./destinations.ts";
@@ -140,38 +139,43 @@ export function whyNoGateway(snapshot: Snapshot, { host, packet, original }: Tra
 }
 
 /**
- * Returns a note if a sender's packet leaves by its host's own routes, although another host announces a route to the
- * destination. Nothing drops such a packet, but it usually misses the machine that the user means.
+ * Explains why a sender does not take the route that another host announces for the destination. Returns undefined if
+ * there is no such route. The route `default` does not count, because few senders are meant to take it.
+ * @param client undefined for the host's own programs
  */
-export function unusedRouteNote(snapshot: Snapshot, hop: Hop, unused: readonly UnusedRoute[]): Note | undefined {
-  const { host, entry, packet, earlier } = hop;
-  const route = earlier.length > 0 || entry.kind === "outside" ? undefined : routeFor(snapshot, packet.destination);
-  if (route === undefined || isDefault(route.network) || route.host === host.key) return undefined;
+export function whyUnused(
+  snapshot: Snapshot,
+  host: Host,
+  client: Endpoint | undefined,
+  destination: string,
+  unused: readonly UnusedRoute[],
+): Denial | undefined {
+  const route = routeFor(snapshot, destination);
+  if (route === undefined || isDefault(route.network) || (route.host === host.key && client === undefined))
+    return undefined;
+  const unusable = whyUnusable(snapshot, host, route, destination);
+  if (unusable !== undefined) return unusable;
   const network = destinationText(route.network);
-  const client = "endpoint" in entry ? entry.endpoint : undefined;
   const subject = `${client?.name ?? host.name} does not use the route to ${network}`;
-  const whyNot = (): Denial | undefined => {
-    if (client === undefined || route.offer !== undefined) {
-      const own = unused.find((candidate) => prefixContains(candidate.network, packet.destination));
-      if (own !== undefined) return denied("no_route", host, `${subject}, because ${own.reason}`, own.remedy);
-    }
-    if (client === undefined || interfaceTowards(snapshot, host.key, packet.destination) !== undefined)
-      return undefined;
-    const networks = snapshot
+  // Containers get the routes to Services from their host.
+  if (client === undefined || route.offer !== undefined) {
+    const own = unused.find((candidate) => prefixContains(candidate.network, destination));
+    return own && denied("no_route", host, `${subject}, because ${own.reason}`, own.remedy);
+  }
+  if (
+    !snapshot
       .get(meshState)
       .interfacesOf(client)
-      .map((own) => own.network);
-    if (!networks.includes(defaultNetwork))
-      return denied(
-        "no_route",
-        host,
-        `${subject}, because only the network weave has routes`,
-        "Attach it to that network too",
-      );
-    if (client.isPod) return denied("no_route", host, subject, `Give it the annotation weave.route: ${network}`);
-    const remedy = `Give it the label weave.route=${network}, or run weave attach --route ${network} ${client.name}`;
-    return denied("no_route", host, subject, remedy);
-  };
-  const reason = whyUnusable(snapshot, host, route, packet.destination) ?? whyNot();
-  return reason && { ...reason, verdict: "note" };
+      .some((own) => own.network === defaultNetwork)
+  )
+    return denied(
+      "no_route",
+      host,
+      `${subject}, because only the network weave has routes`,
+      "Attach it to that network too",
+    );
+  const remedy = client.isPod
+    ? `Give it the annotation weave.route: ${network}`
+    : `Give it the label weave.route=${network}, or run weave attach --route ${network} ${client.name}`;
+  return denied("no_route", host, subject, remedy);
 }
