@@ -15,7 +15,9 @@ export const HostEnforcementView = v.object({
     "`enforced`: the host has confirmed that the restrictions are on its disk and in its kernel. `pending`: it is reachable, and has not confirmed that. `failed`: it has tried, and keeps retrying. `offline`: it is not reachable, and gets the restrictions when it returns.",
   ),
   cause: about(
-    v.nullable(v.picklist(["not-asked", "silent", "not-admin", "missing-record", "busy", "failure", "offline"])),
+    v.nullable(
+      v.picklist(["not-asked", "silent", "old-key", "not-admin", "missing-record", "busy", "failure", "offline"]),
+    ),
     "A code for `reason`. Null if the host enforces the restrictions.",
   ),
   reason: about(v.nullable(v.string()), "Why the host does not count, as a clause that follows its name."),
@@ -53,10 +55,3 @@ export const enforcementRoutes = {
     errors: ["PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
 } as const;
-
-/** Summarizes a report: "enforced on 2 of 3 hosts". */
-export function enforcementSummary({ kinds, hosts }: EnforcementView): string {
-  const noun = kinds.every((kind) => kind === "invitations") ? "admin" : "host";
-  const count = hosts.filter(({ state }) => state === "enforced").length;
-  return `enforced on ${count} of ${hosts.length} ${noun}${hosts.length === 1 ? "" : "s"}`;
-}

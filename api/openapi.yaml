@@ -250,7 +250,7 @@ paths:
                             `offline`: it is not reachable, and gets the restrictions when it returns."
                         cause:
                           anyOf:
-                            - enum: [not-asked, silent, not-admin, missing-record, busy, failure, offline]
+                            - enum: [not-asked, silent, old-key, not-admin, missing-record, busy, failure, offline]
                               type: string
                             - {type: "null"}
                           description: A code for `reason`. Null if the host enforces the restrictions.

@@ -44,6 +44,8 @@ export const cliErrors = {
    * grants has been applied. Facts: hosts.
    */
   HOST_NOT_ACCEPTED: "refused",
+  /** A change that restricts access is stored, but some hosts do not enforce it. Facts: hosts. */
+  NOT_ENFORCED: "failed",
   /** Some hosts did not send their settings to `weave export`. Facts: hosts. */
   EXPORT_INCOMPLETE: "timeout",
   /** Only root can run the command. */

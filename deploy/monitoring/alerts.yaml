@@ -78,6 +78,14 @@ groups:
         annotations:
           summary: "A host joined with the token of the cluster {{ $labels.cluster }}, and no Node has its key."
           remedy: "On an admin: weave invite --cluster {{ $labels.cluster }} --replace. weave status names the host"
+      # Only admins export this metric. A host that is down has its own alert.
+      - alert: WeaveNotEnforced
+        expr: max by (name) (weave_enforcement_missing) > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.name }} is reachable, and does not enforce a policy, a removal or a revocation."
+          remedy: weave status on an admin
       # Warnings about single events end after ten minutes.
       - alert: WeaveWarning
         expr: max by (host, kind) (weave_warnings) > 0 unless on (host) weave_host_info{ephemeral="true"}

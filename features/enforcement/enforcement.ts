@@ -103,12 +103,8 @@ export class Enforcement {
     outcomeOf: (host: PeerKey, kind: RestrictionKind) => HostOutcome | undefined,
   ): EnforcementView {
     const { members, isAdmin, self, store } = this.#deps;
-    const replaced = previousKeyOf(store) === undefined ? undefined : members();
-    const circumstances = {
-      isAdmin: isAdmin(self),
-      newKey: replaced?.recoveryKey,
-      isOtherKeySeen: replaced?.otherKeySeen === true,
-    };
+    const hasNewKey = previousKeyOf(store) !== undefined;
+    const circumstances = { isAdmin: isAdmin(self), hasNewKey, isOtherKeySeen: hasNewKey && members().otherKeySeen };
     const rank = (outcome: HostOutcome | undefined) => worstFirst.indexOf(outcome?.state);
     const hosts = this.#members
       .get()

@@ -9,15 +9,15 @@ export interface Circumstances {
   readonly name: string;
   /** Whether this host is an admin. Only admins are told the reasons. */
   readonly isAdmin: boolean;
-  /** The fingerprint of the recovery key, if it has replaced another on this host. */
-  readonly newKey: string | undefined;
+  /** Whether the recovery key has replaced another on this host. */
+  readonly hasNewKey: boolean;
   /** Whether a neighbour still has another recovery key. */
   readonly isOtherKeySeen: boolean;
 }
 
 /** @param outcome undefined if the host has not been asked about the current records */
 export function explain(outcome: HostOutcome | undefined, circumstances: Circumstances): Finding {
-  const { name, isAdmin, newKey, isOtherKeySeen } = circumstances;
+  const { name, isAdmin, hasNewKey, isOtherKeySeen } = circumstances;
   const pending = (cause: Finding["cause"], reason: string, remedy: string): Finding => ({
     state: "pending",
     cause,
@@ -39,11 +39,11 @@ export function explain(outcome: HostOutcome | undefined, circumstances: Circums
   if (cause === "silent")
     return pending("silent", "does not answer", `Run weave status on ${name}, and weave launch if its router is down.`);
   if (cause === undefined)
-    return pending("busy", `is still working${details}`, `Run weave status --ready --wait 1m on ${name}.`);
+    return pending("busy", `is still working${details}`, `Run weave status --ready --wait 60 on ${name}.`);
   // A host with the previous recovery key may still take this host for an admin, and yet refuse its new records.
-  if (newKey !== undefined && (isOtherKeySeen || (isAdmin && cause === "not-admin"))) {
-    const remedy = `Run weave recover --accept ${newKey} on ${name}.`;
-    return pending("not-admin", "has not accepted the new recovery key", remedy);
+  if (hasNewKey && (isOtherKeySeen || (isAdmin && cause === "not-admin"))) {
+    const remedy = `Run weave recover --accept FINGERPRINT on ${name}, with the fingerprint from weave host ls --json on this host.`;
+    return pending("old-key", "has not accepted the new recovery key", remedy);
   }
   if (isAdmin && cause === "not-admin") {
     const remedy = `Run weave status on ${name}. If it has a new recovery key, this host must accept that with weave recover --accept.`;

@@ -17,10 +17,10 @@ const enforcementMetrics = [
   gauge<EnforcementView>(
     "enforcement_missing",
     "1 for each reachable host that does not enforce them. Only admins export it.",
-    ["peer", "cause"],
+    ["name", "cause"],
     ({ hosts }) =>
       hosts.flatMap(({ name, state, cause }) =>
-        state === "offline" || cause === null || cause === "not-asked" ? [] : [[1, { peer: name, cause }] as const],
+        state === "offline" || cause === null || cause === "not-asked" ? [] : [[1, { name, cause }] as const],
       ),
   ),
 ];

@@ -125,7 +125,7 @@ function warningsOf(
   if (status.members.otherKeySeen)
     add(
       "members",
-      "a host had another recovery key within the last minute, so ejections may not reach it. If this warning stays, run weave host ls --json on each host to compare the fingerprints; weave recover --accept FINGERPRINT changes one",
+      "a neighbour has another recovery key, so it and this host ignore each other's admins, with their policies, removals and revocations. Run weave status on the host where weave recover --new was run: it names the hosts that must still run weave recover --accept",
     );
   if (ipam.refused > 0) add("addresses", `${ipam.refused} address records were refused because a limit was reached`);
   if (status.values.crowding !== undefined)

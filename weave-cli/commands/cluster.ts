@@ -1,6 +1,8 @@
 /** `weave cluster ...`. */
+
 import { type Command, Option } from "commander";
 import { command, lazily } from "./command.ts";
+import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
   const cluster = command(program, {
@@ -14,17 +16,19 @@ export function addCommands(program: Command): void {
     ],
   }).enablePositionalOptions();
 
-  command(cluster, {
-    usage: "k3s [address]",
-    summary: "Prepare this host to be the server of a k3s cluster",
-    details:
-      "Run it before k3s's installer. ADDRESS is the IPv4 address at which all nodes reach this host. The command writes k3s's configuration and manifests, asks for this host's node role, and prints the installer's commands for the server and for the agents. The cluster's admins become root on this host.\n\nRun it again without ADDRESS to print the commands again, or to give the cluster a new release of weave. It keeps the tokens.",
-    examples: [
-      ["cluster k3s 203.0.113.1", "on an admin"],
-      ["cluster k3s --token TOKEN 203.0.113.1", "on another host, with a token from weave invite --cluster NAME"],
-      ["cluster k3s --replace-token", "on the server, if it is an admin, after a theft"],
-    ],
-  })
+  withWaitOptions(
+    command(cluster, {
+      usage: "k3s [address]",
+      summary: "Prepare this host to be the server of a k3s cluster",
+      details:
+        "Run it before k3s's installer. ADDRESS is the IPv4 address at which all nodes reach this host. The command writes k3s's configuration and manifests, asks for this host's node role, and prints the installer's commands for the server and for the agents. The cluster's admins become root on this host.\n\nRun it again without ADDRESS to print the commands again, or to give the cluster a new release of weave. It keeps the tokens.",
+      examples: [
+        ["cluster k3s 203.0.113.1", "on an admin"],
+        ["cluster k3s --token TOKEN 203.0.113.1", "on another host, with a token from weave invite --cluster NAME"],
+        ["cluster k3s --replace-token", "on the server, if it is an admin, after a theft"],
+      ],
+    }),
+  )
     .addOption(new Option("--name <NAME>", "the cluster's name in the mesh (default: k3s)").conflicts("token"))
     .option("--token <TOKEN>", "the cluster's token, or a file that holds it")
     .addOption(new Option("--replace-token", "cancel the cluster's token, and give it a new one").conflicts("token"))
@@ -39,16 +43,18 @@ export function addCommands(program: Command): void {
     examples: [["cluster join shop", ""]],
   }).action(lazily(async () => (await import("../membership/cluster.ts")).join));
 
-  command(cluster, {
-    usage: "approve <host> [cluster]",
-    summary: "Let a host be a node of the cluster that it asked for",
-    details:
-      "Run it on an admin, after weave cluster join on that host. The host can then speak for the cluster's pods, and the cluster's admins for the host's containers.",
-    examples: [
-      ["cluster approve office shop", ""],
-      ["cluster approve --undo office", "end the role; the host's pods lose their network"],
-    ],
-  })
+  withWaitOptions(
+    command(cluster, {
+      usage: "approve <host> [cluster]",
+      summary: "Let a host be a node of the cluster that it asked for",
+      details:
+        "Run it on an admin, after weave cluster join on that host. The host can then speak for the cluster's pods, and the cluster's admins for the host's containers.",
+      examples: [
+        ["cluster approve office shop", ""],
+        ["cluster approve --undo office", "end the role; the host's pods lose their network"],
+      ],
+    }),
+  )
     .option("--undo", "withdraw the approval")
     .action(lazily(async () => (await import("../membership/cluster.ts")).approve));
 

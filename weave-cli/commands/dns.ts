@@ -1,6 +1,8 @@
 /** Commands for the mesh's DNS. */
+
 import type { Command } from "commander";
 import { command, lazily, repeated } from "./command.ts";
+import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
   const dns = command(program, {
@@ -62,12 +64,14 @@ export function addCommands(program: Command): void {
     ],
   }).action(lazily(async () => (await import("../networks/dns.ts")).approve));
 
-  command(dns, {
-    usage: "revoke <name> <host>",
-    summary: "Withdraw the approval of a name",
-    details: "Run it on an admin. All hosts then ignore the wildcard, or the name's addresses outside the mesh.",
-    examples: [["dns revoke printer office", ""]],
-  }).action(lazily(async () => (await import("../networks/dns.ts")).revoke));
+  withWaitOptions(
+    command(dns, {
+      usage: "revoke <name> <host>",
+      summary: "Withdraw the approval of a name",
+      details: "Run it on an admin. All hosts then ignore the wildcard, or the name's addresses outside the mesh.",
+      examples: [["dns revoke printer office", ""]],
+    }),
+  ).action(lazily(async () => (await import("../networks/dns.ts")).revoke));
 
   command(dns, {
     usage: "lookup <name>",

@@ -1,6 +1,8 @@
 /** `weave host ...`. */
+
 import { type Command, Option } from "commander";
 import { allowOutdatedOption, command, lazily } from "./command.ts";
+import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
   const host = command(program, {
@@ -29,17 +31,19 @@ export function addCommands(program: Command): void {
     examples: [["host rename ubuntu-2 office", ""]],
   }).action(lazily(async () => (await import("../membership/host.ts")).rename));
 
-  command(host, {
-    usage: "confine <host> [networks...]",
-    summary: "Set the networks that a host may use",
-    details:
-      "Run it on an admin. NETWORKS replace those that the host had; the default network is named weave. All connected hosts enforce the change within seconds, also for open connections. After weave route approve --use a confined host can use a route too.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave host accept.",
-    examples: [
-      ["host confine vps weave", "only the default network"],
-      ["host confine vps weave shop_back", ""],
-      ["host confine --undo vps", "all networks and routes"],
-    ],
-  })
+  withWaitOptions(
+    command(host, {
+      usage: "confine <host> [networks...]",
+      summary: "Set the networks that a host may use",
+      details:
+        "Run it on an admin. NETWORKS replace those that the host had; the default network is named weave. The command waits until the other hosts enforce the change, also for open connections. After weave route approve --use a confined host can use a route too.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave host accept.",
+      examples: [
+        ["host confine vps weave", "only the default network"],
+        ["host confine vps weave shop_back", ""],
+        ["host confine --undo vps", "all networks and routes"],
+      ],
+    }),
+  )
     .option("--undo", "let the host use all networks")
     .addOption(allowOutdatedOption())
     .action(lazily(async () => (await import("../membership/host.ts")).confine));
@@ -57,18 +61,20 @@ export function addCommands(program: Command): void {
     .option("--all", "use all networks that an admin grants")
     .action(lazily(async () => (await import("../membership/host.ts")).accept));
 
-  command(host, {
-    usage: "rm <hosts...>",
-    summary: "Remove hosts from the mesh",
-    details:
-      "HOSTS are names, or ids from weave host ls. Run it on an admin: all members then refuse the host, and the token with which it joined is cancelled. To remove an admin, you need the recovery phrase.\n\nWith --password-file or --open, run it on any host. It cannot lock a host out there: the host can join again with a new identity.",
-    examples: [
-      ["host rm host3", "its addresses return to the mesh after a day"],
-      ["host rm --now host3", "if it will never return, and all other hosts are connected"],
-      ["host rm --keep-token host3", "other hosts still need the token with which it joined"],
-      ["host rm --undo host3", ""],
-    ],
-  })
+  withWaitOptions(
+    command(host, {
+      usage: "rm <hosts...>",
+      summary: "Remove hosts from the mesh",
+      details:
+        "HOSTS are names, or ids from weave host ls. Run it on an admin: all members then refuse the host, and the token with which it joined is cancelled. To remove an admin, you need the recovery phrase.\n\nWith --password-file or --open, run it on any host. It cannot lock a host out there: the host can join again with a new identity.",
+      examples: [
+        ["host rm host3", "its addresses return to the mesh after a day"],
+        ["host rm --now host3", "if it will never return, and all other hosts are connected"],
+        ["host rm --keep-token host3", "other hosts still need the token with which it joined"],
+        ["host rm --undo host3", ""],
+      ],
+    }),
+  )
     .option(
       "--now",
       "return the addresses to the mesh now. If the host is alive, two containers may get the same address",

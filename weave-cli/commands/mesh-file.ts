@@ -1,6 +1,8 @@
 /** `weave apply`, `weave diff` and `weave export`. */
+
 import type { Command } from "commander";
 import { allowOutdatedOption, command, lazily, repeated } from "./command.ts";
+import { withWaitOptions } from "./wait-options.ts";
 
 const load = () => import("../mesh-file/commands.ts");
 
@@ -16,17 +18,19 @@ function withOptions(made: Command): Command {
 export function addCommands(program: Command): void {
   program.commandsGroup("The mesh in a file:");
   withOptions(
-    command(program, {
-      usage: "apply <file>",
-      summary: "Apply this host's part of a mesh file",
-      details:
-        "Run it on each host, with the same FILE; - is standard input. A host applies its own exposure, routes, names and published ports. An admin also applies networks, policies, confinements and approvals. An invalid file changes nothing. Preview the changes with weave diff FILE, and get a first file from weave export.\n\nThe exit status is 0 also if something waits for another host. It is 5 if a grant or a policy names a host whose key is neither in the file nor accepted.",
-      examples: [
-        ["apply mesh.yaml", ""],
-        ["apply mesh.yaml --accept vps", "after vps has joined with a new key"],
-        ["apply mesh.yaml --prune", "also remove what the file lacks"],
-      ],
-    }),
+    withWaitOptions(
+      command(program, {
+        usage: "apply <file>",
+        summary: "Apply this host's part of a mesh file",
+        details:
+          "Run it on each host, with the same FILE; - is standard input. A host applies its own exposure, routes, names and published ports. An admin also applies networks, policies, confinements and approvals. An invalid file changes nothing. Preview the changes with weave diff FILE, and get a first file from weave export.\n\nThe exit status is 0 also if something waits for weave apply on another host. On an admin, it is 1 if a reachable host does not enforce the policies, confinements and revocations, and 5 if a grant or a policy names a host whose key is neither in the file nor accepted.",
+        examples: [
+          ["apply mesh.yaml", ""],
+          ["apply mesh.yaml --accept vps", "after vps has joined with a new key"],
+          ["apply mesh.yaml --prune", "also remove what the file lacks"],
+        ],
+      }),
+    ),
   )
     .addOption(allowOutdatedOption())
     .action(lazily(async () => (await load()).apply));

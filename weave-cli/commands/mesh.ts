@@ -4,6 +4,7 @@ import { type Command, Option } from "commander";
 import { defaultInvitation, defaultRange, usesMax } from "../../api/defaults.ts";
 import { command, lazily, repeated } from "./command.ts";
 import { addLaunchFlags } from "./launch-flags.ts";
+import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Mesh:");
@@ -36,22 +37,24 @@ export function addCommands(program: Command): void {
     (await import("../launch/launch.ts")).launch(peers, { ...options, join: token }),
   );
 
-  command(program, {
-    usage: "invite",
-    summary: "Print a token with which a new host can join",
-    details:
-      "Run it on an admin host, normally the first host of the mesh. A token for one host works only while this admin runs. Any admin honours a token for several hosts; admins that cannot reach each other may together exceed its count.",
-    examples: [
-      ["invite", "for one host, within an hour"],
-      ["invite --uses 20 --expires 30d", "for hosts that are started automatically"],
-      ["invite --uses 20 --ephemeral --expires 90d", "for up to 20 short-lived hosts at a time"],
-      ["invite --network robots", "for a host that may use only the network robots"],
-      ["invite --cluster shop", "for all nodes of a Kubernetes cluster"],
-      ["invite --cluster shop --replace", "after the cluster's token was stolen"],
-      ["invite --connect 203.0.113.10", "for a public host, if all members are behind NATs"],
-      ["invite --cancel 3f2a9c0b11de", "weave host ls shows the ID"],
-    ],
-  })
+  withWaitOptions(
+    command(program, {
+      usage: "invite",
+      summary: "Print a token with which a new host can join",
+      details:
+        "Run it on an admin host, normally the first host of the mesh. A token for one host works only while this admin runs. Any admin honours a token for several hosts; admins that cannot reach each other may together exceed its count.",
+      examples: [
+        ["invite", "for one host, within an hour"],
+        ["invite --uses 20 --expires 30d", "for hosts that are started automatically"],
+        ["invite --uses 20 --ephemeral --expires 90d", "for up to 20 short-lived hosts at a time"],
+        ["invite --network robots", "for a host that may use only the network robots"],
+        ["invite --cluster shop", "for all nodes of a Kubernetes cluster"],
+        ["invite --cluster shop --replace", "after the cluster's token was stolen"],
+        ["invite --connect 203.0.113.10", "for a public host, if all members are behind NATs"],
+        ["invite --cancel 3f2a9c0b11de", "weave host ls shows the ID"],
+      ],
+    }),
+  )
     .option(
       "--uses <COUNT>",
       `number of hosts that the token admits (default: ${defaultInvitation.uses}; for a cluster ${usesMax})`,
@@ -105,17 +108,19 @@ export function addCommands(program: Command): void {
     .option("--ipalloc-range <CIDR>", "range of the containers' addresses", defaultRange)
     .action(lazily(async () => (await import("../membership/prepare.ts")).prepare));
 
-  command(program, {
-    usage: "recover",
-    summary: "Make this host an admin, with the recovery phrase",
-    details:
-      "Use it to add a second admin, or to replace one that is lost or stolen. It asks for the phrase. If the phrase itself is lost or stolen, use --new.",
-    examples: [
-      ["recover", ""],
-      ["recover --dismiss host1", "replace the admin host1; members that this host knows stay"],
-      ["recover --new", "replace the phrase; prints the command for all other hosts"],
-    ],
-  })
+  withWaitOptions(
+    command(program, {
+      usage: "recover",
+      summary: "Make this host an admin, with the recovery phrase",
+      details:
+        "Use it to add a second admin, or to replace one that is lost or stolen. It asks for the phrase. If the phrase itself is lost or stolen, use --new.",
+      examples: [
+        ["recover", ""],
+        ["recover --dismiss host1", "replace the admin host1; members that this host knows stay"],
+        ["recover --new", "replace the phrase; prints the command for all other hosts"],
+      ],
+    }),
+  )
     .option("--dismiss <HOST>", "make the admin HOST an ordinary member; repeatable", repeated)
     .addOption(
       new Option("--new", "make a new phrase, and dismiss all other admins").conflicts(["dismiss", "phraseFile"]),

@@ -1,6 +1,8 @@
 /** `weave policy ...`. */
+
 import { type Command, Option } from "commander";
 import { allowOutdatedOption, command, lazily } from "./command.ts";
+import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
   const policy = command(program, {
@@ -26,32 +28,36 @@ export function addCommands(program: Command): void {
     ],
   }).action(lazily(async () => (await import("../policy/policy-suggest.ts")).suggest));
 
-  command(policy, {
-    usage: "apply <paths...>",
-    summary: "Apply policies from files or folders to the whole mesh",
-    details:
-      "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. Established connections end if the policies forbid them. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl. The command lists the connections of the last week that the policies refuse. Exit status of --dry-run: 0: none is refused; 1: some are; 6: none is known, but the record of a host is missing or incomplete.",
-    examples: [
-      ["policy apply policies/", "all manifests in a folder"],
-      ["policy apply deny-all.yaml", ""],
-      ["policy apply --dry-run shop.yaml", "see what it would refuse"],
-      ["policy apply -", "from standard input"],
-    ],
-  })
+  withWaitOptions(
+    command(policy, {
+      usage: "apply <paths...>",
+      summary: "Apply policies from files or folders to the whole mesh",
+      details:
+        "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. The command waits until all reachable hosts enforce the policies, and fails if one does not. Established connections end if the policies forbid them. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl. The command lists the connections of the last week that the policies refuse. Exit status of --dry-run: 0: none is refused; 1: some are; 6: none is known, but the record of a host is missing or incomplete.",
+      examples: [
+        ["policy apply policies/", "all manifests in a folder"],
+        ["policy apply deny-all.yaml", ""],
+        ["policy apply --dry-run shop.yaml", "see what it would refuse"],
+        ["policy apply -", "from standard input"],
+      ],
+    }),
+  )
     .option("--dry-run", "apply nothing, and list the recorded connections that the files would refuse")
     .addOption(allowOutdatedOption())
     .action(lazily(async () => (await import("../policy/policy-apply.ts")).apply));
 
-  command(policy, {
-    usage: "rm <policy>",
-    summary: "Remove a policy from the whole mesh",
-    details:
-      "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them.",
-    examples: [
-      ["policy rm shop/db", ""],
-      ["policy rm guard", "a ClusterNetworkPolicy"],
-    ],
-  })
+  withWaitOptions(
+    command(policy, {
+      usage: "rm <policy>",
+      summary: "Remove a policy from the whole mesh",
+      details:
+        "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them.",
+      examples: [
+        ["policy rm shop/db", ""],
+        ["policy rm guard", "a ClusterNetworkPolicy"],
+      ],
+    }),
+  )
     .option("--cluster", "remove the ClusterNetworkPolicy with this name")
     .action(lazily(async () => (await import("../policy/policy-apply.ts")).withdraw));
 

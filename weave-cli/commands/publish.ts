@@ -1,6 +1,8 @@
 /** `weave publish ...`. */
+
 import type { Command } from "commander";
 import { command, lazily } from "./command.ts";
+import { withWaitOptions } from "./wait-options.ts";
 
 const network = ["--network <name>", "the container's network (default: weave)"] as const;
 
@@ -39,12 +41,14 @@ export function addCommands(program: Command): void {
     examples: [["publish ls", ""]],
   }).action(lazily(async () => (await import("../networks/publish.ts")).list));
 
-  command(publish, {
-    usage: "approve <host> <container> <port>",
-    summary: "Allow a host to publish ports of a container",
-    details: "Run it on an admin. At these ports of the container, the host can pose as any public address.",
-    examples: [["publish approve vps mail 25", ""]],
-  })
+  withWaitOptions(
+    command(publish, {
+      usage: "approve <host> <container> <port>",
+      summary: "Allow a host to publish ports of a container",
+      details: "Run it on an admin. At these ports of the container, the host can pose as any public address.",
+      examples: [["publish approve vps mail 25", ""]],
+    }),
+  )
     .option(network[0], network[1])
     .option("--undo", "withdraw the approval, and end its connections")
     .action(lazily(async () => (await import("../networks/publish.ts")).approve));

@@ -1,6 +1,8 @@
 /** `weave route ...`. */
+
 import type { Command } from "commander";
 import { command, lazily, repeated } from "./command.ts";
+import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
   const route = command(program, {
@@ -80,15 +82,17 @@ export function addCommands(program: Command): void {
     .option("--undo", "take back every acceptance within NETWORK")
     .action(lazily(async () => (await import("../networks/route.ts")).accept));
 
-  command(route, {
-    usage: "revoke <network> <host>",
-    summary: "Withdraw the approval of a route",
-    details: "Run it on an admin. It also removes the route of a host that is gone.",
-    examples: [
-      ["route revoke 192.168.5.0/24 office", ""],
-      ["route revoke --use 192.168.5.50/32 vps", ""],
-    ],
-  })
+  withWaitOptions(
+    command(route, {
+      usage: "revoke <network> <host>",
+      summary: "Withdraw the approval of a route",
+      details: "Run it on an admin. It also removes the route of a host that is gone.",
+      examples: [
+        ["route revoke 192.168.5.0/24 office", ""],
+        ["route revoke --use 192.168.5.50/32 vps", ""],
+      ],
+    }),
+  )
     .option("--use", "withdraw an approval that was given with --use")
     .action(lazily(async () => (await import("../networks/route.ts")).revoke));
 }

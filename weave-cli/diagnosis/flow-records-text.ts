@@ -5,7 +5,7 @@ import { duration } from "../render.ts";
 const missingTexts = {
   silent: " did not answer",
   off: " counted no flows",
-  refused: " refused to answer, because this host is not an admin",
+  refused: " refused to answer, because this host is not accepted as an admin there",
 } as const;
 
 /** @example ["h1, h2 watched for 7d 0h", "h3 watched for 2h 5m"] */

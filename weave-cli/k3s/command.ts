@@ -1,4 +1,5 @@
 /** `weave cluster k3s`: writes the files that the k3s server reads at its start, and makes this host a cluster node. */
+
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -14,14 +15,15 @@ import { readText } from "../../host/files/text-file.ts";
 import { installation } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
 import { isMeantAsToken, tokenIn } from "../../kube/controller/secret.ts";
+import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { assertRoot, cliError } from "../error.ts";
 import { requestNodeRole } from "../membership/cluster.ts";
 import { warnOfDenials } from "../membership/members.ts";
-import { note, type OutputOptions, print } from "../output.ts";
+import { note, print } from "../output.ts";
 import { packChart } from "./chart.ts";
 import { installerCommands, type K3sSettings, manifests, serverConfiguration, settingsIn } from "./files.ts";
 
-export interface K3sOptions extends OutputOptions {
+export interface K3sOptions extends WaitOptions {
   readonly name?: string;
   readonly token?: string;
   readonly replaceToken?: boolean;
@@ -84,10 +86,17 @@ export async function prepareK3s(given: string | undefined, options: K3sOptions)
     settings,
     createHash("sha256").update(readFileSync(files.authority)).digest("hex"),
   );
-  const result = { changed: changed || written.includes(true), cluster, approveCommand, commands };
-  print(options, { ...result, files: [files.configuration, files.manifests] }, (shown) =>
-    resultText(shown, status.router.port, stored !== undefined && stored.meshToken !== meshToken),
-  );
+  const result = {
+    changed: changed || written.includes(true),
+    cluster,
+    approveCommand,
+    commands,
+    files: [files.configuration, files.manifests],
+  };
+  const render = (shown: typeof result) =>
+    resultText(shown, status.router.port, stored !== undefined && stored.meshToken !== meshToken);
+  if (options.replaceToken) await printEnforced(client, options, { kinds: ["invitations"] }, result, render);
+  else print(options, result, render);
 }
 
 /**

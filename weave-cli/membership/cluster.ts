@@ -1,8 +1,10 @@
 /** `weave cluster join`, `approve` and `leave`. */
+
 import { WeaveClient } from "../../api/client.ts";
 import { invalidField } from "../../api/error.ts";
 import { findHost } from "../../api/host-lookup.ts";
 import type { MemberView } from "../../api/members.ts";
+import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, type OutputOptions, print } from "../output.ts";
 
 export async function join(cluster: string, { json = false }: OutputOptions): Promise<void> {
@@ -28,15 +30,16 @@ export async function requestNodeRole(client: WeaveClient, cluster: string) {
 export async function approve(
   host: string,
   cluster: string | undefined,
-  { json = false, undo = false }: OutputOptions & { readonly undo?: boolean },
+  options: WaitOptions & { readonly undo?: boolean },
 ): Promise<void> {
+  const { json = false, undo = false } = options;
   const client = new WeaveClient();
   if (undo) {
     const role = (await memberOf(client, host))?.nodeRole;
     if (cluster !== undefined && role && role.cluster !== cluster)
       throw invalidField("cluster", `${host} has joined the cluster ${role.cluster}, not ${cluster}`);
     const { changed } = await client.call("DELETE /v1/cluster/approvals/{host}", { host });
-    print({ json }, { changed, host }, () =>
+    await printEnforced(client, options, { kinds: ["members"] }, { changed, host }, () =>
       changed ? `${host} is no longer a node. Remove its Node with kubectl delete node` : `${host} had no approval`,
     );
     return;

@@ -8,6 +8,7 @@ import { findHost } from "../../api/host-lookup.ts";
 import type { MembersView } from "../../api/members.ts";
 import { ownNetworksText, unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
 import { escapeControls } from "../../base/printable.ts";
+import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, print } from "../output.ts";
 import { type EjectOptions, eject, membersText, waitingText } from "./members.ts";
 
@@ -31,10 +32,10 @@ export async function confine(
   host: string,
   named: readonly string[],
   {
-    json = false,
     undo = false,
     allowOutdated = false,
-  }: { readonly json?: boolean; readonly undo?: boolean; readonly allowOutdated?: boolean },
+    ...options
+  }: WaitOptions & { readonly undo?: boolean; readonly allowOutdated?: boolean },
 ): Promise<void> {
   if (undo === named.length > 0)
     throw invalidField(
@@ -47,11 +48,14 @@ export async function confine(
   const { members } = await client.call("GET /v1/members");
   const member = findHost(host, members, ({ state }) => state !== "ejected");
   const waiting = member && unacceptedGrant(member);
-  print({ json }, { changed, host, networks, awaitedCommand: waiting?.command ?? null }, () => {
+  const result = { changed, host, networks, awaitedCommand: waiting?.command ?? null };
+  const render = () => {
     const granted =
       networks === null ? `${host} may use all networks` : `${host} is confined to ${networks.join(", ")}`;
     return member && waiting ? `${granted}\n${waitingText(member)}` : granted;
-  });
+  };
+  if (undo) print(options, result, render);
+  else await printEnforced(client, options, { kinds: ["members"], except: [member?.key ?? host] }, result, render);
 }
 
 export async function accept(

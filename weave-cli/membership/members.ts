@@ -16,12 +16,13 @@ import { takeoverWaitText } from "../../api/takeover-wait.ts";
 import type { WeaveError } from "../../base/error.ts";
 import { pushAll } from "../../base/lists.ts";
 import { warnOfClocks } from "../doctor/clock.ts";
-import { note, type OutputOptions, print } from "../output.ts";
+import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
+import { note, print } from "../output.ts";
 import { duration, table } from "../render.ts";
 import { readSettings, storedValue, storeSettings, withChanges } from "../service/stored-settings.ts";
 import { warnIfAdminNode } from "./cluster.ts";
 
-export interface InviteOptions extends OutputOptions {
+export interface InviteOptions extends WaitOptions {
   readonly uses?: string;
   readonly network?: readonly string[];
   /** How long an ephemeral host may be gone before it is ejected, such as `30m`. */
@@ -34,11 +35,14 @@ export interface InviteOptions extends OutputOptions {
   readonly cancel?: string;
 }
 
-export async function invite({ json = false, ...options }: InviteOptions): Promise<void> {
+const cancellation: Change = { kinds: ["invitations"] };
+
+export async function invite(options: InviteOptions): Promise<void> {
+  const { json = false } = options;
   const client = new WeaveClient();
   if (options.cancel !== undefined) {
     const answer = await client.call("DELETE /v1/members/invitations/{id}", { id: options.cancel });
-    print({ json }, answer, () => `invitation ${options.cancel} is cancelled`);
+    await printEnforced(client, options, cancellation, answer, () => `invitation ${options.cancel} is cancelled`);
     return;
   }
   const uses = options.uses === undefined ? undefined : usesOf(options.uses);
@@ -54,7 +58,8 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
   });
   await warnOfClocks(client);
   const { router, ipam } = await client.call("GET /v1/status");
-  print({ json }, { changed: true, ...invited }, ({ token, id, networks, ephemeralSeconds, cluster }) =>
+  const result = { changed: true, ...invited };
+  const render = ({ token, id, networks, ephemeralSeconds, cluster }: typeof result) =>
     [
       ...(cluster === null
         ? [
@@ -76,8 +81,9 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
         : [
             `a host that is gone for ${options.ephemeral ?? duration(1_000 * ephemeralSeconds)} is ejected, and one that powers off leaves at once`,
           ]),
-    ].join("\n"),
-  );
+    ].join("\n");
+  if (options.replace) await printEnforced(client, options, cancellation, result, render);
+  else print({ json }, result, render);
   if (options.connect !== undefined && invited.addresses.length === 0) await noteUnreached(client, options.connect);
   if (invited.cluster !== null) await warnOfDenials(client, invited.cluster);
   const unmapped = router.warnings.find((text) => text.startsWith(portMappingTexts.failed));
@@ -147,7 +153,7 @@ function usesOf(text: string): number {
   throw invalidField("uses", `--uses ${text} is not valid. Use a number from 1 to ${usesMax}`);
 }
 
-interface PhraseOptions extends OutputOptions {
+interface PhraseOptions extends WaitOptions {
   readonly phraseFile?: string;
 }
 
@@ -204,7 +210,8 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
     (member) => member.state === "ejected" && peers.some((peer) => findHost(peer, [member]) !== undefined),
   );
   const hadAddresses = owners.some(({ id, addresses }) => addresses > 0 && ejected.some((host) => host.id === id));
-  print({ json }, { changed, peers }, () => {
+  // An ejection may also cancel the host's invitation.
+  await printEnforced(client, options, { kinds: ["members", "invitations"] }, { changed, peers }, () => {
     if (!changed) return `ejected ${hosts} already`;
     return awaited.length > 0 ? `ejected ${hosts}` : ejectionText(hosts, now, hadAddresses);
   });
@@ -263,7 +270,8 @@ const reviewAdvice = `All admissions, ejections and policies stay. If an attacke
   weave host ls      correct with weave host rm and weave host rm --undo
   weave policy ls    correct with weave policy apply and weave policy rm`;
 
-export async function recover({ json = false, dismiss = [], ...options }: RecoverOptions): Promise<void> {
+export async function recover({ dismiss = [], ...options }: RecoverOptions): Promise<void> {
+  const { json = false } = options;
   const client = new WeaveClient();
   if (options.new === true) {
     const key = await client.call("POST /v1/members/recovery-key");
@@ -278,7 +286,7 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
       { json },
       { changed: true, ...key },
       ({ fingerprint }) =>
-        `this host is the only admin now. On every other host, run:\n\n  weave recover --accept ${fingerprint}\n\n${reviewAdvice}`,
+        `this host is the only admin now. On every other host, run:\n\n  weave recover --accept ${fingerprint}\n\nUntil then, a host trusts the old phrase and the old admins. weave status lists such hosts.\n\n${reviewAdvice}`,
     );
   } else if (options.accept !== undefined) {
     note("weave: waiting for the records of the new recovery key, up to 30 s");
@@ -292,11 +300,11 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
       dismiss,
     });
     warnOfLosses(answer);
-    print({ json }, { ...answer, ...(await client.call("GET /v1/members")) }, (members) =>
-      dismiss.length === 0
-        ? "this host is an admin"
-        : `this host is an admin, and dismissed ${dismiss.join(" ")}\n\n${membersText(members)}\n\n${reviewAdvice}`,
-    );
+    const result = { ...answer, ...(await client.call("GET /v1/members")) };
+    const render = (members: MembersView) =>
+      `this host is an admin, and dismissed ${dismiss.join(" ")}\n\n${membersText(members)}\n\n${reviewAdvice}\n`;
+    if (dismiss.length === 0) print({ json }, result, () => "this host is an admin");
+    else await printEnforced(client, options, { kinds: ["members"], except: dismiss }, result, render);
   }
   await warnIfAdminNode(client);
 }

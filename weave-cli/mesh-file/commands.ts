@@ -1,8 +1,11 @@
 /** `weave apply`, `weave diff` and `weave export`. */
+
 import { readFileSync } from "node:fs";
 import { text as textOf } from "node:stream/consumers";
 import { WeaveClient } from "../../api/client.ts";
+import type { RequestOf } from "../../api/routes.ts";
 import { escapeControls } from "../../base/printable.ts";
+import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { note, type OutputOptions, print, printLines } from "../output.ts";
 import { type ApplyOptions, applyFile, diffFile, exportMesh } from "./operations.ts";
@@ -10,7 +13,7 @@ import type { Plan, UnacceptedHost } from "./plan.ts";
 import { type ReadFile, readMeshFile } from "./read.ts";
 import type { Step } from "./step.ts";
 
-type Options = ApplyOptions & OutputOptions;
+type Options = ApplyOptions & WaitOptions;
 
 const signs = { add: "+", change: "~", remove: "-" } as const;
 
@@ -24,11 +27,15 @@ export async function apply(path: string, options: Options): Promise<void> {
   const problems = published.flatMap(({ hostPorts, problem }) =>
     problem ? `the published port ${hostPorts} ${problem}` : [],
   );
-  report(
+  const { result, text } = reportOf(
     { ...plan, warnings: [...plan.warnings, ...problems] },
-    options,
     plan.steps.length > 0 ? [] : ["Nothing to change on this host."],
   );
+  // Only an admin's steps concern other hosts. It waits even without steps, so that a repeated run checks again.
+  const { admin } = await client.call("GET /v1/members");
+  if (admin) await printEnforced(client, options, changeOf(plan), result, () => text);
+  else print(options, result, () => text);
+  noteWarnings(result, options);
   if (plan.unaccepted.length === 0) return;
   const hosts = plan.unaccepted.map(({ name }) => name).join(", ");
   throw cliError(
@@ -42,7 +49,9 @@ export async function apply(path: string, options: Options): Promise<void> {
 
 export async function diff(path: string, options: Options): Promise<void> {
   const plan = await diffFile(new WeaveClient(), await load(path), options);
-  report(plan, options, plan.steps.map(stepText));
+  const { result, text } = reportOf(plan, plan.steps.map(stepText));
+  print(options, result, () => text);
+  noteWarnings(result, options);
   if (plan.steps.length + plan.unaccepted.length > 0) process.exitCode = 1;
 }
 
@@ -63,8 +72,16 @@ async function load(path: string): Promise<ReadFile> {
   return readMeshFile(path, text);
 }
 
-/** Prints a plan. The text starts with `lines`, and goes on with the unaccepted hosts and the settings that wait. */
-function report({ steps, waiting, unaccepted, warnings }: Plan, options: Options, lines: readonly string[]): void {
+/** All restrictions are awaited, but not on a host that the plan has confined. */
+function changeOf({ steps }: Plan): Change {
+  const confinements = steps.filter(
+    ({ phase, call }) => phase === "close" && call.route === "POST /v1/members/confine",
+  );
+  return { except: confinements.map(({ call }) => (call.request as RequestOf<"POST /v1/members/confine">).peer) };
+}
+
+/** Describes a plan, as JSON and as text. The text starts with `lines`, and goes on with the unaccepted hosts and the settings that wait. */
+function reportOf({ steps, waiting, unaccepted, warnings }: Plan, lines: readonly string[]) {
   const changes = steps.map(({ action, host, setting, replaces }) => ({
     action,
     host: host ?? null,
@@ -75,7 +92,10 @@ function report({ steps, waiting, unaccepted, warnings }: Plan, options: Options
   const text = [...lines, ...unaccepted.flatMap(unacceptedText), ...waits]
     .map((line) => escapeControls(line))
     .join("\n");
-  print(options, { changed: steps.length > 0, changes, waiting, unaccepted, warnings }, () => text);
+  return { result: { changed: steps.length > 0, changes, waiting, unaccepted, warnings }, text };
+}
+
+function noteWarnings({ warnings }: Pick<Plan, "warnings">, options: Options): void {
   if (!options.json) for (const warning of warnings) note(escapeControls(`weave: warning: ${warning}`));
 }
 

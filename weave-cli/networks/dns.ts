@@ -6,6 +6,7 @@ import { apiError, invalidField } from "../../api/error.ts";
 import type { NameRequest, NamesView } from "../../api/names.ts";
 import { ipOf, isIp } from "../../base/ip.ts";
 import { isRuntimeId } from "../../host/containers/attachment.ts";
+import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { note, print } from "../output.ts";
 import { table } from "../render.ts";
@@ -42,8 +43,10 @@ export async function approve(name: string, host: string, options: NameOptions):
   print(options, answer, () => `${host} may add the name ${name}`);
 }
 
-export async function revoke(name: string, host: string, { json = false }: NameOptions): Promise<void> {
-  print({ json }, await new WeaveClient().call("DELETE /v1/names/approvals", { name, host }), () => "");
+export async function revoke(name: string, host: string, options: WaitOptions): Promise<void> {
+  const client = new WeaveClient();
+  const answer = await client.call("DELETE /v1/names/approvals", { name, host });
+  await printEnforced(client, options, { kinds: ["names"] }, answer, () => "");
 }
 
 /**

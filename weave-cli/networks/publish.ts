@@ -1,10 +1,12 @@
 /** `weave publish ...`. */
+
 import { WeaveClient } from "../../api/client.ts";
 import type { PublicationView } from "../../api/publish.ts";
-import { note, type OutputOptions, print } from "../output.ts";
+import { printEnforced, type WaitOptions } from "../enforcement.ts";
+import { note, print } from "../output.ts";
 import { table } from "../render.ts";
 
-interface Options extends OutputOptions {
+interface Options extends WaitOptions {
   readonly network?: string;
   readonly masquerade?: boolean;
   readonly host?: string;
@@ -35,10 +37,17 @@ export async function list(options: Options): Promise<void> {
   );
 }
 
-export async function approve(host: string, name: string, ports: string, { json = false, network, undo }: Options) {
-  const request = { host, name, ports, network };
-  const answer = await new WeaveClient().call(`${undo ? "DELETE" : "PUT"} /v1/published/approvals`, request);
-  print({ json }, answer, () => `${host} may ${undo ? "not " : ""}publish ${ports} of ${name}`);
+export async function approve(host: string, name: string, ports: string, { network, undo, ...options }: Options) {
+  const client = new WeaveClient();
+  const answer = await client.call(`${undo ? "DELETE" : "PUT"} /v1/published/approvals`, {
+    host,
+    name,
+    ports,
+    network,
+  });
+  const render = () => `${host} may ${undo ? "not " : ""}publish ${ports} of ${name}`;
+  if (undo) await printEnforced(client, options, { kinds: ["ports"] }, answer, render);
+  else print(options, answer, render);
 }
 
 function publishedText(published: readonly PublicationView[]): string {

@@ -10,6 +10,7 @@ import { isIp, parsePrefix, prefixContains } from "../../base/ip.ts";
 import { isPrivateNetwork } from "../../base/public-address.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import { explainingWait } from "../containers/address-wait.ts";
+import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, type OutputOptions, print } from "../output.ts";
 import { routesText } from "./routes-text.ts";
 
@@ -109,9 +110,11 @@ function machineIn(network: string, text: string): { readonly name: string; read
 export async function revoke(
   network: string,
   host: string,
-  { json = false, use = false }: ApprovalOptions,
+  { use = false, ...options }: ApprovalOptions & WaitOptions,
 ): Promise<void> {
-  print({ json }, await new WeaveClient().call("DELETE /v1/routes/approvals", { network, host, use }), () => "");
+  const client = new WeaveClient();
+  const answer = await client.call("DELETE /v1/routes/approvals", { network, host, use });
+  await printEnforced(client, options, { kinds: ["routes"] }, answer, () => "");
 }
 
 export async function list({ json = false, bird = false }: OutputOptions & { bird?: boolean }): Promise<void> {

@@ -1,4 +1,5 @@
 /** `weave policy apply` and `weave policy rm`: manage Kubernetes policy manifests in a mesh without Kubernetes. */
+
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
@@ -8,8 +9,9 @@ import { WeaveClient } from "../../api/client.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
 import { type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
+import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
-import { note, print } from "../output.ts";
+import { note } from "../output.ts";
 import { lineOf } from "./manifest-line.ts";
 import { applyAndReport, printDryRun } from "./policy-dry-run.ts";
 
@@ -46,11 +48,12 @@ export const asKubectl = {
 export async function apply(
   paths: readonly string[],
   {
-    json = false,
     dryRun = false,
     allowOutdated = false,
-  }: { readonly json?: boolean; readonly dryRun?: boolean; readonly allowOutdated?: boolean },
+    ...options
+  }: WaitOptions & { readonly dryRun?: boolean; readonly allowOutdated?: boolean },
 ): Promise<void> {
+  const { json = false } = options;
   const manifests = (await Promise.all(paths.map(filesAt))).flat().flatMap(([file, text]) => manifestsIn(file, text));
   if (manifests.length === 0) throw unusable(paths.join(" "), "has no manifest");
   const client = new WeaveClient();
@@ -58,7 +61,7 @@ export async function apply(
   try {
     const request = { manifests: manifests.map(({ value }) => value) };
     if (dryRun) await printDryRun(client, request, json);
-    else await applyAndReport(client, { ...request, allowOutdated }, json, appliedText);
+    else await applyAndReport(client, { ...request, allowOutdated }, options, appliedText);
     if (hasPods && !json) note("These policies do not protect pods. For pods, use kubectl apply");
   } catch (error) {
     const { code, message, facts } = error as WeaveError;
@@ -95,7 +98,7 @@ export function appliedText({ applied }: PolicyAppliedView): string {
  */
 export async function withdraw(
   text: string,
-  { json = false, cluster = false }: { readonly json?: boolean; readonly cluster?: boolean },
+  { cluster = false, ...options }: WaitOptions & { readonly cluster?: boolean },
 ): Promise<void> {
   const client = new WeaveClient();
   const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
@@ -110,7 +113,9 @@ export async function withdraw(
     if (error.code === "POLICY_UNKNOWN" && !text.includes("/")) return remove({ name: text });
     throw error;
   });
-  print({ json }, answer, ({ changed }) => (changed ? `deleted ${policyIdOf(policy)}` : `${text} is deleted already`));
+  await printEnforced(client, options, { kinds: ["policies"] }, answer, ({ changed }) =>
+    changed ? `deleted ${policyIdOf(policy)}` : `${text} is deleted already`,
+  );
 }
 
 /**

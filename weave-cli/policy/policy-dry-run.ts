@@ -1,12 +1,14 @@
 /**
  * Lists the recorded connections that a file's policies refuse, for `weave policy apply` with or without `--dry-run`.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../api/client.ts";
 import type { PolicyDryRunView, RefusedConnectionView } from "../../api/policy-suggestion.ts";
 import type { AnswerOf, RequestOf } from "../../api/routes.ts";
 import { abridgedLines } from "../../base/lists.ts";
 import { gapLines, serviceText, watchedLines } from "../diagnosis/flow-records-text.ts";
+import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print, withProgress } from "../output.ts";
 import { duration, plural, table } from "../render.ts";
@@ -42,7 +44,7 @@ export async function printDryRun(client: WeaveClient, request: Request, json: b
 export async function applyAndReport(
   client: WeaveClient,
   request: Request,
-  json: boolean,
+  options: WaitOptions,
   appliedText: (view: AnswerOf<"POST /v1/policy/objects">) => string,
 ): Promise<void> {
   const { manifests } = request;
@@ -51,11 +53,14 @@ export async function applyAndReport(
     .catch((error: Error) => error);
   await Promise.race([judging, sleep(headStartMs, undefined, { ref: false })]);
   const applied = await client.call("POST /v1/policy/objects", request);
-  if (!json) print({}, applied, appliedText);
+  if (!options.json) print({}, applied, appliedText);
   const view = await withProgress(askingHosts, judging);
-  if (json) print({ json }, { ...applied, recorded: view instanceof Error ? null : view }, () => "");
-  else if (view instanceof Error) note(`cannot list the recorded connections that are refused now: ${view.message}`);
-  else print({}, view, reportText);
+  if (view instanceof Error && !options.json)
+    note(`cannot list the recorded connections that are refused now: ${view.message}`);
+  const result = { ...applied, recorded: view instanceof Error ? null : view };
+  await printEnforced(client, options, { kinds: ["policies"] }, result, ({ recorded }) =>
+    recorded === null ? "" : reportText(recorded),
+  );
 }
 
 /**

@@ -6,7 +6,7 @@ import { labelled, table } from "../render.ts";
 /** Describes the state of policy enforcement for `weave status`. Returns undefined for a host without policies. */
 export function policyStateText(view: PolicyStateView | undefined): string | undefined {
   if (view === undefined || view.state === "unused") return undefined;
-  return view.state === "in-force" ? "in force" : `FAILING: ${view.problem?.split("\n")[0]}`;
+  return view.state === "in-force" ? "in force on this host" : `FAILING: ${view.problem?.split("\n")[0]}`;
 }
 
 /**

@@ -6,6 +6,8 @@ import type { PolicyRelationView, PolicyView } from "../../api/policy.ts";
 import { type Protocol, policyIdOf, undecidedBy } from "../../api/policy-types.ts";
 import { familyOf, isIp } from "../../base/ip.ts";
 import { atMost } from "../../host/serialize.ts";
+import { enforcementOfPolicies } from "../enforcement.ts";
+import { enforcementText } from "../enforcement-text.ts";
 import { cliError } from "../error.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { meantService } from "../networks/meant-service.ts";
@@ -18,7 +20,15 @@ import { policiesText, policyText } from "./policy-text.ts";
 const replicasAtOnce = 8;
 
 export async function list({ json = false }: OutputOptions): Promise<void> {
-  print({ json }, await new WeaveClient().call("GET /v1/policy"), policiesText);
+  const client = new WeaveClient();
+  const [status, enforcement] = await Promise.all([client.call("GET /v1/policy"), enforcementOfPolicies(client)]);
+  // Without policies, the report matters only while a host still has a removed one.
+  const hasPolicies = status.policies.length + (status.meshPolicies?.length ?? 0) > 0;
+  print({ json }, { ...status, enforcement }, (view) =>
+    view.enforcement !== null && (hasPolicies || !view.enforcement.enforced)
+      ? `${policiesText(view)}\nthe mesh's policies are ${enforcementText(view.enforcement)}`
+      : policiesText(view),
+  );
 }
 
 export async function show(name: string, { json = false }: OutputOptions): Promise<void> {

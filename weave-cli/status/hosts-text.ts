@@ -1,11 +1,13 @@
 /** `weave status` as text: whether this host is ready, the table of hosts, then warnings. */
 
+import type { EnforcementView } from "../../api/enforcement.ts";
 import { hostLabels } from "../../api/host-label.ts";
 import { pathText, underlayText } from "../../api/host-path.ts";
 import type { HostView } from "../../api/hosts.ts";
 import type { ReadyView, StatusView } from "../../api/status.ts";
 import { abridged } from "../../base/lists.ts";
 import { newIdentityRemedy } from "../../base/remedies.ts";
+import { enforcementText } from "../enforcement-text.ts";
 import { directRoutesText } from "../networks/routes-text.ts";
 import { policyStateText } from "../policy/policy-text.ts";
 import { duration, lossText, roundTrip, table } from "../render.ts";
@@ -15,6 +17,7 @@ import { dependenceTexts } from "./single-hosts.ts";
 /** The output of `weave status --json`. */
 export interface Summary extends StatusView, ReadyView {
   readonly hosts: readonly HostView[];
+  readonly enforcement?: EnforcementView;
 }
 
 const namesShown = 5;
@@ -36,7 +39,9 @@ function dependenceText({ hosts }: Summary): string {
   return texts.length === 0 ? "" : `${texts.join(".\n")}. weave doctor says how to change that.`;
 }
 
-function headText({ ready, router, ipam, datapath }: Summary): string {
+function headText({ ready, router, ipam, datapath, enforcement }: Summary): string {
+  // The other hosts do not answer a host that they refuse.
+  const isHeard = router.excluded === null && router.fenced === null;
   const facts = [
     `weave ${router.version}`,
     `up ${duration(router.uptimeMs)}`,
@@ -46,6 +51,7 @@ function headText({ ready, router, ipam, datapath }: Summary): string {
     Routes: ipam.mode === "routed" ? directRoutesText(datapath) : undefined,
     Policy: policyStateText(router.policy),
     ...router.features,
+    Restrictions: (isHeard && enforcement && enforcementText(enforcement)) || undefined,
   }).flatMap(([name, text]) => (text === undefined ? [] : `${name}: ${text}`));
   return [`${router.name} is ${ready ? "ready" : "NOT READY"} (${facts.join(", ")})`, ...lines].join("\n");
 }

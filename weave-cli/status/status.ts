@@ -7,6 +7,7 @@ import { apiError, invalidField } from "../../api/error.ts";
 import { whyNotReady } from "../../api/readiness.ts";
 import type { ReadyView, StatusView } from "../../api/status.ts";
 import type { WeaveError } from "../../base/error.ts";
+import { currentEnforcement } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print, withProgress } from "../output.ts";
@@ -63,8 +64,9 @@ async function summaryOf(client: WeaveClient): Promise<Summary> {
   // Make a quick call first, so that the progress message can tell a hung router from probes that take long.
   await awaitRouter(client.call("GET /v1/ready"));
   // Ask for the hosts before the status, because this call probes the paths, and so brings the status up to date.
-  const hosts = await withProgress("probing the paths to other hosts", client.call("GET /v1/hosts"));
-  return { ...(await client.call("GET /v1/ready")), hosts, ...(await client.call("GET /v1/status")) };
+  const probing = Promise.all([client.call("GET /v1/hosts"), currentEnforcement(client)]);
+  const [hosts, enforcement] = await withProgress("probing the paths to other hosts", probing);
+  return { ...(await client.call("GET /v1/ready")), hosts, enforcement, ...(await client.call("GET /v1/status")) };
 }
 
 function awaitRouter<T>(answer: Promise<T>): Promise<T> {

@@ -83,7 +83,11 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
       const dismissals = all.flatMap(({ key, state, cluster }) =>
         state === "admin" && cluster ? `--dismiss=${key}` : [],
       );
-      await lab.ok(outside, "weave", "recover", `--phrase-file=${join(folder(), "phrase")}`, ...dismissals);
+      // The nodes' routers are gone, while their datapath processes may still run. They learn of the dismissals later.
+      const words = ["recover", `--phrase-file=${join(folder(), "phrase")}`, "--timeout=0", ...dismissals];
+      const { status, stdout, stderr } = await lab.exec(outside, "weave", ...words);
+      expect(stdout, stderr).toContain("this host is an admin");
+      expect(status === 0 || stderr.includes("NOT_ENFORCED"), stderr).toBe(true);
       const printed = await lab.ok(outside, "weave", "invite", "--cluster=kubernetes");
       const script = printed
         .match(/^ {2}(kubectl|helm) .*/gm)

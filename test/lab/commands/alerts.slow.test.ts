@@ -9,7 +9,8 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { recoveryPhraseFile } from "../../../api/paths.ts";
 import { version } from "../../../api/version.ts";
 import { blocksOf } from "../../markdown.ts";
-import { containerLab, soon } from "../support/container-lab.ts";
+import { containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
+import { lockTables } from "../support/host/locked-tables.ts";
 import { blockSections } from "../support/host/shared-tables.ts";
 import { until } from "../support/mesh-lab.ts";
 import { slownessNow } from "../support/slowness.ts";
@@ -145,11 +146,20 @@ test("both ends report a path that loses packets", { timeout: patienceMs }, asyn
 });
 
 // On a busy machine a minute lasts up to 8 s, and the quiet time alone then takes half of `patienceMs`.
-test("a healthy mesh raises nothing, until a router has a warning", { timeout: patienceMs + 16 * 8_000 }, async () => {
+test("a healthy mesh raises nothing, until a router has a warning or does not enforce a policy", {
+  timeout: patienceMs + 16 * 8_000,
+}, async () => {
   await sleep(16 * minuteMs);
   expect(await fired()).toEqual([]);
   await lab.ok("h1", "touch", await phraseFile());
+  await lab.attach("h2", "--label app=db");
+  const lock = await lockTables(lab, "h2", ["inet weave_policy"]);
+  await lab.apply(networkPolicy("default/db", selecting("db")));
   await untilSeries('ALERTS{alertname="WeaveWarning",alertstate="firing",host="h1",kind="configuration"}');
+  await untilSeries('ALERTS{alertname="WeaveNotEnforced",alertstate="firing",name="h2"}');
+  await lock.stop();
+  await soon(() => lab.says("h1", "weave policy rm db")).toContain("enforced on 3 of 4 hosts");
+  await untilSeries('absent(ALERTS{alertname="WeaveNotEnforced"})');
 });
 
 test("h1 reports another host's unhealthy container, dead port and warning", { timeout: patienceMs }, async () => {

@@ -136,7 +136,7 @@ test("--prune removes the network that a user has created, and leaves that of a 
   await lab.settled(home, office);
   expect(await names()).toEqual(["weave", "shared", "shop_back"]);
   writeFileSync(file(), readFileSync(file(), "utf8").replace(/^networks:\n.*\n/m, ""));
-  expect(await weave(home, `apply --prune ${file()}`)).toBe("- network shared\n");
+  expect(await weave(home, `apply --prune ${file()}`)).toBe("- network shared\nenforced on 3 of 3 hosts\n");
   expect(await names()).toEqual(["weave", "shop_back"]);
 });
 

@@ -40,7 +40,11 @@ test("the admin is replaced and ejected while it and a member are away: the memb
   for (const host of ["h1", "h4"]) await labKill(lab.name, host, "router");
   expect(await withPhrase("h2", "recover")).toMatchObject({ status: 0 });
   expect((await lab.exec("h2", "weave", "host", "rm", "h1")).stderr).toContain("no recovery phrase was entered");
-  expect(await withPhrase("h2", "host rm h1")).toMatchObject({ status: 0 });
+  // The datapath process of h4 still accepts the ejected host.
+  expect(await withPhrase("h2", "host rm h1 --timeout 0")).toMatchObject({
+    status: 1,
+    stdout: expect.stringMatching(/^ejected h1.*! h4 does not answer/s),
+  });
   const states = "h2 admin, h3 member, h4 member, h1 ejected";
   await expectStates(["h2", "h3"], states);
   for (const host of ["h1", "h4"]) await labStart(lab.name, host);

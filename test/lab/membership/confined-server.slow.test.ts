@@ -119,6 +119,11 @@ test("an approval opens just its part of a route, and the admin can widen the ne
   expect(await weave(vps, "logs")).not.toMatch(/task-failed|not-shared|not-declared|not-applied|not-published/);
 });
 
+async function storedButNotEnforced(host: string, ...words: string[]): Promise<void> {
+  const result = await lab.exec(host, "weave", ...words, "--timeout=0");
+  expect(result).toMatchObject({ status: 1, stderr: expect.stringContaining("NOT_ENFORCED") });
+}
+
 test("with its disk from the time as admin, the server changes nothing and reaches only `weave`", async () => {
   await lab.lab("kill", vps);
   // The folder itself is mounted in the host.
@@ -130,9 +135,9 @@ test("with its disk from the time as admin, the server changes nothing and reach
   const ownerOf = async (host: string, address: string) =>
     (await weave(host, "ipam", address)).match(/ is (.*?)'s:/)?.[1];
 
-  // Its own router takes each of these for a command of the admin.
-  await weave(vps, "policy", "rm", "shop/db");
-  await weave(vps, "host", "confine", home, "weave");
+  // Its own router takes each of these for a command of the admin, and no other host does.
+  await storedButNotEnforced(vps, "policy", "rm", "shop/db");
+  await storedButNotEnforced(vps, "host", "confine", home, "weave");
   await weave(vps, "route", "approve", "--use", siteNetwork, vps);
   const twin = await attach(vps, "shop_back", "db");
   expect(await Promise.all([twin.pings(cache.address), site.seenAs(vps, machine)])).toEqual([false, undefined]);
@@ -154,7 +159,7 @@ test("with its disk from the time as admin, the server changes nothing and reach
     expect(captured(arrived)).toHaveLength(1);
   }
 
-  await weave(vps, "host", "rm", "--now", office);
+  await storedButNotEnforced(vps, "host", "rm", "--now", office);
   await until(async () => (await ownerOf(vps, db.address)) === "this host", { what: "the server to take addresses" });
   // This announcement follows the server's tokens through the same connection. The server approves it too.
   await weave(vps, "route", "add", "198.51.100.0/24");
@@ -169,7 +174,8 @@ test("approvals end with their host, and return with it", async () => {
   const listed = async () => (await weave(home, "publish", "ls")) + (await weave(home, "route", "ls"));
   await weave(home, "route", "approve", "--use", "default", office);
   expect(await listed()).toMatch(/h3 may publish.*h3 may use/s);
-  await weave(home, "host", "rm", office);
+  // The server still has the previous recovery key.
+  await storedButNotEnforced(home, "host", "rm", office);
   expect(await listed()).not.toMatch(/may publish|h3 may use/);
   expect((await lab.exec(home, "weave", "publish", "approve", office, "web", "80")).stderr).toContain("not a member");
   await weave(home, "host", "rm", "--undo", office);

@@ -30,6 +30,9 @@ async function attach(host: string, container: string): Promise<void> {
   addresses.set(`${host}c1`, address);
 }
 
+/** The result of a change that a host cannot enforce, because its router is down. */
+const notEnforcedOn = (host: string) => ({ status: 1, stdout: expect.stringContaining(`! ${host} does not answer`) });
+
 test("hosts behind different NATs join with a token each", async () => {
   for (const { id } of (await lab.client("h1").call("GET /v1/members")).invitations)
     await weave("h1", "invite", `--cancel=${id}`);
@@ -99,7 +102,7 @@ test("old session keys work only at a member that has not heard yet, and not thr
   cpSync(stateOf("h4"), backup, { recursive: true });
   expect(await arrives(lab, "h4c1", "h1c1")).toBe(true);
 
-  await weave("h1", "host", "rm", h4.id);
+  expect(await tries("h1", "host", "rm", h4.id, "--timeout=0")).toMatchObject(notEnforcedOn("h2"));
   await shutOut(lab, "h4c1", "h1c1", "h3c1");
   expect(await arrives(lab, "h4c1", "h2c1")).toBe(true);
   await lab.lab("start", "h2");
@@ -121,7 +124,8 @@ test("its addresses are quarantined, and return with --now although the admin re
   const owner = async () => (await statusOf("h1")).ipam.owners.find(({ id }) => id === h4.id);
   expect(await owner()).toMatchObject({ ejected: true });
   for (const host of ["h2", "h3"]) await lab.lab("kill", host);
-  await weave("h1", "host", "rm", "--now", h4.id);
+  // They have not confirmed the record that `--now` signs.
+  expect(await tries("h1", "host", "rm", "--now", h4.id, "--timeout=0")).toMatchObject(notEnforcedOn("h2"));
   await until(async () => (await owner()) === undefined, { what: "h1 to take the addresses" });
 });
 

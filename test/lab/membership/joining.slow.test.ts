@@ -153,7 +153,9 @@ describe("after a mistake", () => {
     await weave("h1", "host", "rm", "--now", "h2");
     await eventually(isOwner).toBe(false);
     await weave("h1", "host", "rm", "--undo", "h2");
-    expect(await weave("h1", "host", "rm", "h2")).toBe("ejected h2. If this was a mistake: weave host rm --undo h2\n");
+    expect(await weave("h1", "host", "rm", "h2")).toMatch(
+      /^ejected h2\. If this was a mistake: weave host rm --undo h2\nenforced on /,
+    );
   });
 });
 

@@ -94,8 +94,8 @@ test("flows, the policy's counters and the metrics show what was allowed and wha
   );
   const metrics = () => sh("h1", "curl -s --noproxy '*' 127.0.0.1:6782/metrics");
   await soon(metrics).toMatch(/^weave_policy_allowed_connections_total\{policy="shop\/db",rule="ingress 1"\} [1-9]/m);
-  expect(await sh("h1", "weave policy rm shop/db")).toBe("deleted shop/db");
-  expect(await welcomeNow()).toBe("web,other,free");
+  expect(await sh("h1", "weave policy rm shop/db")).toBe("deleted shop/db\nenforced on 3 of 3 hosts");
+  expect(await welcome()).toBe("web,other,free");
   // The count and the verdicts outlast the rules, which go with the last policy.
   await soon(metrics).toMatch(/^weave_datapath_dropped_packets_total\{reason="policy_ingress"\} [1-9]/m);
   expect(await sh("h1", "weave flows")).toContain("denied by shop/db");
@@ -129,7 +129,7 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   const linkLocal = `${linkLocalOfMac(db.mac)}%ethwe`;
   await lab.reaches(web, linkLocal);
   expect(await applyFromGuide("kind: ClusterNetworkPolicy")).toMatch(
-    /^applied guard\nthe policies now refuse .* guard\n$/s,
+    /^applied guard\nthe policies now refuse .* guard\nenforced on 3 of 3 hosts\n/s,
   );
   expect(await welcomeNow()).toBe("other,free");
   expect(await pings(web, linkLocal)).toBe(false);
@@ -212,6 +212,15 @@ test("the admin learns which hosts enforce a policy, and why the others do not",
     status: 1,
     stdout: expect.stringMatching(/^ +FAILS +changes +the router cannot update .*weave_policy/m),
     stderr: expect.stringMatching(/^weave: waiting, because /),
+  });
+
+  const refused = await lab.attempt("h1", `weave policy apply ${await lab.file("db.yaml", JSON.stringify(onlyWeb))}`);
+  expect(refused).toMatchObject({
+    status: 1,
+    stdout: expect.stringMatching(/^enforced on 2 of 3 hosts\n +! h2 has failed .*weave_policy/m),
+  });
+  expect(await lab.client("h1").call("GET /v1/enforcement", { kinds: ["routes"], timeoutMs: 30_000 })).toMatchObject({
+    enforced: true,
   });
 
   await lock.stop();
