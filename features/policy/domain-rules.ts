@@ -120,8 +120,10 @@ export class DomainRules {
   async restore(changed: KernelChanges): Promise<void> {
     const { source } = this.#domain;
     if (!changed.table(policyTables[source].name)) return;
-    await this.rewrite();
-    if (this.isFiltering) this.#deps.event(event("warn", "kernel-restored", { owner: owners[source] }));
+    // The controller reports and retries a failure. A failure of the kernel's watcher would put all state in doubt.
+    await this.rewrite().catch(() => ignoreError("policy-is-retried"));
+    if (this.isFiltering && this.controller.problem === undefined)
+      this.#deps.event(event("warn", "kernel-restored", { owner: owners[source] }));
   }
 
   /** Returns the number of new connections for each rule's counter, or undefined if the counters cannot be read. */
