@@ -2,6 +2,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { labStart } from "../../../weave-cli/lab/power.ts";
 import { type Box, containerLab, soon } from "../support/container-lab.ts";
+import { container, decisionsOf } from "../support/decisions.ts";
 
 /**
  * `serve NAME PORT` echoes its name and the client's address for each TCP line and each datagram.
@@ -53,6 +54,7 @@ else:
 
 const lab = containerLab({ hosts: 2, containers: 0 });
 const sh = (script: string) => lab.sh("h1", script);
+const decided = decisionsOf(lab, "h1");
 let python: string;
 /** The replicas on h2. */
 let a: Box;
@@ -97,6 +99,8 @@ test("a container's first instruction reaches a service, whose replicas share th
   for (const protocol of ["tcp", "udp"])
     expect(await ask(client.enter, `${protocol} ${web} 6`)).toBe(`3 a ${client.address}, 3 b ${client.address}`);
   expect(await dig(client.enter, `web.weave -x ${web}`)).toBe(`${web}\nweb.weave.internal.`);
+  const replicas = [a, b].map(({ address }) => `${client.address} > ${address}:80`);
+  expect(await decided(container(client.address), web)).toBe(replicas.toSorted().join("\n"));
   // Hosts choose the same address, and a replica reaches itself.
   expect(await lab.sh(a, `python3 ${python} ask tcp ${web} 2`)).toBe(`1 a ${a.address}, 1 b ${a.address}`);
 });
@@ -118,6 +122,7 @@ test("a replica with its stop signal gets no connections, stays in tasks.NAME, a
   );
   await lab.settled("h1");
   expect(await lab.pings(a, await digIn(a, "worker"))).toBe(false);
+  expect(await decided(container(a.address), await digIn(a, "worker"))).toMatch(/^no_gateway.*no ready replica/);
   expect(await dig(client.enter, "tasks.worker")).toBe(address);
   expect(await sh("weave service ls")).toMatch(new RegExp(`^web +weave +${web} +2/2 +h2 +ok$`, "m"));
   expect(await lab.says("h1", "weave dns lookup web")).toContain(`containers resolve it to ${web}`);
@@ -140,6 +145,7 @@ test("a network without services gets no rules, and a client on two networks use
   // The other network's service is neither resolved nor translated.
   expect(await dig(client.enter, "db.weave.internal")).toBe("");
   expect(await ask(client.enter, `tcp ${db} 1`)).toBe("1 ConnectionRefusedError");
+  expect(await decided(container(client.address), db)).toMatch(/^no_gateway.*is on the network back/);
 });
 
 test("a container that flushes its rules gets them back", async () => {

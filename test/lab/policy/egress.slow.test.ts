@@ -4,6 +4,7 @@ import { rm } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { type Box, clusterPolicy, isFull, networkPolicy, soon } from "../support/container-lab.ts";
+import { container, decisionsOf } from "../support/decisions.ts";
 import type { LabProgram } from "../support/mesh-lab.ts";
 import { egressLab, forbidden, hostAddresses, nameServer, withPrograms } from "../support/policy/egress-lab.ts";
 import { dockerClient, giveOwnRun } from "../support/runtimes/docker-host.ts";
@@ -177,6 +178,13 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
       gets(await sh("h1", lookUp.replace("other", "job")), 2, "other"),
     ]);
     expect(results).toEqual([true, true, false, false, false]);
+    const other = container(await lab.known("h1", "other"));
+    const decided = (address: string, port: number) => decisionsOf(lab, "h1")(other, address, port);
+    expect(await Promise.all([decided(own, 80), decided(forbidden.lan, 81), decided(own, 81)])).toEqual([
+      expect.stringContaining(` > ${own}:80`),
+      expect.stringContaining(` > ${forbidden.lan}:81`),
+      expect.stringMatching(`^egress_label.*Add ${own}:81 to the label`),
+    ]);
     await lab.apply(networkPolicy("ci/closed", { policyTypes: ["Egress"] }));
     expect(await gets(own, 2, "other")).toBe(false);
     await lab.takeLeaks();

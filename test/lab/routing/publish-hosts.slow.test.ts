@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { anyStatus, run } from "../../../host/run.ts";
 import { containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
+import { container, decisionsOf } from "../support/decisions.ts";
 import { filterBridges } from "../support/host/bridged-filtering.ts";
 import { placeUfw } from "../support/host/firewall-hosts.ts";
 import { programOf } from "../support/mesh-lab.ts";
@@ -21,6 +22,7 @@ const [client6, stranger6, server6, router6] = ["2001:db8:7::7", "2001:db8:7::8"
 const routeToClients = `ip route add 198.51.100.0/24 via ${machine}`;
 const internet = siteOf(lab, [client]);
 
+const decided = decisionsOf(lab, vps);
 const outside = async (script: string) =>
   (await run("sh", ["-c", script], { netns: internet.netns(), acceptStatus: anyStatus })).stdout.trim();
 /** Prints the answer, or curl's exit status: 7 for a refusal, and 28 for a timeout. */
@@ -236,6 +238,9 @@ describe("a container that leaves through the publishing host", () => {
     await add("local", "8085:80");
     await add("db", "8086:80");
     await soon(() => seenBy(home, "mail")).toBe(asFromInternet);
+    const mail = container(await lab.known(home, "mail"));
+    for (const port of Object.keys(expected))
+      expect(await decided(mail, server, Number(port))).toContain(`${server} > `);
   });
 
   test("so does a container of the gateway itself", async () => {
@@ -254,6 +259,9 @@ describe("a container that leaves through the publishing host", () => {
     const probes = `${closed.map((target) => `(${curl(target)}) &`).join(" ")} wait`;
     for (const statuses of await Promise.all([inDocker(home, "mail", probes), inDocker(vps, "near", probes)]))
       expect(statuses).toMatch(/^(\d+\n?){5}$/);
+    const mail = container(await lab.known(home, "mail"));
+    for (const [address, port = 80] of closed.map((target) => target.split(":")))
+      expect(await decided(mail, address as string, Number(port))).toMatch(/^(not_exposed|no_gateway)/);
     expect(await sh(vps, "weave status")).not.toMatch(/loop/);
   });
 

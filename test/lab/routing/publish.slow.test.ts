@@ -9,6 +9,7 @@ import { netnsOfName } from "../../../host/netns.ts";
 import { anyStatus, run } from "../../../host/run.ts";
 import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import { containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
+import { decisionsOf, programOn, visitor } from "../support/decisions.ts";
 import { placeUfw } from "../support/host/firewall-hosts.ts";
 import { programOf } from "../support/mesh-lab.ts";
 import { podman5Configure, podmanClear } from "../support/runtimes/podman-host.ts";
@@ -20,6 +21,7 @@ const [vps, home, office] = ["h1", "h2", "h3"] as const;
 const [client, stranger, server] = ["198.51.100.7", "198.51.100.8", "203.0.113.10"];
 const internet = siteOf(lab, [client, stranger]);
 
+const decided = decisionsOf(lab, home);
 const outside = async (script: string) =>
   (await run("sh", ["-c", script], { netns: internet.netns(), acceptStatus: anyStatus })).stdout;
 const get = (port: number, from = client, path = "") =>
@@ -132,6 +134,7 @@ test("a host needs no approval for its own container, but for a replica elsewher
   await lab.settled();
   expect(await listed()).toMatch(/^85.*waits for an approval/m);
   expect(await get(85)).toBe("");
+  expect(await decided(visitor(client, vps), server, 85)).toMatch(/^no_gateway.*weave publish approve h1 own 80/);
 });
 
 test("a container gets no packet until it can answer through the publishing host", async () => {
@@ -152,9 +155,15 @@ test("a policy sees the client's address, and only the flag admits private clien
   );
   expect(await Promise.all([get(8080, stranger), get(84, machine)])).toEqual(["", ""]);
   await soon(() => get(8080)).toContain("hello");
+  expect(await decided(visitor(client, vps), server, 8080)).toBe(`${client} > ${await lab.known(home, "web")}:80`);
+  expect(await decided(visitor(stranger, vps), server, 8080)).toMatch(/^policy_ingress/);
+  expect(await decided(visitor(machine, vps), server, 84)).toMatch(
+    /^private_client.*add late.app 84:80.* --masquerade$/,
+  );
   await sh(vps, "weave publish add late.app 84:80 --masquerade");
   await lab.settled();
   expect(await get(84, machine)).toBe(await lab.hostAddress(vps));
+  expect(await decided(visitor(machine, vps), server, 84)).toContain(`${await lab.hostAddress(vps)} > `);
 });
 
 test("an approved name keeps a member's container of the same name from the port", async () => {
@@ -345,6 +354,7 @@ describe("with the other features", () => {
     expect(await outside(curl(`--interface ${machine} ${server}`))).toBe("7\n");
     // The host has the route `default`, so containers may leave through it.
     expect([await sh(pod, curl(server)), await sh(pod, curl("192.168.5.1"))]).toEqual([server, "7"]);
+    expect(await decided(programOn(vps), server, 89)).toBe(`${server} > ${pod.address}:80`);
     expect(await outside(`dig +tries=1 +time=1 -b ${machine} @${server} game.test`)).toContain("refused");
     await apply(networkPolicy("default/shut", { ...selecting("shut"), policyTypes: ["Egress"] }));
     await lab.settled();

@@ -6,6 +6,7 @@ import { beforeAll, expect, test } from "vitest";
 import { ipBatch } from "../../../weave-cli/lab/ip-batch.ts";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { containerLab, networkPolicy, soon } from "../support/container-lab.ts";
+import { container, decisionsOf, programOn } from "../support/decisions.ts";
 import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "../support/topologies/site.ts";
 
 const internet = "203.0.113.7";
@@ -20,6 +21,7 @@ const { sh, says } = lab;
 const site = siteOf(lab, [internet, ...notPublic, ...barelyPublic]);
 const [second, third] = [siteAddressOf("h2"), siteAddressOf("h3")];
 
+const decided = decisionsOf(lab, "h1");
 const connectGateway = (host: string) =>
   site.connect(host).then(() => sh(host, `ip route replace default via ${machine}`));
 const announce = (host: string, network: string) => lab.client(host).call("PUT /v1/routes", { network });
@@ -63,8 +65,10 @@ test("a member's route counts only after an admin approved this network for this
   expect(await says("h2", approval)).toContain("not an admin");
   await states("h1", siteNetwork).toContain("h2 unapproved");
   expect(await sh("h1", "ip route show table all")).not.toContain(siteNetwork);
+  expect(await decided(programOn("h1"), machine)).toContain(approval);
   await sh("h1", approval);
   await site.becomes("h1", machine, second);
+  expect(await decided(programOn("h1"), machine)).toBe(`${second} > ${machine}:80`);
   expect(await sh("h1", "weave route ls")).toMatch(/192\.168\.5\.0\/24 +h2 +active/);
   await lab.client("h1").call("DELETE /v1/routes/approvals", { network: "192.168.5.0/25", host: "h2" });
 });
@@ -73,6 +77,9 @@ test("a container that asks for it is routed, and stays off the internet while n
   await sh("h1", `weave attach --route default --label app=web ${lab.pathOf("h1c1")}`);
   await site.becomes("h1c1", machine, second);
   expect(await site.seenAs("h1c2", machine)).toBeUndefined();
+  expect(await decided(container(lab.address("h1c1")), machine)).toBe(`${second} > ${machine}:80`);
+  expect(await decided(container(lab.address("h1c1")), internet)).toMatch(/^no_gateway.*no host announces/);
+  expect(await decided(container(lab.address("h1c2")), machine)).toMatch(`label weave.route=${siteNetwork}`);
   const asking = `ip route replace default via 10.99.0.3; ip route get ${internet} from ${lab.address("h1c1")} iif weave`;
   expect(await says("h1", asking)).toContain("No route to host");
 });
@@ -81,6 +88,7 @@ test("default takes the containers' traffic to all public addresses, and not the
   await announce("h2", "default");
   await approve("h2", "default");
   for (const target of [internet, ...barelyPublic]) await site.becomes("h1c1", target, second);
+  expect(await decided(container(lab.address("h1c1")), internet)).toBe(`${second} > ${internet}:80`);
   expect(await sh("h1", `ip route get ${internet}`)).not.toContain("weave");
 });
 
