@@ -35,6 +35,7 @@ export const unknownReasons = {
   host_facts: "it depends on facts that a host has not reported",
   enforcement: "a host should deny it, but is not known to enforce the rules",
   cluster_policies: "it depends on a Kubernetes cluster whose policies or Services this host does not know",
+  lan_port: "one end may be a device behind a LAN port, which no record lists",
 } as const;
 export type UnknownReason = keyof typeof unknownReasons;
 

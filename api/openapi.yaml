@@ -1828,11 +1828,12 @@ paths:
                               properties:
                                 verdict: {const: unknown}
                                 reason:
-                                  enum: [host_facts, enforcement, cluster_policies]
+                                  enum: [host_facts, enforcement, cluster_policies, lan_port]
                                   type: string
                                   description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
                                     is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
-                                    cluster whose policies or Services this host does not know."
+                                    cluster whose policies or Services this host does not know. `lan_port`: one end may
+                                    be a device behind a LAN port, which no record lists."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
@@ -2359,11 +2360,12 @@ paths:
                                 properties:
                                   verdict: {const: unknown}
                                   reason:
-                                    enum: [host_facts, enforcement, cluster_policies]
+                                    enum: [host_facts, enforcement, cluster_policies, lan_port]
                                     type: string
                                     description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
                                       is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
-                                      cluster whose policies or Services this host does not know."
+                                      cluster whose policies or Services this host does not know. `lan_port`: one end
+                                      may be a device behind a LAN port, which no record lists."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
@@ -2956,11 +2958,12 @@ paths:
                               properties:
                                 verdict: {const: unknown}
                                 reason:
-                                  enum: [host_facts, enforcement, cluster_policies]
+                                  enum: [host_facts, enforcement, cluster_policies, lan_port]
                                   type: string
                                   description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
                                     is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
-                                    cluster whose policies or Services this host does not know."
+                                    cluster whose policies or Services this host does not know. `lan_port`: one end may
+                                    be a device behind a LAN port, which no record lists."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
@@ -3487,11 +3490,12 @@ paths:
                                 properties:
                                   verdict: {const: unknown}
                                   reason:
-                                    enum: [host_facts, enforcement, cluster_policies]
+                                    enum: [host_facts, enforcement, cluster_policies, lan_port]
                                     type: string
                                     description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
                                       is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
-                                      cluster whose policies or Services this host does not know."
+                                      cluster whose policies or Services this host does not know. `lan_port`: one end
+                                      may be a device behind a LAN port, which no record lists."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}

@@ -52,6 +52,7 @@ import { Exposure } from "../features/host-access/exposure.ts";
 import { hostAccessHandlers } from "../features/host-access/handlers.ts";
 import { HostAddress } from "../features/host-access/host-address.ts";
 import { Ingress } from "../features/host-access/ingress.ts";
+import { lanContribution } from "../features/lan/decision.ts";
 import { lanFeature } from "../features/lan/feature.ts";
 import { FeatureLevels } from "../features/levels/feature.ts";
 import { MeshFileFeature } from "../features/mesh-file/feature.ts";
@@ -388,6 +389,7 @@ export function featuresOf(
       identityOf: policyIdentityOf,
     }),
     networksContribution,
+    lanContribution(context),
     sourcesContribution(
       () => sources.lists(),
       (host, address) => context.ipam().addressOwners?.isOwner(host, address),

@@ -49,7 +49,12 @@ export type Side =
   /** A program on the host. */
   | { readonly kind: "host" }
   /** Any other interface, including the bridges of the runtimes' own networks. Its name is undefined if it is not known. */
-  | { readonly kind: "outside"; readonly interface: string | undefined };
+  | {
+      readonly kind: "outside";
+      readonly interface: string | undefined;
+      /** For a LAN port, on this or another host: the number of the network to which it is bridged. */
+      readonly lanNetwork?: number;
+    };
 
 /** A packet that has entered a host, before destination NAT. */
 export interface Arrival {
@@ -84,5 +89,6 @@ export function isFromRuntimeBridge({ entry }: Pick<Arrival, "entry">): boolean 
 /** Returns the number of the network whose bridge the side belongs to, or undefined if it is not on a weave bridge. */
 export function networkAt(side: Side): number | undefined {
   if (side.kind === "container") return side.endpoint.network;
+  if (side.kind === "outside") return side.lanNetwork;
   return side.kind === "mesh" ? side.network : undefined;
 }

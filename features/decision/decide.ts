@@ -10,11 +10,12 @@ import {
   isFromRuntimeBridge,
   networkAt,
   type Packet,
+  type Sender,
   type Side,
   type Translated,
 } from "./connection.ts";
 import { ifEnforced } from "./enforcement.ts";
-import { type Endpoint, hostOf, meshState } from "./mesh.ts";
+import { type Endpoint, hostOf, isInRange, meshState } from "./mesh.ts";
 import { denied, isStop, type Model, type Note, type Stop, type Unknown } from "./model.ts";
 import {
   bridgeExit,
@@ -25,6 +26,7 @@ import {
   interfaceTowards,
   isOwnAddress,
   memberAt,
+  networkOf,
 } from "./routing.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -100,12 +102,27 @@ function send(snapshot: Snapshot, connection: Connection): readonly Outcome[] {
   const packet = { source, destination: to, protocol, port };
   const walk: Walk = { packet, translatedBy: [], hops: [], policies: [], notes: [], unknown: undefined };
   if (from.kind === "container") return sendFromContainer(snapshot, connection, from.endpoint, walk);
+  const lan = from.kind === "outside" ? lanPortOf(snapshot, from, to) : undefined;
+  if (lan !== undefined)
+    return arrive(snapshot, walk, { connection, host: lan.host, entry: lan.side, isSwitched: true });
   const host = hostOf(snapshot.get(meshState), from.host);
   const entry =
     from.kind === "host"
       ? ({ kind: "host" } as const)
       : ({ kind: "outside", interface: from.interface ?? interfaceTowards(snapshot, host.key, from.address) } as const);
   return arrive(snapshot, walk, { connection, host, entry, isSwitched: false });
+}
+
+/** Returns the LAN port by which an outside machine's frames may enter the destination's network. */
+function lanPortOf(snapshot: Snapshot, from: Extract<Sender, { kind: "outside" }>, destination: string) {
+  const mesh = snapshot.get(meshState);
+  const network = holderOf(mesh, destination)?.network;
+  const lan =
+    network === undefined ? undefined : firstAnswer(snapshot, (model) => model.lanPortOn?.(snapshot, network));
+  if (lan?.side.kind !== "outside") return undefined;
+  // A device of the LAN is in its destination's subnet, so both addresses are inside the mesh's range or outside it.
+  const isOnLink = isInRange(mesh, from.address) === isInRange(mesh, destination);
+  return (from.interface === undefined ? isOnLink : from.interface === lan.side.interface) ? lan : undefined;
 }
 
 function sendFromContainer(snapshot: Snapshot, connection: Connection, client: Endpoint, start: Walk) {
@@ -155,14 +172,29 @@ function arrive(snapshot: Snapshot, walk: Walk, at: Omit<Arrival, "packet" | "ea
   });
 }
 
-/** Routes the packet on one host, and runs the filter stages. */
-function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readonly Outcome[] {
-  const { host, entry, packet } = translated;
-  const exit = translated.isSwitched
-    ? bridgeExit(snapshot.get(meshState), host, networkAt(entry) ?? 0, packet.destination)
+/** Returns the side by which a host's bridge or its routes send the packet on. */
+function exitOf(snapshot: Snapshot, translated: Translated): Side | Stop {
+  const {
+    host,
+    entry,
+    packet: { destination },
+    isSwitched,
+  } = translated;
+  const mesh = snapshot.get(meshState);
+  const network = isSwitched ? (networkAt(entry) ?? 0) : networkOf(mesh, destination);
+  const exit = isSwitched
+    ? bridgeExit(mesh, host, network, destination)
     : (hostExit(snapshot, translated) ??
       firstAnswer(snapshot, (model) => model.route?.(snapshot, translated)) ??
-      ({ kind: "outside", interface: interfaceTowards(snapshot, host.key, packet.destination) } as const));
+      ({ kind: "outside", interface: interfaceTowards(snapshot, host.key, destination) } as const));
+  if (!isStop(exit) || exit.reason !== "no_receiver") return exit;
+  return firstAnswer(snapshot, (model) => model.lanPortOn?.(snapshot, network))?.side ?? exit;
+}
+
+/** Routes the packet on one host, and runs the filter stages. */
+function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readonly Outcome[] {
+  const { host, packet } = translated;
+  const exit = exitOf(snapshot, translated);
   if (isStop(exit)) return end(walk, exit, translated);
   // A program's source is chosen before NAT, and for one of the host's own addresses it is that address.
   const isRedirected = translated.translatedBy === "publish" || translated.translatedBy === "runtime_port";
@@ -217,7 +249,8 @@ function leave(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
     const isSwitched = holderOf(snapshot.get(meshState), packet.destination)?.host === exit.host.key;
     return arrive(snapshot, sent, { connection, host: exit.host, entry: { ...exit, host }, isSwitched });
   }
-  const member = exit.kind === "outside" ? memberAt(snapshot, packet.destination) : undefined;
+  const member =
+    exit.kind === "outside" && exit.lanNetwork === undefined ? memberAt(snapshot, packet.destination) : undefined;
   if (member === undefined) return endAtServer(snapshot, sent);
   const arriving = { kind: "outside", interface: interfaceTowards(snapshot, member.key, source) } as const;
   return arrive(snapshot, sent, { connection, host: member, entry: arriving, isSwitched: false });

@@ -67,6 +67,8 @@ export interface Model {
    * result is another host, that host routes the packet too.
    */
   route?(snapshot: Snapshot, packet: Translated): Side | Stop | undefined;
+  /** Returns a LAN port of the network. The bridges send it the frames for addresses that no record lists. */
+  lanPortOn?(snapshot: Snapshot, network: number): { readonly host: Host; readonly side: Side } | undefined;
   /** The filter stages. After an `Unknown` the packet goes on, because a later denial settles the question. */
   check?(snapshot: Snapshot, hop: Hop): Stop | Note | readonly (Stop | Finding | Note)[] | undefined;
   /** The stages `snat_*`. Returns the new source address. */

@@ -40,7 +40,7 @@ export function confinementDenial(mesh: Mesh, host: Host, network: number, enfor
 }
 
 /** Returns the number of the network that an address of the mesh belongs to. */
-function networkOf(mesh: Mesh, address: string): number {
+export function networkOf(mesh: Mesh, address: string): number {
   const bySubnet = () => mesh.networks.findLast(({ subnet }) => prefixContains(subnet, address))?.number;
   return holderOf(mesh, address)?.network ?? bySubnet() ?? defaultNetwork;
 }

@@ -1,5 +1,6 @@
 /** One host's LAN port: refusals, the rights of its devices, restarts, and removal. */
 import { beforeAll, expect, test } from "vitest";
+import { container, decisionsOf, visitor } from "../support/decisions.ts";
 import { meshLab, trustedUnderlay, until } from "../support/mesh-lab.ts";
 import { arrivals, type Device, flows, lanLab } from "../support/topologies/lan-lab.ts";
 import { macOf } from "../support/traffic/tap-capture.ts";
@@ -81,6 +82,10 @@ test("containers and hosts with an address of the LAN talk with its devices, whi
     lab.ok("h3", "weave", "expose", "192.168.5.10/24"),
   ]);
   for (const last of [8, 9, 10]) await Promise.all([near, far].map((device) => reaches(device, `192.168.5.${last}`)));
+  // No record lists the devices, so weave must not claim that they are cut off.
+  const decided = decisionsOf(lab, "h1");
+  expect(await decided(container("192.168.5.9"), near.address)).toMatch(/^lan_port/);
+  expect(await decided(visitor(near.address, "h3"), "192.168.5.9")).toMatch(/^lan_port/);
   const large = async () => (await near.run("ping", "-c1", "-W1", "-Mdo", "-s1472", "192.168.5.9")).status;
   const learned = async () => (await near.run("ip", "route", "get", "192.168.5.9")).stdout.includes("mtu 1376");
   await until(async () => (await large()) !== 0 && learned(), { what: "an ICMP error" });
