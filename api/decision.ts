@@ -24,6 +24,7 @@ export const denialReasons = {
   loop: dropReasons.loop,
   confined: "an admin has confined a host to other networks or routes",
   no_route: "the sender or its host has no route to the destination",
+  no_return_route: "the client's packets arrive, but the replies are lost. The server is not protected",
   no_address: "the sender has no address of the destination's IP family",
   no_receiver: "no container or host has the destination address",
   no_path: "the other host is not reachable",
@@ -138,12 +139,7 @@ const path = {
 export type OutcomeView = Json<typeof OutcomeView>;
 const OutcomeView = v.variant("verdict", [
   v.object({ verdict: v.literal("allowed"), ...path }),
-  v.object({
-    verdict: v.literal("denied"),
-    ...DenialView.entries,
-    onlyReplies: v.optional(about(v.boolean(), "True if the client's packets arrive, but the replies are lost.")),
-    ...path,
-  }),
+  v.object({ verdict: v.literal("denied"), ...DenialView.entries, ...path }),
   v.object({
     verdict: v.literal("unknown"),
     reason: codesOf(unknownReasons),

@@ -1605,6 +1605,7 @@ paths:
                                             loop,
                                             confined,
                                             no_route,
+                                            no_return_route,
                                             no_address,
                                             no_receiver,
                                             no_path
@@ -1625,9 +1626,10 @@ paths:
                                           protocol or address must stay on one host or link. `loop`: it would circle, or
                                           carry a tunnel inside itself. `confined`: an admin has confined a host to
                                           other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_address`: the sender has no address of the destination's
-                                          IP family. `no_receiver`: no container or host has the destination address.
-                                          `no_path`: the other host is not reachable."
+                                          the destination. `no_return_route`: the client's packets arrive, but the
+                                          replies are lost. The server is not protected. `no_address`: the sender has no
+                                          address of the destination's IP family. `no_receiver`: no container or host
+                                          has the destination address. `no_path`: the other host is not reachable."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -1660,6 +1662,7 @@ paths:
                                       loop,
                                       confined,
                                       no_route,
+                                      no_return_route,
                                       no_address,
                                       no_receiver,
                                       no_path
@@ -1679,9 +1682,10 @@ paths:
                                     protocol or address must stay on one host or link. `loop`: it would circle, or carry
                                     a tunnel inside itself. `confined`: an admin has confined a host to other networks
                                     or routes. `no_route`: the sender or its host has no route to the destination.
-                                    `no_address`: the sender has no address of the destination's IP family.
-                                    `no_receiver`: no container or host has the destination address. `no_path`: the
-                                    other host is not reachable."
+                                    `no_return_route`: the client's packets arrive, but the replies are lost. The server
+                                    is not protected. `no_address`: the sender has no address of the destination's IP
+                                    family. `no_receiver`: no container or host has the destination address. `no_path`:
+                                    the other host is not reachable."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
@@ -1689,7 +1693,6 @@ paths:
                                   description: The host that stops the packet.
                                 sentence: {type: string}
                                 remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
-                                onlyReplies: {type: boolean, description: "True if the client's packets arrive, but the replies are lost."}
                                 dialled:
                                   type: object
                                   properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
@@ -1790,6 +1793,7 @@ paths:
                                             loop,
                                             confined,
                                             no_route,
+                                            no_return_route,
                                             no_address,
                                             no_receiver,
                                             no_path
@@ -1810,9 +1814,10 @@ paths:
                                           protocol or address must stay on one host or link. `loop`: it would circle, or
                                           carry a tunnel inside itself. `confined`: an admin has confined a host to
                                           other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_address`: the sender has no address of the destination's
-                                          IP family. `no_receiver`: no container or host has the destination address.
-                                          `no_path`: the other host is not reachable."
+                                          the destination. `no_return_route`: the client's packets arrive, but the
+                                          replies are lost. The server is not protected. `no_address`: the sender has no
+                                          address of the destination's IP family. `no_receiver`: no container or host
+                                          has the destination address. `no_path`: the other host is not reachable."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -1862,6 +1867,7 @@ paths:
                                           loop,
                                           confined,
                                           no_route,
+                                          no_return_route,
                                           no_address,
                                           no_receiver,
                                           no_path
@@ -1882,9 +1888,10 @@ paths:
                                         stay on one host or link. `loop`: it would circle, or carry a tunnel inside
                                         itself. `confined`: an admin has confined a host to other networks or routes.
                                         `no_route`: the sender or its host has no route to the destination.
-                                        `no_address`: the sender has no address of the destination's IP family.
-                                        `no_receiver`: no container or host has the destination address. `no_path`: the
-                                        other host is not reachable."
+                                        `no_return_route`: the client's packets arrive, but the replies are lost. The
+                                        server is not protected. `no_address`: the sender has no address of the
+                                        destination's IP family. `no_receiver`: no container or host has the destination
+                                        address. `no_path`: the other host is not reachable."
                                     host:
                                       type: object
                                       properties: {id: {type: string}, name: {type: string}}
@@ -1994,6 +2001,7 @@ paths:
                                             loop,
                                             confined,
                                             no_route,
+                                            no_return_route,
                                             no_address,
                                             no_receiver,
                                             no_path
@@ -2014,9 +2022,10 @@ paths:
                                           protocol or address must stay on one host or link. `loop`: it would circle, or
                                           carry a tunnel inside itself. `confined`: an admin has confined a host to
                                           other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_address`: the sender has no address of the destination's
-                                          IP family. `no_receiver`: no container or host has the destination address.
-                                          `no_path`: the other host is not reachable."
+                                          the destination. `no_return_route`: the client's packets arrive, but the
+                                          replies are lost. The server is not protected. `no_address`: the sender has no
+                                          address of the destination's IP family. `no_receiver`: no container or host
+                                          has the destination address. `no_path`: the other host is not reachable."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2137,6 +2146,7 @@ paths:
                                               loop,
                                               confined,
                                               no_route,
+                                              no_return_route,
                                               no_address,
                                               no_receiver,
                                               no_path
@@ -2157,9 +2167,11 @@ paths:
                                             `local_only`: its protocol or address must stay on one host or link. `loop`:
                                             it would circle, or carry a tunnel inside itself. `confined`: an admin has
                                             confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_address`: the sender has no
-                                            address of the destination's IP family. `no_receiver`: no container or host
-                                            has the destination address. `no_path`: the other host is not reachable."
+                                            host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address. `no_path`:
+                                            the other host is not reachable."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -2192,6 +2204,7 @@ paths:
                                         loop,
                                         confined,
                                         no_route,
+                                        no_return_route,
                                         no_address,
                                         no_receiver,
                                         no_path
@@ -2211,9 +2224,10 @@ paths:
                                       interface. `local_only`: its protocol or address must stay on one host or link.
                                       `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has
                                       confined a host to other networks or routes. `no_route`: the sender or its host
-                                      has no route to the destination. `no_address`: the sender has no address of the
-                                      destination's IP family. `no_receiver`: no container or host has the destination
-                                      address. `no_path`: the other host is not reachable."
+                                      has no route to the destination. `no_return_route`: the client's packets arrive,
+                                      but the replies are lost. The server is not protected. `no_address`: the sender
+                                      has no address of the destination's IP family. `no_receiver`: no container or host
+                                      has the destination address. `no_path`: the other host is not reachable."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
@@ -2221,7 +2235,6 @@ paths:
                                     description: The host that stops the packet.
                                   sentence: {type: string}
                                   remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
-                                  onlyReplies: {type: boolean, description: "True if the client's packets arrive, but the replies are lost."}
                                   dialled:
                                     type: object
                                     properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
@@ -2322,6 +2335,7 @@ paths:
                                               loop,
                                               confined,
                                               no_route,
+                                              no_return_route,
                                               no_address,
                                               no_receiver,
                                               no_path
@@ -2342,9 +2356,11 @@ paths:
                                             `local_only`: its protocol or address must stay on one host or link. `loop`:
                                             it would circle, or carry a tunnel inside itself. `confined`: an admin has
                                             confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_address`: the sender has no
-                                            address of the destination's IP family. `no_receiver`: no container or host
-                                            has the destination address. `no_path`: the other host is not reachable."
+                                            host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address. `no_path`:
+                                            the other host is not reachable."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -2394,6 +2410,7 @@ paths:
                                             loop,
                                             confined,
                                             no_route,
+                                            no_return_route,
                                             no_address,
                                             no_receiver,
                                             no_path
@@ -2414,9 +2431,10 @@ paths:
                                           protocol or address must stay on one host or link. `loop`: it would circle, or
                                           carry a tunnel inside itself. `confined`: an admin has confined a host to
                                           other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_address`: the sender has no address of the destination's
-                                          IP family. `no_receiver`: no container or host has the destination address.
-                                          `no_path`: the other host is not reachable."
+                                          the destination. `no_return_route`: the client's packets arrive, but the
+                                          replies are lost. The server is not protected. `no_address`: the sender has no
+                                          address of the destination's IP family. `no_receiver`: no container or host
+                                          has the destination address. `no_path`: the other host is not reachable."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2526,6 +2544,7 @@ paths:
                                               loop,
                                               confined,
                                               no_route,
+                                              no_return_route,
                                               no_address,
                                               no_receiver,
                                               no_path
@@ -2546,9 +2565,11 @@ paths:
                                             `local_only`: its protocol or address must stay on one host or link. `loop`:
                                             it would circle, or carry a tunnel inside itself. `confined`: an admin has
                                             confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_address`: the sender has no
-                                            address of the destination's IP family. `no_receiver`: no container or host
-                                            has the destination address. `no_path`: the other host is not reachable."
+                                            host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address. `no_path`:
+                                            the other host is not reachable."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -2735,6 +2756,7 @@ paths:
                                             loop,
                                             confined,
                                             no_route,
+                                            no_return_route,
                                             no_address,
                                             no_receiver,
                                             no_path
@@ -2755,9 +2777,10 @@ paths:
                                           protocol or address must stay on one host or link. `loop`: it would circle, or
                                           carry a tunnel inside itself. `confined`: an admin has confined a host to
                                           other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_address`: the sender has no address of the destination's
-                                          IP family. `no_receiver`: no container or host has the destination address.
-                                          `no_path`: the other host is not reachable."
+                                          the destination. `no_return_route`: the client's packets arrive, but the
+                                          replies are lost. The server is not protected. `no_address`: the sender has no
+                                          address of the destination's IP family. `no_receiver`: no container or host
+                                          has the destination address. `no_path`: the other host is not reachable."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2790,6 +2813,7 @@ paths:
                                       loop,
                                       confined,
                                       no_route,
+                                      no_return_route,
                                       no_address,
                                       no_receiver,
                                       no_path
@@ -2809,9 +2833,10 @@ paths:
                                     protocol or address must stay on one host or link. `loop`: it would circle, or carry
                                     a tunnel inside itself. `confined`: an admin has confined a host to other networks
                                     or routes. `no_route`: the sender or its host has no route to the destination.
-                                    `no_address`: the sender has no address of the destination's IP family.
-                                    `no_receiver`: no container or host has the destination address. `no_path`: the
-                                    other host is not reachable."
+                                    `no_return_route`: the client's packets arrive, but the replies are lost. The server
+                                    is not protected. `no_address`: the sender has no address of the destination's IP
+                                    family. `no_receiver`: no container or host has the destination address. `no_path`:
+                                    the other host is not reachable."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
@@ -2819,7 +2844,6 @@ paths:
                                   description: The host that stops the packet.
                                 sentence: {type: string}
                                 remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
-                                onlyReplies: {type: boolean, description: "True if the client's packets arrive, but the replies are lost."}
                                 dialled:
                                   type: object
                                   properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
@@ -2920,6 +2944,7 @@ paths:
                                             loop,
                                             confined,
                                             no_route,
+                                            no_return_route,
                                             no_address,
                                             no_receiver,
                                             no_path
@@ -2940,9 +2965,10 @@ paths:
                                           protocol or address must stay on one host or link. `loop`: it would circle, or
                                           carry a tunnel inside itself. `confined`: an admin has confined a host to
                                           other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_address`: the sender has no address of the destination's
-                                          IP family. `no_receiver`: no container or host has the destination address.
-                                          `no_path`: the other host is not reachable."
+                                          the destination. `no_return_route`: the client's packets arrive, but the
+                                          replies are lost. The server is not protected. `no_address`: the sender has no
+                                          address of the destination's IP family. `no_receiver`: no container or host
+                                          has the destination address. `no_path`: the other host is not reachable."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2992,6 +3018,7 @@ paths:
                                           loop,
                                           confined,
                                           no_route,
+                                          no_return_route,
                                           no_address,
                                           no_receiver,
                                           no_path
@@ -3012,9 +3039,10 @@ paths:
                                         stay on one host or link. `loop`: it would circle, or carry a tunnel inside
                                         itself. `confined`: an admin has confined a host to other networks or routes.
                                         `no_route`: the sender or its host has no route to the destination.
-                                        `no_address`: the sender has no address of the destination's IP family.
-                                        `no_receiver`: no container or host has the destination address. `no_path`: the
-                                        other host is not reachable."
+                                        `no_return_route`: the client's packets arrive, but the replies are lost. The
+                                        server is not protected. `no_address`: the sender has no address of the
+                                        destination's IP family. `no_receiver`: no container or host has the destination
+                                        address. `no_path`: the other host is not reachable."
                                     host:
                                       type: object
                                       properties: {id: {type: string}, name: {type: string}}
@@ -3124,6 +3152,7 @@ paths:
                                             loop,
                                             confined,
                                             no_route,
+                                            no_return_route,
                                             no_address,
                                             no_receiver,
                                             no_path
@@ -3144,9 +3173,10 @@ paths:
                                           protocol or address must stay on one host or link. `loop`: it would circle, or
                                           carry a tunnel inside itself. `confined`: an admin has confined a host to
                                           other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_address`: the sender has no address of the destination's
-                                          IP family. `no_receiver`: no container or host has the destination address.
-                                          `no_path`: the other host is not reachable."
+                                          the destination. `no_return_route`: the client's packets arrive, but the
+                                          replies are lost. The server is not protected. `no_address`: the sender has no
+                                          address of the destination's IP family. `no_receiver`: no container or host
+                                          has the destination address. `no_path`: the other host is not reachable."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -3267,6 +3297,7 @@ paths:
                                               loop,
                                               confined,
                                               no_route,
+                                              no_return_route,
                                               no_address,
                                               no_receiver,
                                               no_path
@@ -3287,9 +3318,11 @@ paths:
                                             `local_only`: its protocol or address must stay on one host or link. `loop`:
                                             it would circle, or carry a tunnel inside itself. `confined`: an admin has
                                             confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_address`: the sender has no
-                                            address of the destination's IP family. `no_receiver`: no container or host
-                                            has the destination address. `no_path`: the other host is not reachable."
+                                            host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address. `no_path`:
+                                            the other host is not reachable."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -3322,6 +3355,7 @@ paths:
                                         loop,
                                         confined,
                                         no_route,
+                                        no_return_route,
                                         no_address,
                                         no_receiver,
                                         no_path
@@ -3341,9 +3375,10 @@ paths:
                                       interface. `local_only`: its protocol or address must stay on one host or link.
                                       `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has
                                       confined a host to other networks or routes. `no_route`: the sender or its host
-                                      has no route to the destination. `no_address`: the sender has no address of the
-                                      destination's IP family. `no_receiver`: no container or host has the destination
-                                      address. `no_path`: the other host is not reachable."
+                                      has no route to the destination. `no_return_route`: the client's packets arrive,
+                                      but the replies are lost. The server is not protected. `no_address`: the sender
+                                      has no address of the destination's IP family. `no_receiver`: no container or host
+                                      has the destination address. `no_path`: the other host is not reachable."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
@@ -3351,7 +3386,6 @@ paths:
                                     description: The host that stops the packet.
                                   sentence: {type: string}
                                   remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
-                                  onlyReplies: {type: boolean, description: "True if the client's packets arrive, but the replies are lost."}
                                   dialled:
                                     type: object
                                     properties: {address: {type: string}, port: {anyOf: [{type: integer}, {type: "null"}]}}
@@ -3452,6 +3486,7 @@ paths:
                                               loop,
                                               confined,
                                               no_route,
+                                              no_return_route,
                                               no_address,
                                               no_receiver,
                                               no_path
@@ -3472,9 +3507,11 @@ paths:
                                             `local_only`: its protocol or address must stay on one host or link. `loop`:
                                             it would circle, or carry a tunnel inside itself. `confined`: an admin has
                                             confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_address`: the sender has no
-                                            address of the destination's IP family. `no_receiver`: no container or host
-                                            has the destination address. `no_path`: the other host is not reachable."
+                                            host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address. `no_path`:
+                                            the other host is not reachable."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -3524,6 +3561,7 @@ paths:
                                             loop,
                                             confined,
                                             no_route,
+                                            no_return_route,
                                             no_address,
                                             no_receiver,
                                             no_path
@@ -3544,9 +3582,10 @@ paths:
                                           protocol or address must stay on one host or link. `loop`: it would circle, or
                                           carry a tunnel inside itself. `confined`: an admin has confined a host to
                                           other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_address`: the sender has no address of the destination's
-                                          IP family. `no_receiver`: no container or host has the destination address.
-                                          `no_path`: the other host is not reachable."
+                                          the destination. `no_return_route`: the client's packets arrive, but the
+                                          replies are lost. The server is not protected. `no_address`: the sender has no
+                                          address of the destination's IP family. `no_receiver`: no container or host
+                                          has the destination address. `no_path`: the other host is not reachable."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -3656,6 +3695,7 @@ paths:
                                               loop,
                                               confined,
                                               no_route,
+                                              no_return_route,
                                               no_address,
                                               no_receiver,
                                               no_path
@@ -3676,9 +3716,11 @@ paths:
                                             `local_only`: its protocol or address must stay on one host or link. `loop`:
                                             it would circle, or carry a tunnel inside itself. `confined`: an admin has
                                             confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_address`: the sender has no
-                                            address of the destination's IP family. `no_receiver`: no container or host
-                                            has the destination address. `no_path`: the other host is not reachable."
+                                            host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address. `no_path`:
+                                            the other host is not reachable."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}

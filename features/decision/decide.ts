@@ -85,7 +85,9 @@ function end({ unknown, ...path }: Walk, stop?: Stop, unrouted?: Translated): re
 function endAtServer(snapshot: Snapshot, walk: Walk): readonly Outcome[] {
   for (const hop of walk.unknown === undefined ? walk.hops.toReversed() : []) {
     const lost = firstAnswer(snapshot, (model) => model.checkReplies?.(snapshot, hop, walk.packet.source));
-    if (lost !== undefined) return end(walk, lost.verdict === "denied" ? { ...lost, onlyReplies: true } : lost);
+    if (lost?.verdict === "unknown") return end(walk, lost);
+    if (lost !== undefined)
+      return end(walk, denied("no_return_route", lost.host, `the packets arrive, but ${lost.sentence}`, lost.remedy));
   }
   return end(walk);
 }

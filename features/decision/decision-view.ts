@@ -24,8 +24,7 @@ function outcomeView({ to, port }: Pick<Connection, "to" | "port">, outcome: Out
     notes: notes.map(stopView),
   };
   if (outcome.verdict === "allowed") return { verdict: "allowed", ...path };
-  if (outcome.verdict === "denied")
-    return { verdict: "denied", ...stopView(outcome), ...(outcome.onlyReplies && { onlyReplies: true }), ...path };
+  if (outcome.verdict === "denied") return { verdict: "denied", ...stopView(outcome), ...path };
   const expected = outcome.expected && { expected: stopView(outcome.expected) };
   return { verdict: "unknown", ...stopView(outcome), ...expected, ...path };
 }

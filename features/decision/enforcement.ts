@@ -30,8 +30,8 @@ const recordsBehind: Partial<Record<DenialReason, RestrictionKind>> = {
   no_receiver: "members",
   no_gateway: "routes",
 };
-/** These denials need no rule. */
-const withoutRule: readonly DenialReason[] = ["no_route", "no_address"];
+/** These denials need no rule, or claim no protection. */
+const withoutRule: readonly DenialReason[] = ["no_route", "no_return_route", "no_address"];
 
 /** The kinds of restriction that hosts must confirm for a complete snapshot. */
 export const confirmedKinds: readonly RestrictionKind[] = [...new Set(Object.values(recordsBehind))];

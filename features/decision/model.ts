@@ -12,8 +12,6 @@ export interface Denial {
   /** Says what stops the packet, with names. It has no full stop. */
   readonly sentence: string;
   readonly remedy: string | undefined;
-  /** The client's packets arrive, but the replies are lost. So the connection fails, but the server is not protected. */
-  readonly onlyReplies?: boolean;
 }
 
 /** Says why the packet probably misses the server that the user means, although nothing drops it. */
@@ -77,7 +75,7 @@ export interface Model {
   relay?(snapshot: Snapshot, hop: Hop): { readonly by: Translator; readonly packet: Packet } | Stop | undefined;
   /**
    * Checks that replies get back through a hop. It runs only if the first packet has arrived. `client` is the source
-   * address that the server sees.
+   * address that the server sees. A denial is reported with the reason `no_return_route`, whichever rule causes it.
    */
   checkReplies?(snapshot: Snapshot, hop: Hop, client: string): Stop | undefined;
   /**

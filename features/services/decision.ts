@@ -20,7 +20,7 @@ const ServiceFacts = v.object({
   clients: list(name),
 });
 
-const serviceFacts = new HostFacts<ServiceFacts>("services", ServiceFacts, "members", "members");
+const serviceFacts = new HostFacts<ServiceFacts>("services", ServiceFacts, "members");
 
 const model: Model = {
   translateInClient(snapshot, client, { to, port }) {

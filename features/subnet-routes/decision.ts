@@ -68,7 +68,7 @@ const RouteFacts = v.object({
   unused: list(v.object({ network: prefix, reason: text, remedy: v.optional(text) })),
 });
 
-const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts, "members", "members");
+const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts, "members");
 
 const isOnDefaultBridge = (side: Side) => networkAt(side) === defaultNetwork;
 
@@ -168,7 +168,7 @@ const model: Model = {
     if (entry.kind === "mesh") {
       const reply = { source: original.destination, destination: original.source };
       const closed = closedRoute(snapshot, host, entry.host, entry.network, reply);
-      if (closed !== undefined) return closed;
+      if (closed !== undefined) return { ...closed, sentence: `their replies are dropped: ${closed.sentence}` };
     }
     return (
       fromAttachedNetwork(snapshot, hop) ?? divertedByHost(snapshot, hop) ?? divertedByServer(snapshot, hop, source)
