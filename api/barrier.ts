@@ -1,7 +1,7 @@
 /** The barrier in the API: has this router, or have the other hosts, applied a change? See docs/design/barrier.md. */
 import * as v from "valibot";
-import { listOf } from "../base/json/schema.ts";
-import { about, integer, type Json, requestListOf, word } from "./schema.ts";
+import { listOf, wholeNumber } from "../base/json/schema.ts";
+import { about, type Json, requestListOf, word } from "./schema.ts";
 
 /** The record sets that the barrier covers: shared values, membership, and the address ring. */
 export const recordSets = ["values", "members", "ring"] as const;
@@ -12,7 +12,7 @@ const recordsMax = 524_288;
 /** The longest wait in one request. It is shorter than an API client's timeout. */
 export const barrierMsMax = 50_000;
 
-const upTo = (most: number) => v.pipe(integer, v.minValue(0), v.maxValue(most));
+const upTo = (most: number) => wholeNumber(0, most);
 
 export type RecordVersionView = Json<typeof RecordVersionView>;
 export const RecordVersionView = v.object({

@@ -57,6 +57,7 @@ const protocol = about(
   v.picklist(["tcp", "udp", "sctp", "icmp", "other"]),
   "`icmp` is an echo request of either IP family. `other` is any other protocol without ports, such as GRE.",
 );
+export const anyReason = codesOf({ ...denialReasons, ...unknownReasons });
 const host = v.object({ id: v.string(), name: v.string() });
 
 export type SenderRequest = Parsed<typeof SenderRequest>;
@@ -64,6 +65,10 @@ const SenderRequest = v.variant("kind", [
   v.object({
     kind: v.literal("container"),
     address: about(ip, "Any address of the container on the mesh. Its routes choose the packet's source."),
+  }),
+  v.object({
+    kind: v.literal("address"),
+    address: about(ip, "The source address. The router finds out whether a container, a host or an outsider has it."),
   }),
   v.object({ kind: v.literal("host"), host: about(word, "The host on which the program runs.") }),
   v.object({
@@ -111,6 +116,7 @@ const PolicyFindingView = v.object({
   allowed: v.boolean(),
   policies: about(v.array(v.string()), "The policy of the deciding rule, or else those that isolate the pod."),
   rule: about(v.nullable(v.string()), "The deciding rule, as `namespace/name egress 1`. Null if no rule matches."),
+  sentence: about(v.string(), "The policies and rules that apply at this end, in their order."),
 });
 
 const DenialView = v.object({

@@ -4,6 +4,7 @@
  */
 import * as v from "valibot";
 import { wholeNumber } from "../base/json/schema.ts";
+import { anyReason } from "./decision.ts";
 import { about, integer, ip, type Json, labels, requestListOf } from "./schema.ts";
 
 const texts = v.array(v.string());
@@ -190,9 +191,10 @@ export const FlowView = v.object({
   firstMs: about(v.number(), "Milliseconds since the flow's first packet, rounded to a minute."),
   lastMs: v.number(),
   verdict: about(
-    v.picklist(["allowed", "denied", "unjudged"]),
-    "What the policies decided when the flow began; unjudged: no policy applied.",
+    v.picklist(["allowed", "denied", "unknown"]),
+    "The verdict when the flow began. A flow that got an answer is `allowed`. `unknown`: it got none, and only another host can tell whether it passed.",
   ),
+  reason: v.optional(anyReason),
   policies: about(v.array(v.string()), "The policies that allowed or denied it, as in `weave policy ls`."),
   answered: about(
     v.boolean(),

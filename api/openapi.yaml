@@ -1450,6 +1450,9 @@ paths:
                             properties: {kind: {const: container}, address: {type: string, minLength: 1, maxLength: 4096}}
                             required: [kind, address]
                           - type: object
+                            properties: {kind: {const: address}, address: {type: string, minLength: 1, maxLength: 4096}}
+                            required: [kind, address]
+                          - type: object
                             properties:
                               kind: {const: host}
                               host:
@@ -1580,7 +1583,8 @@ paths:
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                    required: [direction, pod, allowed, policies, rule]
+                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                    required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
                                   type: array
@@ -1768,7 +1772,8 @@ paths:
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                    required: [direction, pod, allowed, policies, rule]
+                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                    required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
                                   type: array
@@ -1976,7 +1981,8 @@ paths:
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                    required: [direction, pod, allowed, policies, rule]
+                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                    required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
                                   type: array
@@ -2121,7 +2127,8 @@ paths:
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      required: [direction, pod, allowed, policies, rule]
+                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
                                     type: array
@@ -2310,7 +2317,8 @@ paths:
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      required: [direction, pod, allowed, policies, rule]
+                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
                                     type: array
@@ -2519,7 +2527,8 @@ paths:
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      required: [direction, pod, allowed, policies, rule]
+                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
                                     type: array
@@ -2602,6 +2611,9 @@ paths:
                   oneOf:
                     - type: object
                       properties: {kind: {const: container}, address: {type: string, minLength: 1, maxLength: 4096}}
+                      required: [kind, address]
+                    - type: object
+                      properties: {kind: {const: address}, address: {type: string, minLength: 1, maxLength: 4096}}
                       required: [kind, address]
                     - type: object
                       properties:
@@ -2731,7 +2743,8 @@ paths:
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                    required: [direction, pod, allowed, policies, rule]
+                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                    required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
                                   type: array
@@ -2919,7 +2932,8 @@ paths:
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                    required: [direction, pod, allowed, policies, rule]
+                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                    required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
                                   type: array
@@ -3127,7 +3141,8 @@ paths:
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                    required: [direction, pod, allowed, policies, rule]
+                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                    required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
                                   type: array
@@ -3272,7 +3287,8 @@ paths:
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      required: [direction, pod, allowed, policies, rule]
+                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
                                     type: array
@@ -3461,7 +3477,8 @@ paths:
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      required: [direction, pod, allowed, policies, rule]
+                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
                                     type: array
@@ -3670,7 +3687,8 @@ paths:
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      required: [direction, pod, allowed, policies, rule]
+                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
                                     type: array
@@ -5274,53 +5292,24 @@ paths:
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-  /v1/policy/verdict:
+  /v1/policy/ends:
     get:
-      summary: Check whether policies allow a new connection
+      summary: Find the addresses and names of a connection's two ends, for `POST /v1/decisions`
       parameters:
         - name: from
           in: query
           required: true
-          description: An address, or a pod as `namespace/name`.
+          description: An address, a host's name, or a container or pod as `name` or `namespace/name`.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: to
           in: query
           required: true
-          description: An address, or a pod as `namespace/name`.
-          schema: {type: string, minLength: 1, maxLength: 4096}
-        - name: port
-          in: query
-          required: true
-          schema: {type: integer, minimum: 1, maximum: 65535}
-        - name: protocol
-          in: query
-          required: false
-          schema: {enum: [TCP, UDP, SCTP], type: string, default: TCP}
-      responses:
-        "200":
-          description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/PolicyVerdictView"}}}
-        default:
-          description: Failure, POLICY_POD_NOT_FOUND
-          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-  /v1/policy/openings:
-    get:
-      summary: List the ports on which policies allow new connections
-      parameters:
-        - name: from
-          in: query
-          required: true
-          description: An address, or a pod as `namespace/name`.
-          schema: {type: string, minLength: 1, maxLength: 4096}
-        - name: to
-          in: query
-          required: true
-          description: An address, or a pod as `namespace/name`.
+          description: An address, a host's name, or a container or pod as `name` or `namespace/name`.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/PolicyOpeningsView"}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/NamedEndsView"}}}
         default:
           description: Failure, POLICY_POD_NOT_FOUND
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -6367,9 +6356,56 @@ components:
               firstMs: {type: number, description: "Milliseconds since the flow's first packet, rounded to a minute."}
               lastMs: {type: number}
               verdict:
-                enum: [allowed, denied, unjudged]
+                enum: [allowed, denied, unknown]
                 type: string
-                description: "What the policies decided when the flow began; unjudged: no policy applied."
+                description: "The verdict when the flow began. A flow that got an answer is `allowed`. `unknown`: it got none, and only
+                  another host can tell whether it passed."
+              reason:
+                enum:
+                  [
+                    policy_egress,
+                    policy_ingress,
+                    egress_label,
+                    labels_unknown,
+                    spoofed,
+                    forged_source,
+                    misaddressed,
+                    isolated,
+                    not_exposed,
+                    no_gateway,
+                    private_client,
+                    local_only,
+                    loop,
+                    confined,
+                    no_route,
+                    no_return_route,
+                    no_address,
+                    no_receiver,
+                    no_path,
+                    host_facts,
+                    enforcement,
+                    cluster_policies,
+                    lan_port
+                  ]
+                type: string
+                description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                  `egress_label`: the sender's label weave.egress does not permit it. `labels_unknown`: the container is
+                  cut off until its labels are known. `spoofed`: a container used a source address or a role that it was
+                  not given. `forged_source`: its source address cannot come from that interface or that program.
+                  `misaddressed`: it is not for the container or the host that it reached, or is an ICMP error about a
+                  packet from another address. `isolated`: networks are separate. `not_exposed`: only weave expose and
+                  routes connect the mesh with a host and its other networks. `no_gateway`: no announced route allows
+                  it, or a published port or a service has no container. `private_client`: a client of a published port
+                  has a private address and needs --masquerade, or has no return route by its interface. `local_only`:
+                  its protocol or address must stay on one host or link. `loop`: it would circle, or carry a tunnel
+                  inside itself. `confined`: an admin has confined a host to other networks or routes. `no_route`: the
+                  sender or its host has no route to the destination. `no_return_route`: the client's packets arrive,
+                  but the replies are lost. The server is not protected. `no_address`: the sender has no address of the
+                  destination's IP family. `no_receiver`: no container or host has the destination address. `no_path`:
+                  the other host is not reachable. `host_facts`: it depends on facts that a host has not reported.
+                  `enforcement`: a host should deny it, but is not known to enforce the rules. `cluster_policies`: it
+                  depends on a Kubernetes cluster whose policies or Services this host does not know. `lan_port`: one
+                  end may be a device behind a LAN port, which no record lists."
               policies:
                 type: array
                 items: {type: string}
@@ -6470,9 +6506,55 @@ components:
         firstMs: {type: number, description: "Milliseconds since the flow's first packet, rounded to a minute."}
         lastMs: {type: number}
         verdict:
-          enum: [allowed, denied, unjudged]
+          enum: [allowed, denied, unknown]
           type: string
-          description: "What the policies decided when the flow began; unjudged: no policy applied."
+          description: "The verdict when the flow began. A flow that got an answer is `allowed`. `unknown`: it got none, and only
+            another host can tell whether it passed."
+        reason:
+          enum:
+            [
+              policy_egress,
+              policy_ingress,
+              egress_label,
+              labels_unknown,
+              spoofed,
+              forged_source,
+              misaddressed,
+              isolated,
+              not_exposed,
+              no_gateway,
+              private_client,
+              local_only,
+              loop,
+              confined,
+              no_route,
+              no_return_route,
+              no_address,
+              no_receiver,
+              no_path,
+              host_facts,
+              enforcement,
+              cluster_policies,
+              lan_port
+            ]
+          type: string
+          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+            `egress_label`: the sender's label weave.egress does not permit it. `labels_unknown`: the container is cut
+            off until its labels are known. `spoofed`: a container used a source address or a role that it was not
+            given. `forged_source`: its source address cannot come from that interface or that program. `misaddressed`:
+            it is not for the container or the host that it reached, or is an ICMP error about a packet from another
+            address. `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect the mesh
+            with a host and its other networks. `no_gateway`: no announced route allows it, or a published port or a
+            service has no container. `private_client`: a client of a published port has a private address and needs
+            --masquerade, or has no return route by its interface. `local_only`: its protocol or address must stay on
+            one host or link. `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has
+            confined a host to other networks or routes. `no_route`: the sender or its host has no route to the
+            destination. `no_return_route`: the client's packets arrive, but the replies are lost. The server is not
+            protected. `no_address`: the sender has no address of the destination's IP family. `no_receiver`: no
+            container or host has the destination address. `no_path`: the other host is not reachable. `host_facts`: it
+            depends on facts that a host has not reported. `enforcement`: a host should deny it, but is not known to
+            enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services this
+            host does not know. `lan_port`: one end may be a device behind a LAN port, which no record lists."
         policies:
           type: array
           items: {type: string}
@@ -6990,9 +7072,56 @@ components:
               bytesIn: {type: integer}
               lastMs: {type: number}
               verdict:
-                enum: [allowed, denied, unjudged]
+                enum: [allowed, denied, unknown]
                 type: string
-                description: "What the policies decided when the flow began; unjudged: no policy applied."
+                description: "The verdict when the flow began. A flow that got an answer is `allowed`. `unknown`: it got none, and only
+                  another host can tell whether it passed."
+              reason:
+                enum:
+                  [
+                    policy_egress,
+                    policy_ingress,
+                    egress_label,
+                    labels_unknown,
+                    spoofed,
+                    forged_source,
+                    misaddressed,
+                    isolated,
+                    not_exposed,
+                    no_gateway,
+                    private_client,
+                    local_only,
+                    loop,
+                    confined,
+                    no_route,
+                    no_return_route,
+                    no_address,
+                    no_receiver,
+                    no_path,
+                    host_facts,
+                    enforcement,
+                    cluster_policies,
+                    lan_port
+                  ]
+                type: string
+                description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
+                  `egress_label`: the sender's label weave.egress does not permit it. `labels_unknown`: the container is
+                  cut off until its labels are known. `spoofed`: a container used a source address or a role that it was
+                  not given. `forged_source`: its source address cannot come from that interface or that program.
+                  `misaddressed`: it is not for the container or the host that it reached, or is an ICMP error about a
+                  packet from another address. `isolated`: networks are separate. `not_exposed`: only weave expose and
+                  routes connect the mesh with a host and its other networks. `no_gateway`: no announced route allows
+                  it, or a published port or a service has no container. `private_client`: a client of a published port
+                  has a private address and needs --masquerade, or has no return route by its interface. `local_only`:
+                  its protocol or address must stay on one host or link. `loop`: it would circle, or carry a tunnel
+                  inside itself. `confined`: an admin has confined a host to other networks or routes. `no_route`: the
+                  sender or its host has no route to the destination. `no_return_route`: the client's packets arrive,
+                  but the replies are lost. The server is not protected. `no_address`: the sender has no address of the
+                  destination's IP family. `no_receiver`: no container or host has the destination address. `no_path`:
+                  the other host is not reachable. `host_facts`: it depends on facts that a host has not reported.
+                  `enforcement`: a host should deny it, but is not known to enforce the rules. `cluster_policies`: it
+                  depends on a Kubernetes cluster whose policies or Services this host does not know. `lan_port`: one
+                  end may be a device behind a LAN port, which no record lists."
               policies:
                 type: array
                 items: {type: string}
@@ -7041,6 +7170,54 @@ components:
           additionalProperties: {type: integer, minimum: 0, maximum: 65535}
           default: {}
       required: []
+    NamedEndsRequest:
+      type: object
+      properties:
+        from:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: An address, a host's name, or a container or pod as `name` or `namespace/name`.
+        to:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: An address, a host's name, or a container or pod as `name` or `namespace/name`.
+      required: [from, to]
+    NamedEndsView:
+      type: object
+      properties:
+        from:
+          type: object
+          properties:
+            address:
+              anyOf: [{type: string}, {type: "null"}]
+              description: Null for a sender that is a host, whose routes choose the address.
+            name:
+              anyOf: [{type: string}, {type: "null"}]
+              description: A container or pod as `namespace/name`, in another policy domain with `@CLUSTER` or `@HOST`. Or a host's
+                name.
+            ownNetworks:
+              type: array
+              items: {type: string}
+              description: "For a container that a policy selects: its networks that policies do not cover."
+            floating: {type: boolean, description: Other containers or machines may have the address too.}
+          required: [address, name]
+        to:
+          type: object
+          properties:
+            address: {type: string}
+            name:
+              anyOf: [{type: string}, {type: "null"}]
+              description: A container or pod as `namespace/name`, in another policy domain with `@CLUSTER` or `@HOST`. Or a host's
+                name.
+            ownNetworks:
+              type: array
+              items: {type: string}
+              description: "For a container that a policy selects: its networks that policies do not cover."
+            floating: {type: boolean, description: Other containers or machines may have the address too.}
+          required: [address, name]
+      required: [from, to]
     NamesView:
       type: object
       properties:
@@ -7285,169 +7462,6 @@ components:
           description: "`metadata` and `spec`, as in policy.networking.k8s.io/v1alpha2."
         nodes: {type: array, items: {}, description: "`name`, `labels`, `addresses` and `meshAddresses`."}
       required: [namespaces, pods, policies]
-    PolicyOpeningsRequest:
-      type: object
-      properties:
-        from:
-          type: string
-          minLength: 1
-          maxLength: 4096
-          description: An address, or a pod as `namespace/name`.
-        to:
-          type: string
-          minLength: 1
-          maxLength: 4096
-          description: An address, or a pod as `namespace/name`.
-      required: [from, to]
-    PolicyOpeningsView:
-      type: object
-      properties:
-        state:
-          enum: [unused, in-force, failing]
-          type: string
-          description: "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the
-            reason."
-        problem: {anyOf: [{type: string}, {type: "null"}]}
-        source: {enum: [kubernetes, mesh], type: string, description: Where labels and policies come from.}
-        exempt:
-          anyOf: [{enum: [itself, own-network, own-host], type: string}, {type: "null"}]
-          description: "Why the connection is allowed whatever policies say. `itself`: a pod connects to itself. `own-network`:
-            the connection uses a network of Docker or podman itself. `own-host`: in Kubernetes, it is between a pod and
-            its node."
-        from:
-          type: object
-          properties:
-            address: {type: string}
-            pod:
-              anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
-            isolatedBy:
-              type: array
-              items: {type: string}
-              description: The NetworkPolicies that isolate the pod in this direction.
-            clusterRules:
-              type: array
-              items:
-                type: object
-                properties:
-                  tier: {enum: [Admin, Baseline], type: string}
-                  rule: {type: string, description: "The rule, in the form `POLICY ingress 1`."}
-                  name: {type: string, description: The rule's name in the policy.}
-                  action: {enum: [Accept, Deny, Pass], type: string}
-                  unknownPeer:
-                    type: boolean
-                    description: The rule matches because no known container or host has the other end's address.
-                required: [tier, rule, action]
-              description: The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If
-                the request has no port, all rules that match the other end are listed.
-            otherDomain:
-              type: object
-              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
-              required: [cluster]
-              description: Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies
-                decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.
-            hasOtherNames:
-              type: boolean
-              description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
-                them.
-            hasEgressLabel:
-              type: boolean
-              description: The container's label `weave.egress` must permit the connection too. It is reported only for the source,
-                and only on the source's host.
-            here:
-              type: boolean
-              description: The pod is on this host. Outside Kubernetes it is also true for this host's own address.
-            ownNetworks:
-              type: array
-              items: {type: string}
-              description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
-                them.
-            floating:
-              type: boolean
-              description: Other containers or machines may have the address too. The answer holds while the pod has it.
-          required: [address, pod, isolatedBy, here]
-        to:
-          type: object
-          properties:
-            address: {type: string}
-            pod:
-              anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
-            isolatedBy:
-              type: array
-              items: {type: string}
-              description: The NetworkPolicies that isolate the pod in this direction.
-            clusterRules:
-              type: array
-              items:
-                type: object
-                properties:
-                  tier: {enum: [Admin, Baseline], type: string}
-                  rule: {type: string, description: "The rule, in the form `POLICY ingress 1`."}
-                  name: {type: string, description: The rule's name in the policy.}
-                  action: {enum: [Accept, Deny, Pass], type: string}
-                  unknownPeer:
-                    type: boolean
-                    description: The rule matches because no known container or host has the other end's address.
-                required: [tier, rule, action]
-              description: The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If
-                the request has no port, all rules that match the other end are listed.
-            otherDomain:
-              type: object
-              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
-              required: [cluster]
-              description: Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies
-                decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.
-            hasOtherNames:
-              type: boolean
-              description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
-                them.
-            hasEgressLabel:
-              type: boolean
-              description: The container's label `weave.egress` must permit the connection too. It is reported only for the source,
-                and only on the source's host.
-            here:
-              type: boolean
-              description: The pod is on this host. Outside Kubernetes it is also true for this host's own address.
-            ownNetworks:
-              type: array
-              items: {type: string}
-              description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
-                them.
-            floating:
-              type: boolean
-              description: Other containers or machines may have the address too. The answer holds while the pod has it.
-          required: [address, pod, isolatedBy, here]
-        published:
-          type: array
-          items:
-            type: object
-            properties:
-              protocol: {enum: [TCP, UDP, SCTP], type: string}
-              hostPort: {type: integer}
-              pod: {type: string}
-              port: {type: integer, description: "The container's port, which its ingress rules name."}
-              proxy:
-                anyOf: [{type: string}, {type: "null"}]
-                description: "The address from which docker-proxy connects; null: it is not involved."
-            required: [protocol, hostPort, pod, port, proxy]
-          description: The requested ports that this host publishes for containers. Absent if there are none.
-        openings:
-          type: array
-          items:
-            type: object
-            properties:
-              egressRule:
-                anyOf: [{type: string}, {type: "null"}]
-                description: The rule that allows it at the source, as `namespace/name egress 1`.
-              ingressRule:
-                anyOf: [{type: string}, {type: "null"}]
-                description: The rule that allows it at the destination.
-              protocol: {enum: [TCP, UDP, SCTP], type: string}
-              firstPort: {type: integer}
-              lastPort: {type: integer, description: "The last port of the range, inclusive."}
-            required: [egressRule, ingressRule, protocol, firstPort, lastPort]
-      required: [state, problem, source, exempt, from, to, openings]
     PolicyRefusalsView:
       type: object
       properties:
@@ -7512,167 +7526,6 @@ components:
             required: [pod, ownNetworks]
           description: "The selected containers of this host that are on other networks too; absent: none."
       required: [state, problem, dropped, policies]
-    PolicyVerdictRequest:
-      type: object
-      properties:
-        from:
-          type: string
-          minLength: 1
-          maxLength: 4096
-          description: An address, or a pod as `namespace/name`.
-        to:
-          type: string
-          minLength: 1
-          maxLength: 4096
-          description: An address, or a pod as `namespace/name`.
-        port: {type: integer, minimum: 1, maximum: 65535}
-        protocol: {enum: [TCP, UDP, SCTP], type: string, default: TCP}
-      required: [from, to, port]
-    PolicyVerdictView:
-      type: object
-      properties:
-        state:
-          enum: [unused, in-force, failing]
-          type: string
-          description: "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the
-            reason."
-        problem: {anyOf: [{type: string}, {type: "null"}]}
-        source: {enum: [kubernetes, mesh], type: string, description: Where labels and policies come from.}
-        exempt:
-          anyOf: [{enum: [itself, own-network, own-host], type: string}, {type: "null"}]
-          description: "Why the connection is allowed whatever policies say. `itself`: a pod connects to itself. `own-network`:
-            the connection uses a network of Docker or podman itself. `own-host`: in Kubernetes, it is between a pod and
-            its node."
-        from:
-          type: object
-          properties:
-            address: {type: string}
-            pod:
-              anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
-            isolatedBy:
-              type: array
-              items: {type: string}
-              description: The NetworkPolicies that isolate the pod in this direction.
-            clusterRules:
-              type: array
-              items:
-                type: object
-                properties:
-                  tier: {enum: [Admin, Baseline], type: string}
-                  rule: {type: string, description: "The rule, in the form `POLICY ingress 1`."}
-                  name: {type: string, description: The rule's name in the policy.}
-                  action: {enum: [Accept, Deny, Pass], type: string}
-                  unknownPeer:
-                    type: boolean
-                    description: The rule matches because no known container or host has the other end's address.
-                required: [tier, rule, action]
-              description: The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If
-                the request has no port, all rules that match the other end are listed.
-            otherDomain:
-              type: object
-              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
-              required: [cluster]
-              description: Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies
-                decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.
-            hasOtherNames:
-              type: boolean
-              description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
-                them.
-            hasEgressLabel:
-              type: boolean
-              description: The container's label `weave.egress` must permit the connection too. It is reported only for the source,
-                and only on the source's host.
-            here:
-              type: boolean
-              description: The pod is on this host. Outside Kubernetes it is also true for this host's own address.
-            ownNetworks:
-              type: array
-              items: {type: string}
-              description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
-                them.
-            floating:
-              type: boolean
-              description: Other containers or machines may have the address too. The answer holds while the pod has it.
-          required: [address, pod, isolatedBy, here]
-        to:
-          type: object
-          properties:
-            address: {type: string}
-            pod:
-              anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
-            isolatedBy:
-              type: array
-              items: {type: string}
-              description: The NetworkPolicies that isolate the pod in this direction.
-            clusterRules:
-              type: array
-              items:
-                type: object
-                properties:
-                  tier: {enum: [Admin, Baseline], type: string}
-                  rule: {type: string, description: "The rule, in the form `POLICY ingress 1`."}
-                  name: {type: string, description: The rule's name in the policy.}
-                  action: {enum: [Accept, Deny, Pass], type: string}
-                  unknownPeer:
-                    type: boolean
-                    description: The rule matches because no known container or host has the other end's address.
-                required: [tier, rule, action]
-              description: The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If
-                the request has no port, all rules that match the other end are listed.
-            otherDomain:
-              type: object
-              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
-              required: [cluster]
-              description: Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies
-                decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.
-            hasOtherNames:
-              type: boolean
-              description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
-                them.
-            hasEgressLabel:
-              type: boolean
-              description: The container's label `weave.egress` must permit the connection too. It is reported only for the source,
-                and only on the source's host.
-            here:
-              type: boolean
-              description: The pod is on this host. Outside Kubernetes it is also true for this host's own address.
-            ownNetworks:
-              type: array
-              items: {type: string}
-              description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
-                them.
-            floating:
-              type: boolean
-              description: Other containers or machines may have the address too. The answer holds while the pod has it.
-          required: [address, pod, isolatedBy, here]
-        published:
-          type: array
-          items:
-            type: object
-            properties:
-              protocol: {enum: [TCP, UDP, SCTP], type: string}
-              hostPort: {type: integer}
-              pod: {type: string}
-              port: {type: integer, description: "The container's port, which its ingress rules name."}
-              proxy:
-                anyOf: [{type: string}, {type: "null"}]
-                description: "The address from which docker-proxy connects; null: it is not involved."
-            required: [protocol, hostPort, pod, port, proxy]
-          description: The requested ports that this host publishes for containers. Absent if there are none.
-        egressRule:
-          anyOf: [{type: string}, {type: "null"}]
-          description: The rule that allows it at the source, as `namespace/name egress 1`.
-        ingressRule:
-          anyOf: [{type: string}, {type: "null"}]
-          description: The rule that allows it at the destination.
-        allowed:
-          anyOf: [{type: boolean}, {type: "null"}]
-          description: Null if the verdict depends on the policies of another cluster.
-        protocol: {enum: [TCP, UDP, SCTP], type: string}
-        port: {type: integer}
-      required: [state, problem, source, exempt, from, to, egressRule, ingressRule, allowed, protocol, port]
     PolicyView:
       type: object
       properties:

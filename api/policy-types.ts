@@ -204,13 +204,6 @@ export interface PolicyName {
  */
 export const anonymousClient = "169.254.67.84";
 
-type End = { readonly otherDomain?: { readonly cluster: string | null } | undefined };
-
-/** Returns the other clusters whose policies also apply to a connection. The router cannot know those policies. */
-export function undecidedBy({ from, to }: { readonly from: End; readonly to: End }): readonly string[] {
-  return [...new Set([from, to].flatMap(({ otherDomain }) => otherDomain?.cluster ?? []))];
-}
-
 /** Returns a policy's id, such as `shop/db`. For a ClusterNetworkPolicy the id is the name alone. */
 export function policyIdOf({ namespace = "", name }: PolicyName): string {
   return namespace === "" ? name : `${namespace}/${name}`;

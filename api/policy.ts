@@ -1,10 +1,8 @@
 /** NetworkPolicy in the API. The objects that policies consist of are in `policy-types.ts`. */
 import * as v from "valibot";
-import { wholeNumber } from "../base/json/schema.ts";
 import { objectKinds } from "./policy-types.ts";
 import { about, integer, type Json, word } from "./schema.ts";
 
-const protocol = v.picklist(["TCP", "UDP", "SCTP"]);
 const tier = v.picklist(["Admin", "Baseline"]);
 const action = v.picklist(["Accept", "Deny", "Pass"]);
 const ruleName = v.optional(about(v.string(), "The rule's name in the policy."));
@@ -72,114 +70,23 @@ export const PolicyStatusView = v.object({
   ),
 });
 
-export type PolicyEndView = Json<typeof PolicyEndView>;
-const PolicyEndView = v.object({
-  address: v.string(),
-  pod: about(
+export type NamedEndView = Json<typeof NamedEndView>;
+const NamedEndView = v.object({
+  address: about(v.nullable(v.string()), "Null for a sender that is a host, whose routes choose the address."),
+  name: about(
     v.nullable(v.string()),
-    "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's.",
+    "A container or pod as `namespace/name`, in another policy domain with `@CLUSTER` or `@HOST`. Or a host's name.",
   ),
-  isolatedBy: about(v.array(v.string()), "The NetworkPolicies that isolate the pod in this direction."),
-  clusterRules: v.optional(
-    about(
-      v.array(
-        v.object({
-          tier,
-          rule: about(v.string(), "The rule, in the form `POLICY ingress 1`."),
-          name: ruleName,
-          action,
-          unknownPeer: v.optional(
-            about(v.boolean(), "The rule matches because no known container or host has the other end's address."),
-          ),
-        }),
-      ),
-      "The rules of ClusterNetworkPolicies that apply at this end, in their order. Absent if there are none. If the request has no port, all rules that match the other end are listed.",
-    ),
+  ownNetworks: v.optional(
+    about(ownNetworks, "For a container that a policy selects: its networks that policies do not cover."),
   ),
-  otherDomain: v.optional(
-    about(
-      v.object({ cluster: v.nullable(v.string()), isService: v.optional(v.boolean()) }),
-      "Present if this end is in another policy domain than `source`. If `cluster` is null, the mesh's policies decide at this end. Otherwise that cluster's policies decide; they are unknown here, and are left out.",
-    ),
-  ),
-  hasOtherNames: v.optional(
-    about(
-      v.boolean(),
-      "A rule has `domainNames`, and this host has not given the container the other end's address for one of them.",
-    ),
-  ),
-  hasEgressLabel: v.optional(
-    about(
-      v.boolean(),
-      "The container's label `weave.egress` must permit the connection too. It is reported only for the source, and only on the source's host.",
-    ),
-  ),
-  here: about(v.boolean(), "The pod is on this host. Outside Kubernetes it is also true for this host's own address."),
-  ownNetworks: v.optional(ownNetworks),
-  floating: v.optional(
-    about(v.boolean(), "Other containers or machines may have the address too. The answer holds while the pod has it."),
-  ),
+  floating: v.optional(about(v.boolean(), "Other containers or machines may have the address too.")),
 });
 
-export type PolicyRelationView = Json<typeof PolicyRelationView>;
-const PolicyRelationView = v.object({
-  ...PolicyStateView.entries,
-  source: about(v.picklist(["kubernetes", "mesh"]), "Where labels and policies come from."),
-  exempt: about(
-    v.nullable(v.picklist(["itself", "own-network", "own-host"])),
-    "Why the connection is allowed whatever policies say. `itself`: a pod connects to itself. `own-network`: the connection uses a network of Docker or podman itself. `own-host`: in Kubernetes, it is between a pod and its node.",
-  ),
-  from: PolicyEndView,
-  to: PolicyEndView,
-  published: v.optional(
-    about(
-      v.array(
-        v.object({
-          protocol,
-          hostPort: integer,
-          pod: v.string(),
-          port: about(integer, "The container's port, which its ingress rules name."),
-          proxy: about(
-            v.nullable(v.string()),
-            "The address from which docker-proxy connects; null: it is not involved.",
-          ),
-        }),
-      ),
-      "The requested ports that this host publishes for containers. Absent if there are none.",
-    ),
-  ),
-});
-
-export type PolicyPassView = Json<typeof PolicyPassView>;
-/** The rules that allow a connection. A field is null if no rule allows the connection, or if no rule is needed. */
-const PolicyPassView = v.object({
-  egressRule: about(v.nullable(v.string()), "The rule that allows it at the source, as `namespace/name egress 1`."),
-  ingressRule: about(v.nullable(v.string()), "The rule that allows it at the destination."),
-});
-
-export type PolicyVerdictView = Json<typeof PolicyVerdictView>;
-/** Whether policies allow a new connection. */
-export const PolicyVerdictView = v.object({
-  ...PolicyRelationView.entries,
-  ...PolicyPassView.entries,
-  allowed: about(v.nullable(v.boolean()), "Null if the verdict depends on the policies of another cluster."),
-  protocol,
-  port: integer,
-});
-
-export type PolicyOpeningView = Json<typeof PolicyOpeningView>;
-const PolicyOpeningView = v.object({
-  ...PolicyPassView.entries,
-  protocol,
-  firstPort: integer,
-  lastPort: about(integer, "The last port of the range, inclusive."),
-});
-
-export type PolicyOpeningsView = Json<typeof PolicyOpeningsView>;
-/** The ports on which policies allow new connections. */
-export const PolicyOpeningsView = v.object({
-  ...PolicyRelationView.entries,
-  openings: v.array(PolicyOpeningView),
+export type NamedEndsView = Json<typeof NamedEndsView>;
+export const NamedEndsView = v.object({
+  from: NamedEndView,
+  to: v.object({ ...NamedEndView.entries, address: v.string() }),
 });
 
 export type PolicyAppliedView = Json<typeof PolicyAppliedView>;
@@ -236,10 +143,5 @@ export const PolicyRefusalsView = v.object({
   ),
 });
 
-const place = about(word, "An address, or a pod as `namespace/name`.");
-export const PolicyOpeningsRequest = v.object({ from: place, to: place });
-export const PolicyVerdictRequest = v.object({
-  ...PolicyOpeningsRequest.entries,
-  port: wholeNumber(1, 65_535),
-  protocol: v.optional(protocol, "TCP"),
-});
+const place = about(word, "An address, a host's name, or a container or pod as `name` or `namespace/name`.");
+export const NamedEndsRequest = v.object({ from: place, to: place });

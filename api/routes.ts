@@ -67,15 +67,13 @@ import { MulticastView } from "./multicast.ts";
 import { namesRoutes } from "./name-routes.ts";
 import { networkRoutes } from "./networks.ts";
 import {
+  NamedEndsRequest,
+  NamedEndsView,
   PolicyAppliedView,
   PolicyChangesRequest,
   PolicyObjectsRequest,
-  PolicyOpeningsRequest,
-  PolicyOpeningsView,
   PolicyRefusalsView,
   PolicyStatusView,
-  PolicyVerdictRequest,
-  PolicyVerdictView,
 } from "./policy.ts";
 import { PolicyDryRunView, PolicySuggestionRequest, PolicySuggestionView } from "./policy-suggestion.ts";
 import { publishRoutes } from "./publish.ts";
@@ -413,16 +411,10 @@ export const routes = {
     summary: "Get the policies that select containers of this host, with the connections that each rule allowed",
     answer: PolicyStatusView,
   },
-  "GET /v1/policy/verdict": {
-    summary: "Check whether policies allow a new connection",
-    request: PolicyVerdictRequest,
-    answer: PolicyVerdictView,
-    errors: ["POLICY_POD_NOT_FOUND"],
-  },
-  "GET /v1/policy/openings": {
-    summary: "List the ports on which policies allow new connections",
-    request: PolicyOpeningsRequest,
-    answer: PolicyOpeningsView,
+  "GET /v1/policy/ends": {
+    summary: "Find the addresses and names of a connection's two ends, for `POST /v1/decisions`",
+    request: NamedEndsRequest,
+    answer: NamedEndsView,
     errors: ["POLICY_POD_NOT_FOUND"],
   },
   "POST /v1/policy/objects": {

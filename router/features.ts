@@ -210,7 +210,7 @@ export function featuresOf(
       serviceRange: config.serviceRange,
       services: () => lateRoutes.get().services(),
       assertTakesPods: () => lateNodeRole.get().assertTakesPods(),
-      enforced: (judge) => lateFlows.get().enforced(lateAllowlists.get().judging(judge)),
+      enforced: () => lateFlows.get().noteChange(),
     },
     config,
     platform.restAfterWork,
@@ -284,12 +284,13 @@ export function featuresOf(
     platform.docker,
   );
 
-  // Flows, and the allowlists of the label weave.egress, whose verdicts they show.
+  // Flows, and the allowlists of the label weave.egress, whose refused queries they show.
   const overview = new Overview({ ...context, status, directory, networks }, platform.overview);
   const flows = new HostFlows(
     {
       ...context,
       directory,
+      decisions,
       hosts: () => overview.hosts(),
       testedKeys,
       routes: () => routes.elections().map(({ network, gateway }) => ({ network, gateway: gateway.host })),

@@ -17,6 +17,7 @@ export const exitStatuses = {
   unreachable: { status: 7, meaning: "no router answers on this host" },
   forbidden: { status: 8, meaning: "permission denied: run as root or as a member of the group weave" },
   unavailable: { status: 9, meaning: "a program, a kernel feature or the state directory is missing or unusable" },
+  undecided: { status: 10, meaning: "weave cannot tell whether the connection may pass" },
   fault: { status: 70, meaning: "internal error; please file a bug with the output of weave report" },
 } as const;
 

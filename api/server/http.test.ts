@@ -112,8 +112,10 @@ test("no text of another host breaks the line of an event", async () => {
 
 describe("a request", () => {
   test("has its query's texts as the schema wants them", async () => {
-    const asked = { from: "n/a b&c", to: "10.32.0.1", port: 80 };
-    expect(await client.call("GET /v1/policy/verdict", asked)).toEqual({ ...asked, protocol: "TCP" });
+    const asked = { from: "n/a b&c", to: "10.32.0.1" };
+    expect(await client.call("GET /v1/policy/ends", asked)).toEqual(asked);
+    expect(await client.call("GET /v1/settled", { timeoutMs: 80 })).toEqual({ timeoutMs: 80 });
+    expect(await client.call("GET /v1/settled", {})).toEqual({ timeoutMs: 10_000 });
     const addresses = ["10.32.0.9", "10.32.0.8"];
     expect(await client.call("DELETE /v1/names", { addresses })).toEqual({ addresses });
   });
@@ -142,20 +144,8 @@ describe("a request", () => {
     ["PATCH", "/v1/status", undefined, 405, "/v1/status does not support PATCH, only GET"],
     ["GET", "/v1/trace", undefined, 400, "to is missing"],
     ["GET", "/v1/ipam/explain?about=", undefined, 400, 'about must be a string of 1 to 4096 characters, not ""'],
-    [
-      "GET",
-      "/v1/policy/verdict?from=a&to=b&port=0",
-      undefined,
-      400,
-      "port must be a whole number from 1 to 65535, not 0",
-    ],
-    [
-      "GET",
-      "/v1/policy/verdict?from=a&to=b&port=x",
-      undefined,
-      400,
-      'port must be a whole number from 1 to 65535, not "x"',
-    ],
+    ["GET", "/v1/settled?timeoutMs=-1", undefined, 400, /^timeoutMs must be a whole number from 0 to \d+, not -1$/],
+    ["GET", "/v1/settled?timeoutMs=x", undefined, 400, /^timeoutMs must be a whole number from 0 to \d+, not "x"$/],
     ["PUT", "/v1/policy/kubernetes", '{"namespaces":[],"policies":[]}', 400, "pods is missing"],
     ["PUT", "/v1/log-level", '{"level":"loud"}', 400, 'level must be one of debug, info, warn, error, not "loud"'],
     ["POST", "/v1/connect", "{", 400, /^the body is not valid JSON: /],

@@ -427,6 +427,7 @@ export namespace weave_survey {
         lastMs: number;
         verdict: string;
         policies: string[];
+        reason: string;
         static encode(message: weave_survey.Flow.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Flow & weave_survey.Flow.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -443,6 +444,7 @@ export namespace weave_survey {
             lastMs?: (number|null);
             verdict?: (string|null);
             policies?: (string[]|null);
+            reason?: (string|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Flow.$Properties;

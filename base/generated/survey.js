@@ -1985,6 +1985,7 @@ export const weave_survey = $root.weave_survey = (() => {
         Flow.prototype.lastMs = 0;
         Flow.prototype.verdict = "";
         Flow.prototype.policies = $util.emptyArray;
+        Flow.prototype.reason = "";
 
         let $oneOfFields;
 
@@ -2020,6 +2021,8 @@ export const weave_survey = $root.weave_survey = (() => {
             if (message.policies != null && message.policies.length)
                 for (let i = 0; i < message.policies.length; ++i)
                     writer.uint32(74).string(message.policies[i]);
+            if (message.reason != null && $Object.hasOwnProperty.call(message, "reason") && message.reason !== "")
+                writer.uint32(82).string(message.reason);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -2123,6 +2126,15 @@ export const weave_survey = $root.weave_survey = (() => {
                         if (!(message.policies && message.policies.length))
                             message.policies = [];
                         message.policies.push(reader.stringVerify());
+                        continue;
+                    }
+                case 10: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.reason = value;
+                        else
+                            delete message.reason;
                         continue;
                     }
                 }

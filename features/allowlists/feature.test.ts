@@ -11,6 +11,7 @@ import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-me
 import { MeshNames } from "../dns/mesh-names.ts";
 import { MemoryDnsPlatform, noHooks, noPaths } from "../dns/testing/memory-platform.ts";
 import { HostAllowlists } from "./feature.ts";
+import { permits } from "./permissions.ts";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
 afterEach(() => void vi.useRealTimers());
@@ -19,6 +20,12 @@ const [first, second] = ["10.32.0.1", "10.32.0.2"];
 const sites: Readonly<Record<string, string>> = { "a.example.com": "93.184.216.1", "b.example.com": "93.184.216.2" };
 const https = { protocol: "TCP", port: 443 } as const;
 const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
+
+/** Whether the facts for `decide` restrict the sender, and do not permit HTTPS to this address. */
+function refuses(allowlists: HostAllowlists, from: string, to: string): boolean {
+  const own = allowlists.facts().find(({ sources }) => sources.includes(from));
+  return own !== undefined && !permits(own.permissions, to, https);
+}
 
 function restricted(id: string, address: string, ...entries: string[]): EndpointRow {
   const fromLabels = { allowlist: parseAllowlist(entries) };
@@ -152,17 +159,17 @@ test("the next user of an address inherits no permission", async () => {
   const [old, next] = [restricted("old", first, "*.example.com"), restricted("next", first, "*.example.com")];
   await host.start(old);
   const site = await host.resolve(first, "a.example.com");
-  expect([host.kernel.permitted(old), host.allowlists.refuses(first, site, https)]).toEqual([[site], false]);
+  expect([host.kernel.permitted(old), refuses(host.allowlists, first, site)]).toEqual([[site], false]);
   host.stop(old);
   await host.start(next);
   expect([host.kernel.permitted(old), host.kernel.permitted(next)]).toEqual([[], []]);
-  expect(host.allowlists.refuses(first, site, https)).toBe(true);
+  expect(refuses(host.allowlists, first, site)).toBe(true);
 });
 
 test("a stopped container's allowlist judges its last flows for a minute, or until its address is reused", async () => {
   const host = await launch();
   const isRestricted = (from: string) => [
-    host.allowlists.refuses(from, "198.51.100.1", https),
+    refuses(host.allowlists, from, "198.51.100.1"),
     host.allowlists.screen.isUnattributable(from),
   ];
   for (const row of [restricted("one", first, "a.example.com"), restricted("two", second, "a.example.com")]) {

@@ -11,7 +11,6 @@ import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, identityOf, startsClosed } from "../../host/containers/attachment.ts";
-import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { allowlistOf, assertEnforceable, egressLabel } from "../containers/allowlist.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
@@ -19,10 +18,9 @@ import type { MeshNames } from "../dns/mesh-names.ts";
 import { resolutionsMax } from "../dns/resolutions.ts";
 import { ResolvedRules } from "../dns/resolved-rules.ts";
 import { type Feature, type FeatureContext, rowsOf } from "../feature.ts";
-import type { Judge } from "../policy/judge.ts";
 import { AddressReuse, sourcesOf } from "./address-reuse.ts";
 import type { AllowlistFacts } from "./decision.ts";
-import { permissionsOf, permits } from "./permissions.ts";
+import { permissionsOf } from "./permissions.ts";
 import type { AllowlistsPlatform } from "./platform.ts";
 import { AllowlistScreen, type ScreenDeps } from "./query-screen.ts";
 import { allowlistTables, type OwnRules, ownRules, type Permissions, type Sender } from "./rules.ts";
@@ -162,19 +160,6 @@ export class HostAllowlists implements Feature {
       return permissions === undefined ? [] : { sources: [address], names: [], permissions };
     });
     return [...running, ...ended];
-  }
-
-  /** Wraps the policies' verdict function, so that it also denies connections that an allowlist does not permit. */
-  judging(policies: Judge): Judge {
-    return (from, to, service) =>
-      this.refuses(from, to, service) ? { verdict: "denied", policies: [egressLabel] } : policies(from, to, service);
-  }
-
-  /** Whether the local container with the address `from` has an allowlist that forbids this new connection. */
-  refuses(...[from, to, service]: Parameters<Judge>): boolean {
-    if (to === linkLocalAddress || this.#planAt(from)?.addresses.includes(to)) return false;
-    const permissions = this.#permissionsAt(from);
-    return permissions !== undefined && !permits(permissions, to, service);
   }
 
   /** Starts the controllers once. `prepare` may need them before `begin`, while containers are being adopted. */

@@ -1,15 +1,18 @@
 /** Describes hosts and containers to `decide`, from the directory and the endpoint table. */
+import { unacceptedGrant } from "../../api/network-limit.ts";
 import { formatCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf, type Prefix, parsePrefix } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isClosed } from "../../host/containers/attachment.ts";
+import { networksView } from "../../mesh/members/terms.ts";
 import { type ContainerInterface, type InterfaceFacts, interfaceFacts } from "../decision/interface-facts.ts";
 import { type Endpoint, type Host, type HostAddress, type Mesh, meshState } from "../decision/mesh.ts";
 import type { Contribution } from "../decision/model.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
+import { reportedLimit } from "../networks/limit-report.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import type { Containers } from "./containers.ts";
 import type { DirectoryEntry, DirectoryView } from "./directory.ts";
@@ -30,6 +33,7 @@ interface Deps
     | "peers"
     | "hasNodeRole"
     | "confinement"
+    | "values"
   > {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly directory: Pick<DirectoryView, "all">;
@@ -53,15 +57,49 @@ export function containersContribution(deps: Deps): Contribution {
 
 const prefixesIn = (texts: readonly string[]) => texts.flatMap((text) => parsePrefix(text) ?? []);
 
-/** O(entries of the directory). */
+const endpointsByEntry = new WeakMap<DirectoryEntry, Endpoint>();
+
 function readMesh(deps: Deps): Mesh {
   const { range, isRouted } = deps.settings();
   const { ipv6Prefix } = deps.ipam();
   const hosts = readHosts(deps);
+  const entries = deps.directory.all();
+  // Flows keep a snapshot after each change and read few of them, so the indexes are built on first use.
+  let built: ReturnType<typeof indexesOf> | undefined;
+  const indexes = () => {
+    built ??= indexesOf(entries, hosts, ipv6Prefix, deps);
+    return built;
+  };
+  return {
+    self: deps.self,
+    isRouted,
+    controlPort: deps.port,
+    ranges: prefixesIn([formatCidr(range), ...(ipv6Prefix ? [ipv6Of(ipv6Prefix, range)] : [])]),
+    hosts,
+    networks: [{ name: defaultNetworkName, number: 0, subnet: range }, ...deps.networks.separate()].map(
+      ({ name, number, subnet }) => ({ name, number, subnet: formatCidr(subnet) as Prefix }),
+    ),
+    endpointAt: (address) => indexes().byAddress.get(address)?.[0],
+    endpointsAt: (address) => indexes().byAddress.get(address) ?? [],
+    interfacesOf: (endpoint) => indexes().containers.get(`${endpoint.host} ${endpoint.id}`) ?? [endpoint],
+    hostAddressAt: (address) => indexes().hostAddresses.get(address),
+    addressesOf: (host) => indexes().byHost.get(host) ?? [],
+  };
+}
+
+/** O(entries). */
+function indexesOf(
+  all: readonly DirectoryEntry[],
+  hosts: Mesh["hosts"],
+  ipv6Prefix: Uint8Array | undefined,
+  deps: Deps,
+) {
   // Any host can claim a floating address or one outside the range, so the claims of confined hosts come last.
   const rank = ({ host }: DirectoryEntry) => (hosts.get(host)?.networks === undefined ? 0 : 1);
-  const entries = deps.directory.all().toSorted((a, b) => rank(a) - rank(b));
-  const endpoints = entries.filter(({ kind }) => kind === "container").map((entry) => endpointOf(entry, deps));
+  const entries = all.toSorted((a, b) => rank(a) - rank(b));
+  const endpoints = entries
+    .filter(({ kind }) => kind === "container")
+    .map((entry) => getOrCreate(endpointsByEntry, entry, () => endpointOf(entry, deps)));
   const byAddress = new Map<string, Endpoint[]>();
   for (const field of ["addresses", "floating"] as const)
     for (const endpoint of endpoints)
@@ -74,21 +112,7 @@ function readMesh(deps: Deps): Mesh {
       if (!hostAddresses.has(address)) hostAddresses.set(address, { host, network, address });
       getOrCreate(byHost, host, () => []).push({ host, network, address });
     }
-  return {
-    self: deps.self,
-    isRouted,
-    controlPort: deps.port,
-    ranges: prefixesIn([formatCidr(range), ...(ipv6Prefix ? [ipv6Of(ipv6Prefix, range)] : [])]),
-    hosts,
-    networks: [{ name: defaultNetworkName, number: 0, subnet: range }, ...deps.networks.separate()].map(
-      ({ name, number, subnet }) => ({ name, number, subnet: formatCidr(subnet) as Prefix }),
-    ),
-    endpointAt: (address) => byAddress.get(address)?.[0],
-    endpointsAt: (address) => byAddress.get(address) ?? [],
-    interfacesOf: (endpoint) => containers.get(`${endpoint.host} ${endpoint.id}`) ?? [endpoint],
-    hostAddressAt: (address) => hostAddresses.get(address),
-    addressesOf: (host) => byHost.get(host) ?? [],
-  };
+  return { byAddress, containers, hostAddresses, byHost };
 }
 
 /** A host's record lists only its IPv4 addresses, from which its IPv6 addresses follow. */
@@ -110,7 +134,11 @@ function readHosts(deps: Deps): ReadonlyMap<PeerKey, Host> {
       const isDedicatedNode = cluster !== undefined && !hasNodeRole(key);
       const isReachable = key === self || present().has(key);
       const underlay = peers?.get(key)?.underlay?.host;
-      return [key, { key, id, name, isReachable, networks, cluster, isDedicatedNode, underlay }];
+      const grant = unacceptedGrant({ networks: networksView(terms.networks), limit: reportedLimit(deps, key) });
+      return [
+        key,
+        { key, id, name, isReachable, networks, unacceptedGrant: grant, cluster, isDedicatedNode, underlay },
+      ];
     }),
   );
 }

@@ -25,6 +25,8 @@ export interface Connection {
    * Set it for the visitors of a published port.
    */
   readonly wasTranslated?: boolean | undefined;
+  /** For a recorded flow: the host that counted the packet. The checks of the hosts before it have evidently passed. */
+  readonly seenAt?: PeerKey | undefined;
   /** For a recorded flow: the fully qualified DNS names that the client had resolved to `to`. */
   readonly names?: readonly string[] | undefined;
 }

@@ -19,6 +19,7 @@ import { type Endpoint, hostOf, isInRange, meshState } from "./mesh.ts";
 import { denied, isStop, type Model, type Note, type Stop, type Unknown } from "./model.ts";
 import {
   bridgeExit,
+  cutOffAt,
   departureOf,
   holderOf,
   hostExit,
@@ -128,6 +129,9 @@ function lanPortOf(snapshot: Snapshot, from: Extract<Sender, { kind: "outside" }
 }
 
 function sendFromContainer(snapshot: Snapshot, connection: Connection, client: Endpoint, start: Walk) {
+  const isUnlisted = client.isRecorded && client.identity === undefined;
+  const cutOff = isUnlisted ? cutOffAt(snapshot, start.packet.source) : undefined;
+  if (cutOff !== undefined) return end(start, cutOff);
   const translations = firstAnswer(snapshot, (model) => model.translateInClient?.(snapshot, client, connection));
   if (isStop(translations)) return end(start, translations);
   const walks = translations?.map(({ by, destination, port }) => ({
@@ -190,7 +194,8 @@ function exitOf(snapshot: Snapshot, translated: Translated): Side | Stop {
       firstAnswer(snapshot, (model) => model.route?.(snapshot, translated)) ??
       ({ kind: "outside", interface: interfaceTowards(snapshot, host.key, destination) } as const));
   if (!isStop(exit) || exit.reason !== "no_receiver") return exit;
-  return firstAnswer(snapshot, (model) => model.lanPortOn?.(snapshot, network))?.side ?? exit;
+  const lanPort = firstAnswer(snapshot, (model) => model.lanPortOn?.(snapshot, network));
+  return cutOffAt(snapshot, destination) ?? lanPort?.side ?? exit;
 }
 
 /** Routes the packet on one host, and runs the filter stages. */
@@ -207,8 +212,11 @@ function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readon
   const hop = { ...translated, exit, packet: { ...packet, source }, original: { ...translated.original, source } };
 
   let checked: Walk = { ...walk, packet: hop.packet, hops: [...walk.hops, hop] };
+  const { seenAt } = hop.connection;
+  const hasPassed = seenAt !== undefined && !checked.hops.some((earlier) => earlier.host.key === seenAt);
   for (const model of snapshot.models)
     for (const found of [model.check?.(snapshot, hop) ?? []].flat()) {
+      if (hasPassed && !(found.verdict === "finding" && found.policy.allowed)) continue;
       const result = found.verdict === "denied" ? ifEnforced(snapshot, found) : found;
       if (result.verdict === "denied") return end(checked, result);
       if (result.verdict === "finding") checked = { ...checked, policies: [...checked.policies, result.policy] };

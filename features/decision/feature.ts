@@ -2,6 +2,7 @@
 import type { DecisionProtocol, SenderRequest } from "../../api/decision.ts";
 import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { parseAsIpv4 } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import type { Millis } from "../../base/time.ts";
@@ -13,16 +14,23 @@ import { confirmedKinds, type EnforcementDeps, enforcementContribution } from ".
 import { FactsExchange, type FetchedFacts } from "./facts-exchange.ts";
 import { meshState } from "./mesh.ts";
 import type { Contribution } from "./model.ts";
+import { type Origin, originAt } from "./origin.ts";
 import { decidePorts } from "./port-ranges.ts";
 import { HostFacts, type Part, type Reading, Snapshot } from "./snapshot.ts";
 
 export interface DecisionDeps
-  extends Pick<FeatureContext, "clock" | "peerKeyOf" | "present" | "survey" | "members" | "isAdmin">,
+  extends Pick<FeatureContext, "clock" | "ipam" | "peerKeyOf" | "present" | "survey" | "members" | "isAdmin">,
     EnforcementDeps {
   /** The features' models and readings. Their checks run in this order. */
   contributions(): readonly Contribution[];
   /** Asks all reachable hosts whether they enforce these kinds of restriction, for `isEnforcedBy`. It never rejects. */
   confirm(kinds: readonly RestrictionKind[], timeoutMs: Millis): Promise<unknown>;
+}
+
+interface OriginRequest {
+  readonly from: SenderRequest;
+  readonly to: string;
+  readonly source?: string | undefined;
 }
 
 /** How long a complete snapshot waits for hosts that are still applying a change. */
@@ -39,14 +47,14 @@ export class Decisions implements Feature {
       const decisions = [];
       for (const [at, request] of connections.entries()) {
         if (at % decidedAtOnce === decidedAtOnce - 1) await this.#deps.clock.sleep(0);
-        const connection = { ...request, port: portOf(request), from: this.senderOf(snapshot, request.from) };
+        const connection = { ...request, port: portOf(request), ...this.#originOf(snapshot, request) };
         decisions.push(decisionView(connection, decide(snapshot, connection)));
       }
       return { decisions };
     },
     "POST /v1/decisions/ports": async ({ from, to, source }) => {
       const snapshot = await this.complete();
-      const ranges = decidePorts(snapshot, { from: this.senderOf(snapshot, from), to, source });
+      const ranges = decidePorts(snapshot, { ...this.#originOf(snapshot, { from, to, source }), to });
       return {
         ranges: ranges.map(({ protocol, firstPort, lastPort, decision }) => ({
           protocol,
@@ -71,6 +79,13 @@ export class Decisions implements Feature {
    */
   local(): Snapshot {
     return this.#snapshotWith(new Map());
+  }
+
+  /** Like `local`, but reads all parts now, so that the snapshot keeps the present state. */
+  capture(): Snapshot {
+    const snapshot = this.local();
+    for (const { part } of this.#readings()) snapshot.get(part);
+    return snapshot;
   }
 
   /** Returns a snapshot that also has the facts and confirmations of all hosts that answer. It never rejects. */
@@ -123,8 +138,23 @@ export class Decisions implements Feature {
     return Object.fromEntries(entries.flatMap((entry) => (entry.status === "fulfilled" ? [entry.value] : [])));
   }
 
+  /** Returns who sends from `address` to `destination`. */
+  originAt(snapshot: Snapshot, address: string, destination: string): Origin {
+    return originAt(snapshot, address, destination, (text) => {
+      const { ipv6Prefix, ownerOf } = this.#deps.ipam();
+      const ipv4 = parseAsIpv4(ipv6Prefix, text);
+      return ipv4 === undefined ? undefined : ownerOf(ipv4);
+    });
+  }
+
   /** @throws CONTAINER_UNKNOWN, PEER_UNKNOWN, PEER_AMBIGUOUS */
-  senderOf(snapshot: Snapshot, from: SenderRequest): Sender {
+  #originOf(snapshot: Snapshot, { from, to, source }: OriginRequest): Origin {
+    const origin =
+      from.kind === "address" ? this.originAt(snapshot, from.address, to) : { from: this.#senderOf(snapshot, from) };
+    return source === undefined ? origin : { ...origin, source };
+  }
+
+  #senderOf(snapshot: Snapshot, from: Exclude<SenderRequest, { kind: "address" }>): Sender {
     if (from.kind !== "container") return { ...from, host: this.#deps.peerKeyOf(from.host) } as Sender;
     const endpoint = snapshot.get(meshState).endpointAt(from.address);
     if (endpoint !== undefined) return { kind: "container", endpoint };

@@ -1,4 +1,5 @@
 /** The part of the snapshot that all models share: hosts, networks, and the holders of addresses. */
+import type { UnacceptedGrant } from "../../api/network-limit.ts";
 import type { Labels, NamedPort, OwnNetwork } from "../../api/policy-types.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
@@ -11,6 +12,8 @@ export interface Host {
   readonly isReachable: boolean;
   /** The numbers of the networks to which an admin has confined the host. Undefined if it may use all. */
   readonly networks: readonly number[] | undefined;
+  /** The networks that an admin has granted, but that the host's root user has not accepted. */
+  readonly unacceptedGrant?: UnacceptedGrant | undefined;
   /** The Kubernetes cluster of which the host is a node. */
   readonly cluster: string | undefined;
   /** The cluster runs the host's router, so the mesh's policies do not know the host's addresses. */

@@ -36,7 +36,11 @@ export function confinementDenial(mesh: Mesh, host: Host, network: number, enfor
   const names = host.networks.map((number) => networkName(mesh, number));
   const granted = names.length === 0 ? "no network" : `network ${names.join(" and ")}`;
   const sentence = `${host.name} is confined to ${granted}, and has no access to network ${networkName(mesh, network)}`;
-  return denied("confined", enforcer, sentence, "An admin can change that: see weave host confine --help");
+  const grant = host.unacceptedGrant;
+  const remedy = grant
+    ? `An admin has granted ${grant.networks}. To agree, run on ${host.name}: ${grant.command}`
+    : "An admin can change that: see weave host confine --help";
+  return denied("confined", enforcer, sentence, remedy);
 }
 
 /** Returns the number of the network that an address of the mesh belongs to. */
@@ -158,6 +162,18 @@ export function bridgeExit(mesh: Mesh, host: Host, network: number, address: str
     );
   if (holder.host !== host.key) return { kind: "mesh", host: hostOf(mesh, holder.host), network };
   return endpoint === undefined ? { kind: "host" } : { kind: "container", endpoint };
+}
+
+/** Returns the denial for an address whose container is cut off. Such a container is not in the directory yet. */
+export function cutOffAt(snapshot: Snapshot, address: string): Stop | undefined {
+  for (const host of snapshot.get(meshState).hosts.values()) {
+    const containers = snapshot.facts(host.key, interfaceFacts)?.containers ?? [];
+    if (!containers.some(({ isClosed, addresses }) => isClosed && addresses.some((own) => ipOf(own) === address)))
+      continue;
+    const sentence = `the container at ${address} is cut off until its runtime has reported its labels`;
+    return denied("labels_unknown", host, sentence, `If that lasts, run weave status on ${host.name}`);
+  }
+  return undefined;
 }
 
 /** Whether the address is one of the host's own. Undefined if only the host's missing facts can tell. */

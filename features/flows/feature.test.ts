@@ -5,7 +5,10 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
+import { decisionsOf } from "../containers/testing/memory-decisions.ts";
 import { a, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
+import { denied, type Model } from "../decision/model.ts";
+import { SharedState } from "../decision/snapshot.ts";
 import { HostFlows } from "./feature.ts";
 import type { CountedFlow } from "./flow-counters.ts";
 
@@ -25,6 +28,11 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
     kernel.isCounting = hasRules;
     if (!hasRules) kernel.counter = undefined;
   };
+  const rules = { deny: false };
+  const isClosed = new SharedState<boolean>("closed");
+  const model: Model = {
+    check: (snapshot, hop) => (snapshot.get(isClosed) ? denied("isolated", hop.host, "") : undefined),
+  };
   const flows = new HostFlows(
     {
       ...host.context,
@@ -33,6 +41,7 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
       survey: { send() {}, watch() {} },
       settings: () => ({ range: parseCidr("10.32.0.0/12") as Cidr }) as ReturnType<typeof host.context.settings>,
       directory: host.directory,
+      decisions: decisionsOf(host, [{ model, readings: [isClosed.from(() => rules.deny)] }]),
       hosts: () => [],
       testedKeys: { get: () => new Set<string>() },
       routes: () => [],
@@ -60,13 +69,15 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
     true,
   );
   host.table.put(rowOf("db", server));
+  await host.record.begin();
   await flows.begin();
   return {
     flows,
     kernel,
+    rules,
     disk,
     /** Runs a container at the address `client`, which sends packets to `db` and stops. All have one counter. */
-    async run(name: string, packets: number) {
+    async run(name: string, packets: number, afterPackets = async () => {}) {
       const row = rowOf(name, client);
       host.table.put(row);
       await pass(200);
@@ -74,6 +85,7 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
       const key = { client, server, protocol: 6, port: 5432, kind: "opening", family: "inet" } as const;
       kernel.counter = { ...key, packets: total, bytes: 60 * total, lastAt: performance.now() };
       await pass(200);
+      await afterPackets();
       host.table.remove([row.hostInterface]);
       await pass(200);
     },
@@ -98,7 +110,7 @@ test("each user of an address gets its own packets, although the kernel has one 
   await host.run("old", 5);
   await host.run("next", 3);
   await host.run("old", 2);
-  expect(await host.lastHour()).toEqual(["old 7 unjudged", "next 3 unjudged"]);
+  expect(await host.lastHour()).toEqual(["old 7 allowed", "next 3 allowed"]);
   expect(await host.lastWeek()).toEqual(["next", "old"]);
 });
 
@@ -106,7 +118,7 @@ test("a repeated request counts no packet twice", async () => {
   const host = await launch();
   await host.run("web", 5);
   for (const _request of [1, 2])
-    expect([await host.lastHour(), await host.lastWeek()]).toEqual([["web 5 unjudged"], ["web"]]);
+    expect([await host.lastHour(), await host.lastWeek()]).toEqual([["web 5 allowed"], ["web"]]);
 });
 
 test("packets keep the verdict of the rules that were in force, when a policy is applied, removed and applied again", async () => {
@@ -116,10 +128,21 @@ test("packets keep the verdict of the rules that were in force, when a policy is
     ["allowed", 2],
     ["denied", 1],
   ] as const) {
-    host.flows.enforced(() => ({ verdict, policies: ["shop/db"] }));
+    host.rules.deny = verdict === "denied";
+    host.flows.noteChange();
     await host.run("web", packets);
   }
   expect(await host.lastHour()).toEqual(["web 5 denied", "web 2 allowed"]);
+});
+
+test("packets keep their verdict when the rules change before the counters are read", async () => {
+  const host = await launch();
+  host.rules.deny = true;
+  await host.run("web", 4, async () => {
+    host.rules.deny = false;
+    host.flows.noteChange();
+  });
+  expect(await host.lastHour()).toEqual(["web 4 denied"]);
 });
 
 test("counting begins once the kernel accepts the rules, and resumes after each flush", async () => {

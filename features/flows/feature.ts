@@ -1,7 +1,7 @@
 /**
  * Records the connections of this host's containers. The kernel counts their packets (`flow-counters.ts`). The router
  * reads the counters once a minute and for each API request. It also reads them when an address changes hands or the
- * policy rules change, so that one reading does not mix packets from before and after the change. Each reading goes to
+ * rules change, so that one reading does not mix packets from before and after the change. Each reading goes to
  * the table of the last hour, and to the record of the last week.
  */
 import { apiError } from "../../api/error.ts";
@@ -25,8 +25,6 @@ import { oneAtATime } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
-import type { Judge } from "../policy/judge.ts";
-import { unjudged } from "../policy/verdict.ts";
 import { AnnouncedProbes } from "./announced-probes.ts";
 import { type CountedFlow, endCountingFlows, type FlowKey } from "./flow-counters.ts";
 import { FlowReader, type Reading } from "./flow-reader.ts";
@@ -34,9 +32,10 @@ import { type Flow, FlowTable, none, type Past } from "./flow-table.ts";
 import { flowView, hasEnd, listed, recordedView } from "./flow-view.ts";
 import { type End, Holders, type HoldersDeps } from "./holders.ts";
 import { emptyRecord, type NamedHost, OtherRecords, type PageHeading, pageFlowBytesMax } from "./other-records.ts";
-import { protocolName, protocolNumber, serviceOf } from "./protocols.ts";
+import { protocolName, protocolNumber } from "./protocols.ts";
 import { writePauseMs } from "./record-file.ts";
 import { dnsNameText, linesOf } from "./recorded-lines.ts";
+import { FlowVerdicts, type VerdictsDeps } from "./verdicts.ts";
 import { WeekRecord } from "./week-record.ts";
 
 /** How often the kernel's counters are read. This is well within the time for which the kernel remembers a flow. */
@@ -45,22 +44,25 @@ const paceMs: Millis = 2_000;
 const keepEveryMs: Millis = 300_000;
 const freshMs: Millis = 1_000;
 /**
- * The fixed part of the pause after a reading that a change has triggered. A further part is added for each counter.
- * The pause limits the cost of these readings to a few percent of a processor.
+ * The fixed part of the pause after a reading that a change has triggered. A further part is added for each counter,
+ * and for each millisecond that the last snapshot took. The pause limits the cost of these readings to a few percent of a processor.
  */
 const pauseMs: Millis = 100;
 const pausePerCounterMs: Millis = 0.5;
+const pausePerCaptureMs = 20;
 const shownMax = 1_000;
 /** The maximum number of DNS names recorded for one connection. Thousands of names can resolve to the same address. */
 const namesMax = 8;
 
 interface Deps
   extends HoldersDeps,
-    Pick<FeatureContext, "kernel" | "event" | "present" | "settings" | "survey" | "controllers"> {
+    VerdictsDeps,
+    Pick<
+      FeatureContext,
+      "kernel" | "event" | "present" | "settings" | "survey" | "controllers" | "revisions" | "watchValues"
+    > {
   /** All hosts of the mesh, also those that are down. */
   hosts(): readonly NamedHost[];
-  /** The names for which a container got an address from the DNS server, the latest first. */
-  resolvedNames(containerId: string, address: string): readonly string[];
   /** The TCP port at which hosts probe the gateways of routes. */
   readonly gatewayProbePort: number;
   /** The path of the file that stores the flows of the last week. */
@@ -84,6 +86,7 @@ export class HostFlows {
   readonly #isCounting: boolean;
   readonly #reader: FlowReader;
   readonly #holders: Holders;
+  readonly #verdicts: FlowVerdicts;
   readonly #others: OtherRecords;
   readonly #table = new FlowTable();
   readonly #week = new WeekRecord({
@@ -96,12 +99,10 @@ export class HostFlows {
     () => this.#deps.clock.now(),
     () => this.#reader.read(),
   );
-  /** Advances when an address changes hands, and when new policy rules are in force. */
+  /** Advances when an address changes hands, and when anything else changes on which verdicts depend. */
   readonly #changes = new Revision();
   readonly #readAfterChange: Controller;
   readonly #serializeWrites = oneAtATime();
-  /** A verdict function for each version of the policies that was in force since the last reading, oldest first. */
-  #judges: readonly { readonly since: Millis; readonly judge: Judge }[] = [{ since: 0, judge: () => unjudged }];
   /** The value of `FlowCounts.lost` at the last reading of the kernel's counters. */
   #lost = 0;
   /** Whether this router may overwrite the record's file: it has loaded the file, and no later router has started. */
@@ -113,7 +114,11 @@ export class HostFlows {
   constructor(deps: Deps, isCounting: boolean) {
     this.#deps = deps;
     this.#isCounting = isCounting;
-    this.#holders = new Holders(deps, () => this.#changes.advance());
+    this.#verdicts = new FlowVerdicts(deps);
+    const changed = () => this.noteChange();
+    this.#holders = new Holders(deps, changed);
+    for (const source of [deps.directory, deps.endpoints, deps.revisions.members]) source.watch(changed);
+    deps.watchValues(changed);
     const range = () => formatCidr(deps.settings().range);
     this.#reader = new FlowReader({ ...deps, range, take: (reading) => this.#take(reading) });
     this.#others = new OtherRecords({
@@ -122,6 +127,7 @@ export class HostFlows {
     });
     deps.survey.watch((output) => this.#surveyed(output));
     const reader = this.#reader;
+    const verdicts = this.#verdicts;
     this.#readAfterChange = deps.controllers.add({
       name: "the record of flows",
       warningKind: "policy",
@@ -130,7 +136,7 @@ export class HostFlows {
       // A failed reading loses nothing, because the kernel keeps counting until the next one.
       apply: () => reader.problem === "" && reader.read().catch(() => ignoreError("flows-are-read-again")),
       get pauseMs() {
-        return pauseMs + pausePerCounterMs * reader.counters;
+        return pauseMs + pausePerCounterMs * reader.counters + pausePerCaptureMs * verdicts.captureMs;
       },
     });
   }
@@ -163,9 +169,9 @@ export class HostFlows {
     return this.#fileProblem === undefined ? [] : [this.#fileProblem];
   }
 
-  /** Notes that new policy rules are in force. `judge` gives the verdicts for flows from now on. */
-  enforced(judge: Judge): void {
-    this.#judges = [...(this.#reader.problem === "" ? this.#judges : []), { since: this.#deps.clock.now(), judge }];
+  /** Notes a change on which verdicts depend, such as new policy rules. Earlier packets keep the earlier verdicts. */
+  noteChange(): void {
+    this.#verdicts.noteChange();
     this.#changes.advance();
   }
 
@@ -179,7 +185,8 @@ export class HostFlows {
       protocol: "dns",
       port: null,
       verdict: "denied",
-      policies: ["weave.egress"],
+      reason: "egress_label",
+      policies: [],
       answered: false,
       out: { packets: 1, bytes: 0 },
       in: none,
@@ -290,10 +297,7 @@ export class HostFlows {
     const { mac } = this.#deps;
     const past: Past = {
       ends: this.#holders.endsFinder((client, address) => this.#nameOf(client, address)),
-      decision: (flow, time) => {
-        const then = this.#judges.findLast(({ since }, at) => since <= time || at === 0);
-        return then?.judge(flow.client, flow.server, serviceOf(flow)) ?? unjudged;
-      },
+      verdict: this.#verdicts.judge(),
       isOwn: (key, grown) =>
         grown.some((flow) => this.#isOwnService(flow) || this.#isResolverQuery(flow, past)) ||
         this.#probes.excuse(key, grown),
@@ -303,12 +307,7 @@ export class HostFlows {
     for (const flow of this.#table.take(now, counts, weight, past))
       if (flow.from.host === mac || flow.to.host === mac) this.#record(flow, now);
     this.#probes.expire(now);
-    this.#judges = this.#judges.slice(
-      Math.max(
-        0,
-        this.#judges.findLastIndex(({ since }) => since <= beganAt),
-      ),
-    );
+    this.#verdicts.forgetBefore(beganAt);
 
     for (const { client, lastAt } of counts.excessive) {
       const { from } = past.ends({ client, server: client, protocol: 0, port: undefined }, lastAt);
@@ -365,7 +364,7 @@ export class HostFlows {
     const { from, to } = past.ends(flow, lastAt);
     if (!from.resolvers?.includes(server) || (to.type !== "host" && to.host !== null)) return false;
     const isFloating = [...this.#deps.directory.all()].some(({ floating }) => floating?.includes(server));
-    return !isFloating && past.decision(flow, lastAt).verdict !== "denied";
+    return !isFloating && past.verdict(flow, { from, to }, lastAt).verdict !== "denied";
   }
 
   #nameOf(client: End, address: string): string | undefined {

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { CountedFlow } from "./flow-counters.ts";
 import { FlowTable, type Past } from "./flow-table.ts";
+import type { FlowVerdict } from "./verdicts.ts";
 
 const counted = (packets: number, rest: Partial<CountedFlow> = {}): CountedFlow => ({
   family: "inet",
@@ -23,7 +24,7 @@ const pastWith = (name: string, verdict: "allowed" | "denied", policy: string): 
     to: { id: "db", type: "container", name: "db", host: "aa", address: server },
   }),
   isOwn: () => false,
-  decision: () => ({ verdict, policies: [policy] }),
+  verdict: () => ({ verdict, policies: [policy] }),
 });
 const past = pastWith("web", "allowed", "open");
 const counts = (...flows: readonly CountedFlow[]) => ({ flows, missed: 0 });
@@ -104,4 +105,28 @@ test("a connection keeps its verdict, and new ones with another verdict or anoth
     ["next", "allowed", "open", 2],
     ["web", "denied", "closed", 3],
   ]);
+});
+
+const deciding = (verdict: FlowVerdict): Past => ({ ...past, verdict: () => verdict });
+const dropped = deciding({ verdict: "denied", reason: "not_exposed", policies: [] });
+const rejected = deciding({ verdict: "denied", reason: "egress_label", policies: [] });
+const undecided = deciding({ verdict: "unknown", reason: "host_facts", policies: [] });
+const syn = onBridge("opening", 60);
+
+test.each([
+  ["a dropped SYN", dropped, [syn], "denied"],
+  ["a dropped ACK of no connection", dropped, [onBridge("sent", 40)], "denied"],
+  ["a SYN that an allowlist resets", rejected, [syn, onBridge("returned", 40)], "denied"],
+  ["a SYN that is answered against the verdict", dropped, [syn, onBridge("returned", 60)], "allowed"],
+  ["an unanswered SYN that another host decides on", undecided, [syn], "unknown"],
+  ["the same with a reset", undecided, [syn, onBridge("returned", 40)], "allowed"],
+])("%s has its true verdict", (_, then, counters, verdict) => {
+  expect(new FlowTable().take(0, counts(...counters), 1, then)).toMatchObject([{ verdict }]);
+});
+
+test("a reading between a SYN and its answer leaves no unknown flow behind", () => {
+  const table = new FlowTable();
+  table.take(0, counts(syn), 1, undecided);
+  table.take(1, counts(syn, onBridge("returned", 60, { lastAt: 1 })), 1, undecided);
+  expect(table.list(1).map(({ verdict, reason }) => [verdict, reason])).toEqual([["allowed", undefined]]);
 });

@@ -10,28 +10,28 @@
 import type { FlowView } from "../../api/mesh-map.ts";
 import { maxOf } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Decision } from "../policy/verdict.ts";
 import { FairTable } from "./fair-table.ts";
 import { type CountedFlow, type FlowCounts, type FlowKey, isReturn, isSpare, textOfKey } from "./flow-counters.ts";
 import { connectionKeyOf, identityOf, ownerOf } from "./flow-identity.ts";
 import { isPortless } from "./flow-sets.ts";
 import type { Ends } from "./holders.ts";
 import { protocolName } from "./protocols.ts";
+import type { FlowVerdict } from "./verdicts.ts";
 
 export interface Amount {
   readonly packets: number;
   readonly bytes: number;
 }
 
-/** Tells who had a flow's addresses, and what the policies decided, at a given time since the last reading. */
+/** Tells who had a flow's addresses, and what the verdict on it was, at a given time since the last reading. */
 export interface Past {
   ends(flow: FlowKey, time: Millis): Ends;
-  decision(flow: FlowKey, time: Millis): Decision;
+  verdict(flow: FlowKey, ends: Ends, time: Millis): FlowVerdict;
   /** Whether a flow key's new packets are weave's own traffic, such as probes, which is not reported as a flow. */
   isOwn(key: string, grown: readonly CountedFlow[]): boolean;
 }
 
-type Beginning = Decision & Ends;
+type Beginning = FlowVerdict & Ends;
 
 export interface Flow extends Beginning, Pick<FlowView, "protocol" | "port" | "answered"> {
   /** The traffic from the client to the server. `in` is the traffic in the opposite direction. */
@@ -53,6 +53,20 @@ interface Slice {
 /** The kernel's counters for one flow key, reduced to the packets since the last reading. */
 type Grown = readonly (CountedFlow & { readonly firstAt: Millis })[];
 
+/** Whether the kernel has a counter for the packets of a key's client, and for those of its server. */
+interface Senders {
+  readonly hasClient: boolean;
+  readonly hasServer: boolean;
+}
+
+/** The signs that counted packets have reached their server. */
+interface Evidence extends Pick<Senders, "hasServer"> {
+  /** A packet came back after the last of them. It may be a reset. */
+  readonly hasReturn: boolean;
+  /** More than resets came back since the last reading. */
+  readonly hasAnswer: boolean;
+}
+
 const sliceMs: Millis = 600_000;
 const keptMs: Millis = 3_600_000;
 const flowsMax = 4_096;
@@ -68,7 +82,6 @@ const IPPROTO_TCP = 6;
  */
 const resetBytes = { 4: [40, 46], 6: [60] };
 export const none: Amount = { packets: 0, bytes: 0 };
-const allowedEarlier: Decision = { verdict: "allowed", policies: [] };
 
 export class FlowTable {
   /** The kernel's counters at the last reading. */
@@ -92,10 +105,16 @@ export class FlowTable {
   take(now: Millis, counts: Pick<FlowCounts, "flows" | "missed">, weight: number, past: Past): readonly Flow[] {
     const { flows: counted, missed } = counts;
     const hasClient = new Set(counted.filter((counter) => !isReturn(counter)).map(textOfKey));
+    const hasServer = new Set(counted.filter(isReturn).map(textOfKey));
     const seen = new Map<string, Flow>();
     for (const [key, grown] of Map.groupBy(this.#growthOf(counted), textOfKey)) {
       if (past.isOwn(key, grown)) continue;
-      for (const flow of this.#flowsOf(grown, hasClient.has(key), weight, past)) {
+      for (const flow of this.#flowsOf(
+        grown,
+        { hasClient: hasClient.has(key), hasServer: hasServer.has(key) },
+        weight,
+        past,
+      )) {
         // Flows to different addresses of one DNS name stay separate here, because each address may have other names
         // too.
         const name = `${nameOf(flow)} ${flow.to.address}`;
@@ -149,10 +168,9 @@ export class FlowTable {
     });
   }
 
-  /**
-   * Converts one key's new packets to flows. `hasClient` is whether the kernel has counted any packet of the client.
-   */
-  #flowsOf(grown: Grown, hasClient: boolean, weight: number, past: Past): readonly Flow[] {
+  /** Converts one key's new packets to flows. */
+  #flowsOf(grown: Grown, { hasClient, hasServer }: Senders, weight: number, past: Past): readonly Flow[] {
+    const hasAnswer = grown.some(showsAnswer);
     const returnedAt = maxOf(grown.filter(isReturn).map(({ lastAt }) => lastAt));
     // Process the opening packets first, because the other packets belong to the flow that they open.
     const inOrder = [
@@ -164,7 +182,7 @@ export class FlowTable {
       const factor = factorOf(counter, weight);
       const amount = { packets: Math.round(factor * packets), bytes: Math.round(factor * bytes) };
       return {
-        ...this.#beginningOf(counter, returnedAt >= lastAt - inexactMs, past),
+        ...this.#beginningOf(counter, { hasReturn: returnedAt >= lastAt - inexactMs, hasServer, hasAnswer }, past),
         protocol: protocolName(protocol),
         port: port ?? null,
         answered: hasClient && showsAnswer(counter),
@@ -176,11 +194,8 @@ export class FlowTable {
     });
   }
 
-  /**
-   * Returns the ends and the verdict of the flow to which the counted packets belong.
-   * @param hasReturn whether the server has sent a packet back, which may be a reset
-   */
-  #beginningOf(counted: CountedFlow, hasReturn: boolean, past: Past): Beginning {
+  /** Returns the ends and the verdict of the flow to which the counted packets belong. */
+  #beginningOf(counted: CountedFlow, { hasReturn, hasServer, hasAnswer }: Evidence, past: Past): Beginning {
     const { kind, family, protocol, lastAt } = counted;
     const { from, to } = past.ends(counted, lastAt);
     const passed = this.#passed.get(textOfKey(counted));
@@ -189,12 +204,16 @@ export class FlowTable {
     const isEstablished =
       kind !== "opening" && (hasReturn || (kind === "sent" && (family === "inet" || protocol === IPPROTO_TCP)));
     if (isEstablished && earlier !== undefined) return earlier;
-    const decision = past.decision(counted, lastAt);
-    const hasPassed = isEstablished || (hasReturn && earlier === undefined);
-    if (decision.verdict === "denied" && !hasPassed) return { from, to, ...decision };
-    // A flow that passed although the policies deny it is shown as allowed. Either it is older than the denying rules,
-    // or the host at the other end does not have these rules yet.
-    const beginning = { from, to, ...(decision.verdict === "denied" ? allowedEarlier : decision) };
+    const decided = past.verdict(counted, { from, to }, lastAt);
+    // An allowlist denies a connection with a reset, which looks like that of a closed port.
+    const isOwnReset = decided.reason === "egress_label" && !hasAnswer;
+    const mayBeOfEarlier = earlier !== undefined && decided.verdict === "denied";
+    const hasPassed = !isOwnReset && ((isEstablished && hasServer) || (hasReturn && !mayBeOfEarlier));
+    if (decided.verdict !== "allowed" && !hasPassed) return { from, to, ...decided };
+    // A flow that passed against the verdict is allowed. Either it is older than the denying rules, or the host at the
+    // other end does not have these rules yet.
+    const policies = decided.verdict === "denied" ? [] : decided.policies;
+    const beginning = { from, to, verdict: "allowed", policies } as const;
     this.#passed.set(textOfKey(counted), beginning);
     return beginning;
   }
@@ -227,8 +246,11 @@ function showsAnswer(counted: CountedFlow): boolean {
 
 function merged(before: Flow | undefined, flow: Flow): Flow {
   if (before === undefined) return flow;
+  const [older, newer] = before.lastAt > flow.lastAt ? [flow, before] : [before, flow];
   return {
-    ...(before.lastAt > flow.lastAt ? before : flow),
+    // A reading may fall between a packet and its answer, so an unknown verdict does not replace a known one.
+    ...(newer.verdict === "unknown" ? older : newer),
+    lastAt: newer.lastAt,
     answered: before.answered || flow.answered,
     out: sumOf(before.out, flow.out),
     in: sumOf(before.in, flow.in),
@@ -245,7 +267,9 @@ function sumOf(a: Amount, b: Amount): Amount {
  * exceptions: all addresses of a DNS name share a row, and so do all clients from the internet, in both IP families.
  */
 function nameOf(flow: Flow): string {
-  const { from, to, verdict, policies } = flow;
+  const { from, to, verdict, reason, policies } = flow;
   const addresses = to.type === "name" || from.address === null ? [] : [from.address, to.address];
-  return [connectionKeyOf(flow), from.name, to.name, ...addresses, verdict, ...policies].join(" ");
+  return [connectionKeyOf(flow), from.name, to.name, ...addresses, verdict === "denied" && reason, ...policies].join(
+    " ",
+  );
 }

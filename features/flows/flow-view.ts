@@ -5,11 +5,12 @@ import type { Flow } from "./flow-table.ts";
 import type { End, Holders } from "./holders.ts";
 
 export function recordedView(flow: Flow, now: Millis): RecordedFlowView {
-  const { protocol, port, verdict, policies, answered } = flow;
+  const { protocol, port, verdict, reason, policies, answered } = flow;
   const viewOf = ({ id: _id, ...end }: End): FlowEndView => end;
   const firstMs = Math.round(Math.max(0, now - flow.firstAt));
   const lastMs = Math.round(Math.max(0, now - flow.lastAt));
-  return { from: viewOf(flow.from), to: viewOf(flow.to), protocol, port, firstMs, lastMs, verdict, policies, answered };
+  const judged = { verdict, ...(reason && { reason }), policies };
+  return { from: viewOf(flow.from), to: viewOf(flow.to), protocol, port, firstMs, lastMs, ...judged, answered };
 }
 
 export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {

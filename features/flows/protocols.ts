@@ -1,14 +1,6 @@
-/** Converts a flow's protocol between the kernel's numbers and the names that the API and policies use. */
-import type { Protocol } from "../../api/policy-types.ts";
-import type { Service } from "../policy/verdict.ts";
-import type { FlowKey } from "./flow-counters.ts";
+/** Converts a flow's protocol between the kernel's numbers and the names that the API uses. */
 
 const protocolNames: Readonly<Record<number, string>> = { 1: "icmp", 6: "tcp", 17: "udp", 58: "icmpv6", 132: "sctp" };
-
-/** Returns a flow's protocol and port in the form that policies use, or undefined for a protocol without ports. */
-export function serviceOf({ protocol, port }: FlowKey): Service | undefined {
-  return port === undefined ? undefined : { protocol: protocolNames[protocol]?.toUpperCase() as Protocol, port };
-}
 
 export function protocolName(protocol: number): string {
   return protocolNames[protocol] ?? String(protocol);

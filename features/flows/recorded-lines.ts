@@ -59,6 +59,8 @@ const flow = v.object({
   firstMs: milliseconds,
   lastMs: milliseconds,
   verdict: FlowView.entries.verdict,
+  // A later release may have more reasons.
+  reason: v.fallback(FlowView.entries.reason, undefined),
   policies: listOf(v.pipe(v.string(), v.regex(/^\w[\w./-]*$/)), 1_024),
   answered: v.boolean(),
 });

@@ -29,7 +29,7 @@ const flow = (from: FlowEndView, rest: Partial<RecordedFlowView> = {}): Recorded
   port: 80,
   firstMs: 0,
   lastMs: 0,
-  verdict: "unjudged",
+  verdict: "allowed",
   policies: [],
   answered: true,
   ...rest,

@@ -97,7 +97,9 @@ export class WeekRecord {
     const before = this.#rows.get(key);
     const firstAt = this.#now - firstMs;
     const lastAt = this.#now - lastMs;
-    const latest = before !== undefined && before.lastAt > lastAt ? before.flow : seen;
+    const [older, newer] = before !== undefined && before.lastAt > lastAt ? [seen, before.flow] : [before?.flow, seen];
+    // A packet without an answer does not replace a known verdict.
+    const latest = newer.verdict === "unknown" && older?.verdict === "allowed" ? older : newer;
     this.#set(key, {
       flow: { ...latest, answered: seen.answered || before?.flow.answered === true },
       firstAt: Math.min(firstAt, before?.firstAt ?? firstAt),

@@ -18,6 +18,7 @@ import { HostFacts, SharedState, type Snapshot } from "../decision/snapshot.ts";
 import { resolverPort } from "./compiler/frame.ts";
 import { policiesOn } from "./compiler/subjects.ts";
 import { byDefault } from "./compiler/tiers.ts";
+import { findingText, selectorHint } from "./finding-text.ts";
 import { snapshotOf } from "./judge.ts";
 import { isContainer, podOf } from "./mesh-objects.ts";
 import type { Cluster, NamedAddress } from "./objects/cluster.ts";
@@ -245,17 +246,26 @@ function verdictsOn(
   const pod = (isEgress ? relation.from : relation.to)?.id ?? subject.name;
   const finding: Finding = {
     verdict: "finding",
-    policy: { direction, pod, allowed: isAllowed, policies, rule: rule?.id ?? null },
+    policy: {
+      direction,
+      pod,
+      allowed: isAllowed,
+      policies,
+      rule: rule?.id ?? null,
+      sentence: findingText(relation, direction, serviceOf(packet)),
+    },
   };
   if (isAllowed) return [finding];
   const peer = (isEgress ? relation.to : relation.from)?.id || (isEgress ? packet.destination : packet.source);
   const traffic = packet.port === undefined ? "traffic without ports" : `port ${packet.port}/${packet.protocol}`;
   const what = `${traffic} ${isEgress ? "to" : "from"} ${peer}`;
+  const address = isEgress ? packet.destination : packet.source;
+  const because = rule?.isForStrangers ? `, because no known container or host has ${address}` : "";
   const [sentence, remedy] = rule
-    ? [`the rule ${rule.id} denies ${pod} ${what}`, "Change that rule, or add one that takes precedence"]
+    ? [`the rule ${rule.id} denies ${pod} ${what}${because}`, "Change that rule, or add one that takes precedence"]
     : [
         `no ${direction} rule of ${pod} allows ${what}`,
-        `Add a rule to ${policies.length === 1 ? `the policy ${policies[0]}` : "one of its policies"}`,
+        `Add a rule to ${policies.length === 1 ? `the policy ${policies[0]}` : "one of its policies"}${selectorHint(relation, direction, address)}`,
       ];
   return [finding, denied(`policy_${direction}`, host, sentence, remedy)];
 }

@@ -7,7 +7,6 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { HostRecord } from "../containers/host-record.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import type { Closure } from "../requirement.ts";
-import type { Judge } from "./judge.ts";
 import type { PolicyPlatform } from "./platform.ts";
 import type { Responses } from "./resolved-addresses.ts";
 import type { Services } from "./viewpoint.ts";
@@ -32,6 +31,6 @@ export interface PolicyDeps extends FeatureContext {
   readonly services: () => Services;
   /** Throws if this host accepts no pods at present, and so must refuse a cluster's objects too. */
   assertTakesPods(): void;
-  /** Called when new rules are in force. `judge` returns the same verdicts as these rules. */
-  enforced(judge: Judge): void;
+  /** Called when new rules are in force. */
+  enforced(): void;
 }

@@ -33,8 +33,7 @@ type PolicyRoute = Exclude<
 function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
   return {
     "GET /v1/policy": () => policy.status(),
-    "GET /v1/policy/verdict": ({ from, to, protocol, port }) => policy.verdict(from, to, { protocol, port }),
-    "GET /v1/policy/openings": ({ from, to }) => policy.openings(from, to),
+    "GET /v1/policy/ends": ({ from, to }) => policy.ends(from, to),
     "POST /v1/policy/objects": ({ manifests, allowOutdated }) => {
       if (!allowOutdated) policy.refuseOutdated(manifests);
       return policy.apply(manifests);

@@ -7,12 +7,11 @@
 import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
 import type {
+  NamedEndsView,
   PolicyAppliedView,
-  PolicyOpeningsView,
   PolicyRefusalsView,
   PolicyStateView,
   PolicyStatusView,
-  PolicyVerdictView,
 } from "../../api/policy.ts";
 import { anonymousClient, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
@@ -23,7 +22,6 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import type { Task } from "../../host/system/periodic.ts";
-import { allowlistOf } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { ineffectivePodLabelError } from "../containers/weave-labels.ts";
 import { ResolvedRules } from "../dns/resolved-rules.ts";
@@ -42,18 +40,11 @@ import type { PodTag } from "./objects/objects.ts";
 import { podPeersOf } from "./objects/policy.ts";
 import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
 import { judgedAddresses } from "./pod-interface.ts";
-import {
-  endsMeant,
-  nodeStatusView,
-  policyAppliedView,
-  policyOpeningsView,
-  policyStatusView,
-  policyVerdictView,
-} from "./policy-view.ts";
+import { endsMeant, namedEndView, nodeStatusView, policyAppliedView, policyStatusView } from "./policy-view.ts";
 import { protectionFinder } from "./protection.ts";
 import { type DomainPolicies, keysTestedBy } from "./selected-labels.ts";
 import { refuseServiceRange } from "./service-range.ts";
-import type { Service } from "./verdict.ts";
+import { unlabelledEnd } from "./unlabelled-end.ts";
 import { readViewpoints, type Viewpoints } from "./viewpoint.ts";
 
 export interface PolicyOptions {
@@ -126,7 +117,7 @@ export class HostPolicy {
       endForbidden: () => this.#established.endForbidden(),
     });
     const listener = {
-      enforced: () => deps.enforced(this.#judge()),
+      enforced: () => deps.enforced(),
       rest,
       beforeTracking: () => this.#established.adopt(),
     };
@@ -341,21 +332,24 @@ export class HostPolicy {
   }
 
   /**
-   * Explains whether policies allow a connection. `from` and `to` are addresses, or names of pods or containers.
+   * Finds the two ends that a user has named. A name means a pod or container first, and then a host. On a Kubernetes
+   * node a container that has a pod's name is written as `NAME@HOST`.
    * @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID
    */
-  verdict(from: string, to: string, service: Service): PolicyVerdictView {
-    const { objects, ends, host } = this.#connectionMeant(from, to);
-    return this.#withLabelNote({ ...this.state(), ...policyVerdictView(objects, ends, service, host) });
-  }
-
-  /**
-   * Lists all ports on which policies allow connections between two addresses, pods or containers.
-   * @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID
-   */
-  openings(from: string, to: string): PolicyOpeningsView {
-    const { objects, ends, host } = this.#connectionMeant(from, to);
-    return this.#withLabelNote({ ...this.state(), ...policyOpeningsView(objects, ends, host) });
+  ends(from: string, to: string): NamedEndsView {
+    const naming = this.#cluster.hasAgent ? this.#cluster : this.#mesh;
+    const source = unlabelledEnd(this.#deps, naming.objects, from);
+    const target = unlabelledEnd(this.#deps, naming.objects, to);
+    const destination = target?.address ?? to;
+    const start = from === anonymousClient ? this.#anonymousClient() : (source?.address ?? from);
+    const ends = endsMeant(naming.objects, source?.isHost ? destination : start, destination, naming.source);
+    const domains = { kubernetes: this.#cluster, mesh: this.#mesh };
+    const { objects, host } = this.#viewpoints(this.#deps.endpoints.all())(ends, (domain) => domains[domain].objects);
+    const viewOf = (end: "from" | "to") => namedEndView(objects, ends[end], host.egressAddresses);
+    return {
+      from: source?.isHost ? { address: null, name: from } : { ...viewOf("from"), ...(source && { name: from }) },
+      to: { ...viewOf("to"), ...(target && { name: to }) },
+    };
   }
 
   /** Returns the current objects of both policy domains, for decisions. */
@@ -381,11 +375,6 @@ export class HostPolicy {
 
   #isServiceAddress(text: string): boolean {
     return cidrContains(this.#deps.serviceRange, parseIpv4(text) ?? -1);
-  }
-
-  #withLabelNote<View extends Pick<PolicyVerdictView, "from">>(view: View): View {
-    const sender = this.#deps.endpoints.all().find((row) => judgedAddresses(row).includes(view.from.address));
-    return allowlistOf(sender) === undefined ? view : { ...view, from: { ...view.from, hasEgressLabel: true } };
   }
 
   /** Returns, for each policy domain, an input that changes when its interfaces or the host's role do. */
@@ -472,29 +461,6 @@ export class HostPolicy {
     const cluster = this.#cluster.hasAgent ? this.#cluster.objects : undefined;
     const { directory, services, platform } = this.#deps;
     return readViewpoints({ rows, directory, cluster, services: services(), network: platform.readHostNetwork() });
-  }
-
-  /**
-   * Resolves the two ends that a user has named. On a Kubernetes node a plain name means a pod first, and a container
-   * of the same name is written as `NAME@HOST`.
-   */
-  #connectionMeant(from: string, to: string) {
-    const virtual = [from, to].find((text) => this.#isServiceAddress(text));
-    if (virtual !== undefined) {
-      const text = `${virtual} is in the service range, and policies see only the replicas' own addresses. weave service ls lists the services`;
-      throw apiError("POLICY_POD_NOT_FOUND", text, { pod: virtual });
-    }
-    const naming = this.#cluster.hasAgent ? this.#cluster : this.#mesh;
-    const ends = endsMeant(
-      naming.objects,
-      from === anonymousClient ? this.#anonymousClient() : from,
-      to,
-      naming.source,
-    );
-    const domains = { kubernetes: this.#cluster, mesh: this.#mesh };
-    const viewpoints = this.#viewpoints(this.#deps.endpoints.all());
-    const { source, objects, host } = viewpoints(ends, (domain) => domains[domain].objects);
-    return { objects, ends: { ...ends, source }, host };
   }
 
   #anonymousClient(): string {

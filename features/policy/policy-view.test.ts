@@ -4,7 +4,8 @@ import type { PodObject, PolicyObject } from "../../api/policy-types.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
 import { counterOf } from "./compiler/classes.ts";
 import { Objects } from "./objects/objects.ts";
-import { endsMeant, policyStatusView, policyVerdictView } from "./policy-view.ts";
+import { endsMeant, policyStatusView } from "./policy-view.ts";
+import { relationOf, verdictOn } from "./verdict.ts";
 
 const pod = (
   namespace: string,
@@ -43,13 +44,6 @@ const endsOf = (from: string, to: string) => {
   return [source.text, target.text];
 };
 
-const hostWith = (addresses: readonly string[]) => ({
-  addresses,
-  egressAddresses: [],
-  publications: [],
-  hasProxy: true,
-});
-
 test("an end is an address, or a pod by a name that is its own, and both ends have one family", () => {
   expect(endsOf("shop/web", "db")).toEqual(["10.32.0.1", "10.40.0.1"]);
   expect(endsOf("shop/web", "fd00:0:0::9")).toEqual(["fd00::1", "fd00::9"]);
@@ -59,7 +53,7 @@ test("an end is an address, or a pod by a name that is its own, and both ends ha
 
 test.each([
   ["web", "db", /web is in several namespaces/],
-  ["shop/we", "db", /no container with labels has this name/],
+  ["shop/we", "db", /no container or host on the mesh has this name/],
   ["eb", "db", /no container/],
   ["", "db", /no container/],
   ["lab/new", "db", /no address yet/],
@@ -94,13 +88,8 @@ test("what the kernel does not tell is no zero", () => {
 test("no pod is cut off from itself, nor a host from its own pods; from others' pods it is", () => {
   const own = ["127.0.0.1", "10.32.0.9", "fd00:0::9"];
   const verdict = (from: string, to: string) => {
-    const { allowed, exempt } = policyVerdictView(
-      objects,
-      endsMeant(objects, from, to, "mesh"),
-      service,
-      hostWith(own),
-    );
-    return [allowed, exempt];
+    const relation = relationOf(objects, endsMeant(objects, from, to, "mesh"), own);
+    return [verdictOn(relation, service).isAllowed, relation.exempt ?? null];
   };
   expect(verdict("shop/web", "shop/web")).toEqual([true, "itself"]);
   expect(verdict("10.32.0.9", "shop/web")).toEqual([true, "own-host"]);

@@ -1,15 +1,10 @@
-/**
- * Models how a connection reaches a port that Docker publishes. The kernel translates most connections, and the policy
- * rules then see the real client. `docker-proxy` accepts the others and opens a second connection. The client's rules
- * then see the host as the server, and the container's rules see the host as the client.
- */
+/** The ports that Docker publishes on this host, for the warnings about closed ports and the choice of a policy domain. */
 import { isLoopback } from "../../base/ip.ts";
 import type { PublishedPort } from "../../host/runtimes/runtime-container.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import { egressAddressesOf } from "./pod-interface.ts";
-import { type Ends, isInRange, type PolicyDomains, podAt, type Service } from "./verdict.ts";
+import type { PolicyDomains } from "./verdict.ts";
 
 /** The host's own network configuration. */
 export interface HostNetwork {
@@ -32,11 +27,6 @@ export interface Publication extends PublishedPort {
   /** The container's address on Docker's egress interface. `gateway` is the host's address on the same bridge. */
   readonly target: NumberedIp;
   readonly gateway: NumberedIp;
-}
-
-/** A connection as the nftables rules see it. A connection through `docker-proxy` consists of two legs. */
-export interface Leg extends Ends {
-  readonly service: Service;
 }
 
 export const ipsOf = (texts: readonly string[]) => texts.flatMap((text) => readIp(text) ?? []);
@@ -72,37 +62,9 @@ export function egressAddressesOfAll(rows: readonly EndpointRow[]): readonly str
 
 const textOf = ({ hostAddress, hostPort, protocol }: PublishedPort) => `${hostAddress} ${hostPort} ${protocol}`;
 
-/** Returns the ports that this host publishes at the address `to`. If `service` is given, returns only that port. */
-export function publishedAt(to: NumberedIp, host: HostView, service?: Service): readonly Publication[] {
+/** Returns the ports that this host publishes at the address `to`. */
+export function publishedAt(to: NumberedIp, host: HostView): readonly Publication[] {
   if (!isLoopback(to.text) && !host.addresses.includes(to.text)) return [];
   const bound = [to.text, to.family === "IPv4" ? "0.0.0.0" : "::"];
-  return host.publications.filter(
-    ({ hostAddress, hostPort, protocol }) =>
-      (service === undefined || (protocol === service.protocol && hostPort === service.port)) &&
-      bound.includes(hostAddress),
-  );
-}
-
-/**
- * Splits a connection to a published port into the legs that policies see. The client's rules apply to `first`, and the
- * server's to `last`. Both are the same leg unless the connection passes through `docker-proxy`.
- */
-export function legsOf(
-  cluster: Cluster,
-  { from, to }: Ends,
-  publication: Publication,
-  host: HostView,
-): { readonly first: Leg; readonly last: Leg } {
-  const direct = { from, to, service: { protocol: publication.protocol, port: publication.hostPort } };
-  const { target, gateway, protocol, port } = publication;
-  const client = isInRange(cluster, to) ? undefined : podAt(cluster, from.text);
-  const egressAddress = client?.addresses.find(
-    ({ family, text }) => family === to.family && host.egressAddresses.includes(text),
-  );
-  const isNeighbour = egressAddress !== undefined || client?.ownNetworks?.some(({ hasEgress }) => hasEgress) === true;
-  const last = { to: target, dialled: to, service: { protocol, port } };
-  if (target.family !== to.family || (host.hasProxy && (isNeighbour || isLoopback(to.text))))
-    return { first: direct, last: { ...last, from: gateway } };
-  const translated = { ...last, from: egressAddress ?? from };
-  return { first: translated, last: translated };
+  return host.publications.filter(({ hostAddress }) => bound.includes(hostAddress));
 }

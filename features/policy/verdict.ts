@@ -2,7 +2,6 @@
  * Explains whether one container may connect to another, and which policies decide. It evaluates the policies for a
  * single pair of addresses, whereas the compiler writes rules for all pairs.
  */
-import type { FlowView } from "../../api/mesh-map.ts";
 import type { Protocol } from "../../api/policy-types.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { isOf } from "./compiler/blocks.ts";
@@ -214,9 +213,12 @@ export function verdictOn(relation: Relation, { protocol, port }: Service): Verd
 }
 
 /** The verdict on traffic between two ends, and the ids of the policies that decided it. */
-export type Decision = Pick<FlowView, "verdict" | "policies">;
+export interface Decision {
+  readonly verdict: "allowed" | "denied" | "unjudged";
+  readonly policies: readonly string[];
+}
 
-export const unjudged: Decision = { verdict: "unjudged", policies: [] };
+const unjudged: Decision = { verdict: "unjudged", policies: [] };
 
 /**
  * Returns the verdict on a connection. It is "unjudged" if no policy applies at either end, or if another cluster might

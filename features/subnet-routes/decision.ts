@@ -3,6 +3,7 @@
  * datapath's check of route-access.ts. The ingress guard decides what a gateway forwards.
  */
 import * as v from "valibot";
+import { anonymousClient } from "../../api/policy-types.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { cidrContains, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -92,7 +93,7 @@ const model: Model = {
       reason: "cluster_policies",
       host,
       sentence,
-      remedy: "Ask about the pod's own address",
+      remedy: `Ask about the pod's own address. It sees a client outside the cluster as anonymous, so run on ${host.name}: weave policy explain ${anonymousClient} POD:PORT`,
     };
   },
 

@@ -36,7 +36,7 @@ const aFlow = fc.record({
   bytesOut: fc.maxSafeNat(),
   bytesIn: fc.maxSafeNat(),
   lastMs: fc.nat(),
-  verdict: fc.constantFrom("allowed", "denied", "unjudged"),
+  verdict: fc.constantFrom("allowed", "denied", "unknown"),
 });
 const aDescription = fc.record<Description>({
   version: aText,

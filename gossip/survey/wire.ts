@@ -12,8 +12,10 @@
  *   LabelsAnswer     nonce (24), key (32), page (up to `labelPageBytesMax`) in a NaCl box
  *   Description  with the limits of `description.ts`
  */
+
 import * as v from "valibot";
 import { RecordVersionView } from "../../api/barrier.ts";
+import { anyReason } from "../../api/decision.ts";
 import { FlowEndView, WorkloadView } from "../../api/mesh-map.ts";
 import { decodeSafely } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
@@ -167,7 +169,8 @@ const flow = v.object({
   bytesOut: byteCount,
   bytesIn: byteCount,
   lastMs: v.number(),
-  verdict: v.fallback(v.picklist(["allowed", "denied", "unjudged"]), "unjudged"),
+  verdict: v.fallback(v.picklist(["allowed", "denied", "unknown"]), "unknown"),
+  reason: v.fallback(v.optional(anyReason), undefined),
   policies: v.pipe(
     listOf(text, policiesMax),
     v.transform((ids) => ids.filter((id) => policyId.test(id))),

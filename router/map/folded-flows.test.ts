@@ -7,7 +7,7 @@ const container = (name: string): FlowEndView => ({ type: "container", name, add
 const site = (name: string): FlowEndView => ({ type: "name", name, address: null, host: null });
 
 function flow(from: string, to: FlowEndView, bytesIn: number, more: Partial<MapFlowView> = {}): MapFlowView {
-  const usual = { protocol: "tcp", port: 443, bytesOut: 0, lastMs: 1, verdict: "unjudged", policies: [] } as const;
+  const usual = { protocol: "tcp", port: 443, bytesOut: 0, lastMs: 1, verdict: "allowed", policies: [] } as const;
   return { from: container(from), to, bytesIn, ...usual, ...more };
 }
 

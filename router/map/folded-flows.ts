@@ -79,8 +79,8 @@ function sumsOf(flows: readonly MapFlowView[]): readonly MapFlowView[] {
   for (const flow of flows) {
     const from = unnamed(flow.from);
     const to = unnamed(flow.to);
-    const { verdict } = flow;
-    const key = [from.type, from.host, from.name, to.type, to.host, to.name, verdict].join();
+    const { verdict, reason } = flow;
+    const key = [from.type, from.host, from.name, to.type, to.host, to.name, verdict, reason].join();
     const sum = sums.get(key) ?? { bytesOut: 0, bytesIn: 0, lastMs: flow.lastMs, policies: flow.policies };
     sums.set(key, {
       from,
@@ -88,6 +88,7 @@ function sumsOf(flows: readonly MapFlowView[]): readonly MapFlowView[] {
       protocol: "any",
       port: null,
       verdict,
+      ...(reason && { reason }),
       policies: sum.policies,
       bytesOut: sum.bytesOut + flow.bytesOut,
       bytesIn: sum.bytesIn + flow.bytesIn,

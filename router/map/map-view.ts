@@ -120,9 +120,11 @@ function flowsIn(reports: readonly Report[], status: RouterStatus): readonly Map
       to.name,
       protocol,
       port,
-      verdict,
+      verdict === "denied",
     ].join();
-    if (!flows.has(key) && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, flow);
+    // The server's host knows whether a packet without an answer has passed, and the client's host may not.
+    const isNews = !flows.has(key) || (flows.get(key)?.verdict === "unknown" && verdict === "allowed");
+    if (isNews && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, flow);
   }
   const kept = new Set(listed(pairsInTurns([...flows.values()]), listedMax));
   return [...flows.values()].filter((flow) => kept.has(flow));

@@ -67,7 +67,14 @@ function siteFlows(): readonly MapFlowView[] {
     ...flowOf([2, 1], [0, 0]),
     to: { type: "name", name, address, host: null } as const,
   });
-  const refusal = { protocol: "dns", port: null, verdict: "denied", policies: ["weave.egress"], bytesIn: 0 } as const;
+  const refusal = {
+    protocol: "dns",
+    port: null,
+    verdict: "denied",
+    reason: "egress_label",
+    policies: [],
+    bytesIn: 0,
+  } as const;
   return [
     ...Array.from({ length: 30 }, (_, at) => to(`site${at}.example.com`, `203.0.113.${at}`)),
     { ...to("cache.example.org", null), ...refusal },

@@ -38,7 +38,7 @@ export function exampleProjects(projects: number): MeshAnswers {
       const policies = server.container.protection?.ingress ?? [];
       const port = services.find((candidate) => candidate.service === service)?.port ?? null;
       const traffic = { protocol: "tcp", port, bytesOut: 1_000, bytesIn: 9_000, lastMs: 2_000 };
-      const verdict = policies.length > 0 ? "allowed" : "unjudged";
+      const verdict = "allowed";
       return { from: endOf(client), to: endOf(server), ...traffic, verdict, policies };
     });
   const usual = names.flatMap((project, at) => [

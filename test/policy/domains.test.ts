@@ -13,19 +13,23 @@ import { type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { Revision, Variable } from "../../base/input.ts";
 import { hostOwner } from "../../features/containers/owners.ts";
+import { decisionsOf } from "../../features/containers/testing/memory-decisions.ts";
 import { a, b, type MemoryHost, MemoryMesh, rowOf } from "../../features/containers/testing/memory-mesh.ts";
+import { decide } from "../../features/decision/decide.ts";
 import { ResolvedNames } from "../../features/dns/resolved-names.ts";
 import { MemoryDnsPlatform } from "../../features/dns/testing/memory-platform.ts";
 import { type RuleSet, wholeOf } from "../../features/policy/compiler/rule-set.ts";
 import { ConnectionCheck } from "../../features/policy/connection-check.ts";
+import { policyContribution, policyIdentityOf } from "../../features/policy/decision.ts";
 import type { PolicyDeps } from "../../features/policy/deps.ts";
 import { HostPolicy } from "../../features/policy/host-policy.ts";
-import type { Judge } from "../../features/policy/judge.ts";
 import { type PolicyTable, policyTables } from "../../features/policy/listing.ts";
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
 import { SelectedLabels } from "../../features/policy/selected-labels.ts";
 import { memoryPolicyPlatform } from "../../features/policy/testing/memory-platform.ts";
 import type { Services } from "../../features/policy/viewpoint.ts";
+import { routesContribution } from "../../features/subnet-routes/decision.ts";
+import type { AnnouncedRoutes } from "../../features/subnet-routes/route-denials.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
@@ -75,7 +79,6 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     tables.set(table, rules);
   });
   const services = vi.fn((): Services => ({ offers: [], client: undefined }));
-  const judges: Judge[] = [];
   const time = { ms: 0 };
   const clock = { now: () => time.ms, after: () => () => {} };
   const deps = {
@@ -94,7 +97,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     serviceRange: parseCidr("247.67.0.0/16"),
     levels: { closures: new Variable([]), refuseOutdated() {} },
     assertTakesPods() {},
-    enforced: (judge: Judge) => judges.push(judge),
+    enforced() {},
     kernel: { watch: () => {}, set: nothing },
   } as unknown as PolicyDeps;
   const policy = new HostPolicy({ isExpected: domain !== "home", rest: () => {} }, deps);
@@ -102,6 +105,27 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
   await policy.begin();
   await selected.begin();
   await host.record.begin();
+
+  const noRoutes = { routes: [] } as unknown as AnnouncedRoutes;
+  const contributions = [
+    routesContribution(
+      () => noRoutes,
+      () => ({ networks: [], unused: [] }),
+    ),
+    policyContribution(() => policy.domains(), { domain: "weave.internal", replicasOf: () => [] }),
+  ];
+  const decisions = decisionsOf(host, contributions, policyIdentityOf);
+
+  /** This host's decision on a connection between two ends as a user names them. */
+  function decision(from: string, to: string) {
+    const ends = policy.ends(from, to);
+    const snapshot = decisions.local();
+    const origin =
+      ends.from.address === null
+        ? { from: { kind: "host", host: domains[domain].key } as const }
+        : decisions.originAt(snapshot, ends.from.address, ends.to.address);
+    return decide(snapshot, { ...origin, to: ends.to.address, protocol: "tcp", port: service.port });
+  }
 
   /** Runs `db`, and `web` with these claims, under these policies. */
   async function run(web: Claims, policies: readonly PolicyObject[] = [], guards: readonly ClusterPolicyObject[] = []) {
@@ -145,12 +169,13 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     await new Promise(setImmediate);
     const passes = (from: string, to: string) => {
       const isPassed = rulesLet(from, to);
-      expect(policy.verdict(from, to, service).allowed !== false, `the verdict on ${from} to ${to}`).toBe(isPassed);
+      const isAllowed = decision(from, to).policies.every(({ allowed }) => allowed);
+      expect(isAllowed, `the verdict on ${from} to ${to}`).toBe(isPassed);
       return isPassed;
     };
     return [passes(peer, own) ? "in" : [], passes(own, peer) ? "out" : []].flat().join();
   }
-  return { ...host, time, selected, policy, services, judges, tables, locked, run, rulesLet, open };
+  return { ...host, time, selected, policy, services, decision, tables, locked, run, rulesLet, open };
 }
 
 async function mixedMesh() {
@@ -401,18 +426,18 @@ test("hosts of another policy domain are strangers to a Deny, and a host that be
 });
 
 test("a verdict on a Service leaves the decision to its cluster, which judges the anonymous client as a stranger", async () => {
-  const { home, red } = await mixedMesh();
+  const { mesh, home, red } = await mixedMesh();
   await home.run(honest);
   await red.run(honest, [], [guard(["Accept", ofHome], ["Deny", ofRed])]);
   const offers = [{ cluster: "red", network: parseCidr("10.96.0.0/12")! }];
   red.services.mockReturnValue({ offers, client: parseCidr("10.40.0.8/32") });
   home.services.mockReturnValue({ offers, client: undefined });
-  const undecided = { allowed: null, to: { otherDomain: { cluster: "red", isService: true } } };
-  for (const { policy } of [home, red])
-    expect(policy.verdict(domains.home.web, "10.96.0.5", service)).toMatchObject(undecided);
-  expect(red.policy.verdict(domains.red.web, "10.96.0.5", service).to.otherDomain).toBeUndefined();
-  expect(red.policy.verdict(anonymousClient, "shop/db", service).allowed).toBe(false);
-  expect(() => home.policy.verdict(anonymousClient, "shop/db", service)).toThrow("no anonymous client");
+  expect(red.decision(mesh.members.get(b) ?? "", "10.96.0.5")).toMatchObject({
+    verdict: "unknown",
+    reason: "cluster_policies",
+  });
+  expect(red.decision(anonymousClient, "shop/db")).toMatchObject({ verdict: "denied", reason: "policy_ingress" });
+  expect(() => home.decision(anonymousClient, "shop/db")).toThrow("no anonymous client");
 });
 
 test("each policy domain's policies protect only its own, and a verdict says which policy domain decides", async () => {
@@ -422,16 +447,19 @@ test("each policy domain's policies protect only its own, and a verdict says whi
   await red.run(honest);
   await home.run(honest, [closed]);
   expect(await red.open(domains.blue.web)).toBe("in,out");
-  expect(red.policy.verdict("shop/web", "shop/db@home", service)).toMatchObject({
-    allowed: false,
-    to: { pod: "shop/db@home", isolatedBy: ["shop/closed"], otherDomain: { cluster: null } },
+  expect(red.policy.ends("shop/web", "shop/db@home").to.name).toBe("shop/db@home");
+  expect(red.decision("shop/web", "shop/db@home")).toMatchObject({
+    verdict: "denied",
+    host: { name: "home" },
+    policies: [{ direction: "ingress", policies: ["shop/closed"] }],
   });
-  expect(red.policy.verdict("shop/web@home", "shop/db", service).allowed).toBe(true);
-  expect(home.policy.verdict("shop/web", "shop/db@red", service)).toMatchObject({
-    allowed: null,
-    to: { isolatedBy: [], otherDomain: { cluster: "red" } },
+  expect(red.decision("shop/web@home", "shop/db").verdict).toBe("allowed");
+  expect(home.decision("shop/web", "shop/db@red")).toMatchObject({
+    verdict: "unknown",
+    reason: "cluster_policies",
+    sentence: expect.stringContaining("the cluster red"),
+    policies: [],
   });
-  expect(home.judges.at(-1)?.(domains.home.web, domains.red.db, service).verdict).toBe("unjudged");
   const manifest = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...closed };
   expect((await red.policy.apply([manifest])).applied).toMatchObject([{ selected: 2 }]);
   await expect(red.policy.apply([manifest, { ...manifest, spec: { ingress: [] } }])).rejects.toThrow("is given twice");

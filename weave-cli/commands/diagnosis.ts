@@ -55,7 +55,7 @@ export function addCommands(program: Command): void {
     usage: "trace <ends...>",
     summary: "Test a connection, and explain why it fails",
     details:
-      "Sends a real packet from FROM, a container of this host; default: the host itself. TO is a name or an address. Without a port it sends a ping. For a service it tests each ready replica, and all must answer. If FROM is on another host, it can only look for known obstacles. Exit status 0: TO answered; 1: it did not, or no packet was sent.",
+      "Sends a real packet from FROM, a container of this host; default: the host itself. TO is a name or an address. Without a port it sends a ping. For a service it tests each ready replica, and all must answer. A denial has the same reason as in weave policy explain, and the command says so if the packet contradicts it. If FROM is on another host, no packet is sent. Exit status 0: TO answered; 1: it did not, or no packet was sent.",
     examples: [
       ["trace web db:5432", "from a container to a port"],
       ["trace web db", "also lists the ports that policies allow"],
@@ -82,7 +82,7 @@ export function addCommands(program: Command): void {
     usage: "flows [ends...]",
     summary: "List the connections of containers",
     details:
-      "Shows the last hour's connections of this host's containers, most traffic first: names, port, bytes in both directions, and the policy that allowed or denied the connection when it began. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record that --week shows. ENDS are parts of names, services or addresses. If you give some, only matching connections are shown. Exit status 6 with --week or --all: the record of a host is missing.",
+      "Shows the last hour's connections of this host's containers, most traffic first: names, port, bytes in both directions, and the verdict when the connection began: allowed; denied, with the reason; or unknown, if there was no answer and only another host can tell. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record that --week shows. ENDS are parts of names, services or addresses. If you give some, only matching connections are shown. Exit status 6 with --week or --all: the record of a host is missing.",
     examples: [
       ["flows", ""],
       ["flows db --follow", ""],

@@ -80,14 +80,14 @@ export function addCommands(program: Command): void {
 
   command(policy, {
     usage: "explain <from> <to[:port]>",
-    summary: "Check whether policies allow a connection",
+    summary: "Check whether a connection may pass, and why",
     details:
-      "FROM and TO are addresses, or containers and pods on any host as namespace/name. TO may be a service, whose replicas must all be allowed, or the DNS name of a Kubernetes Service. Without a port: lists the open ports. Exit status 0: allowed; 1: refused; 4: an end is unknown, or another cluster decides. For a published port, run it on the host that publishes it.",
+      "Considers policies, weave.egress, networks, exposure, confinement, routes, services and published ports, and sends no packet. FROM and TO are addresses, hosts, or containers and pods on any host as name or namespace/name. TO may be a service, whose replicas must all be allowed, or the DNS name of a Kubernetes Service. Without a port: lists the open ports. Exit status 0: allowed; 1: denied; 10: unknown, because a host has not reported a fact or is not known to enforce its rules, or because another cluster decides.",
     examples: [
       ["policy explain shop/web shop/db", "all open ports"],
       ["policy explain shop/web shop/db:5432", ""],
-      ["policy explain 192.0.2.7 shop/web:80", "from outside the mesh"],
-      ["policy explain 192.0.2.7 198.51.100.1:443", "a published port of this host"],
+      ["policy explain shop/web office:22", "to a host"],
+      ["policy explain 192.0.2.7 198.51.100.1:443", "a visitor of a published port"],
       ["policy explain shop/web '[fd00::1]:53' --protocol udp", ""],
     ],
   })
@@ -96,7 +96,8 @@ export function addCommands(program: Command): void {
         "tcp",
         "udp",
         "sctp",
+        "icmp",
       ]),
     )
-    .action(lazily(async () => (await import("../policy/policy.ts")).explain));
+    .action(lazily(async () => (await import("../policy/policy-explain.ts")).explain));
 }

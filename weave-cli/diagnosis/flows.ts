@@ -43,11 +43,11 @@ export async function flows(ends: readonly string[], options: FlowsOptions): Pro
 
 /**
  * @example
- * FROM  TO  PORT      SENT    RETURNED  LAST  POLICY
+ * FROM  TO  PORT      SENT    RETURNED  LAST  VERDICT
  * web   db  tcp/5432  1.2MiB  34.5MiB   3s    allowed by default/db
  */
 function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: readonly string[]): string {
-  const isJudged = all.some(({ verdict }) => verdict !== "unjudged");
+  const isJudged = all.some(({ verdict, policies }) => verdict !== "allowed" || policies.length > 0);
   const rows = all.map((flow) => [
     endText(flow.from),
     endText(flow.to),
@@ -57,7 +57,7 @@ function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: 
     duration(flow.lastMs),
     ...(isJudged ? [verdictText(flow)] : []),
   ]);
-  const head = ["FROM", "TO", "PORT", "SENT", "RETURNED", "LAST", ...(isJudged ? ["POLICY"] : [])];
+  const head = ["FROM", "TO", "PORT", "SENT", "RETURNED", "LAST", ...(isJudged ? ["VERDICT"] : [])];
   const isWholeHour = countedMs >= hourMs;
   const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
   const none = `this host's containers had no connections${soughtText(ends)} ${period}`;
@@ -71,14 +71,14 @@ function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: 
 
 /**
  * @example
- * FROM  TO  PORT      ANSWERED  FIRST  LAST  POLICY
+ * FROM  TO  PORT      ANSWERED  FIRST  LAST  VERDICT
  * web   db  tcp/5432  yes       6d     3s    allowed by default/db
  */
 function weekText({ hosts }: FlowRecordsView, ends: readonly string[]): string {
   const recorded = hosts.flatMap((host) => host.flows).toSorted((a, b) => a.lastMs - b.lastMs);
   // Merge duplicates, because the client's host and the server's host both record a connection.
   const same = Map.groupBy(recorded, ({ from, to, protocol, port, verdict }) =>
-    JSON.stringify([from.host, nameOf(from), to.host, nameOf(to), protocol, port, verdict]),
+    JSON.stringify([from.host, nameOf(from), to.host, nameOf(to), protocol, port, verdict === "denied"]),
   );
   // Containers on different hosts may have the same name.
   const hostNames = new Map(hosts.length > 1 ? hosts.map(({ id, name }) => [id, name || id]) : []);
@@ -86,11 +86,12 @@ function weekText({ hosts }: FlowRecordsView, ends: readonly string[]): string {
     endText(end, end.type === "container" && end.host !== null ? hostNames.get(end.host) : undefined);
   const rows = Array.from(same.values(), (copies) => {
     const latest = copies[0] as RecordedFlowView;
+    const judged = copies.find(({ verdict }) => verdict !== "unknown") ?? latest;
     const answered = copies.some((flow) => flow.answered) ? "yes" : "no";
     const ages = [maxOf(copies.map(({ firstMs }) => firstMs)), latest.lastMs].map((ms) => duration(ms));
-    return [placed(latest.from), placed(latest.to), serviceText(latest), answered, ...ages, verdictText(latest)];
+    return [placed(latest.from), placed(latest.to), serviceText(latest), answered, ...ages, verdictText(judged)];
   });
-  const head = ["FROM", "TO", "PORT", "ANSWERED", "FIRST", "LAST", "POLICY"];
+  const head = ["FROM", "TO", "PORT", "ANSWERED", "FIRST", "LAST", "VERDICT"];
   const list = rows.length === 0 ? `no connections${soughtText(ends)} are recorded` : table([head, ...rows]);
   return [list, ...watchedLines(hosts), ...gapLines(hosts)].join("\n");
 }
@@ -99,9 +100,11 @@ function soughtText(ends: readonly string[]): string {
   return ends.length === 0 ? "" : ` that match ${ends.map((end) => `"${end}"`).join(" or ")}`;
 }
 
-function verdictText({ verdict, policies }: RecordedFlowView): string {
-  if (verdict === "unjudged") return "-";
-  return policies.length === 0 ? verdict : `${verdict} by ${policies.join(", ")}`;
+/** @example "denied by shop/db (policy_ingress)" */
+function verdictText({ verdict, reason, policies }: RecordedFlowView): string {
+  const by = reason === "egress_label" ? ["weave.egress"] : policies;
+  const rules = by.length === 0 || verdict === "unknown" ? "" : ` by ${by.join(", ")}`;
+  return `${verdict}${rules}${reason === undefined ? "" : ` (${reason})`}`;
 }
 
 /** @example "shop-web-1 (office, service web)" */

@@ -36,7 +36,7 @@ export function routesText(
 /**
  * Explains why this host's root must accept a route, and gives the command. Returns null if no acceptance is missing.
  */
-export function unacceptedText({ network, unaccepted }: RouteView): string | null {
+function unacceptedText({ network, unaccepted }: RouteView): string | null {
   return unaccepted && `${unacceptedReasons[unaccepted]}. To agree, run weave route accept ${network}`;
 }
 

@@ -1,18 +1,19 @@
-/** `weave policy explain` for a service: policies decide for each replica separately. Pure. */
+/** `weave policy explain` for a service: each replica has a verdict of its own. Pure. */
+import { type Verdict, worstVerdict } from "../diagnosis/decision-text.ts";
 import { type MeantService, unreadyNotes } from "../networks/meant-service.ts";
 import { plural } from "../render.ts";
 
-/** The answer for one destination. `view` is what `--json` prints for it. */
+/** The answer for one destination. `--json` prints the verdict and the fields of `view`. */
 export interface Explanation {
+  readonly verdict: Verdict;
   readonly view: object;
   readonly text: string;
-  /** `undecided` means that another cluster's policies must allow the connection too. */
-  readonly outcome: "allowed" | "denied" | "undecided";
 }
 
 /**
  * @example
  * client may connect to 1 of 2 replicas of the service web; denied: web-2
+ *   the service address 247.67.0.1 is translated to the address of a ready replica
  *
  * default/client (10.32.0.1) may connect to default/web-1 (10.36.0.1) on TCP port 80
  * ...
@@ -22,20 +23,25 @@ export function serviceExplanation(
   service: MeantService,
   replicas: readonly (Explanation & { readonly name: string })[],
 ): Explanation {
-  const denied = replicas.filter(({ outcome }) => outcome === "denied").map(({ name }) => name);
-  const allowed = replicas.length - denied.length;
-  const share = denied.length === 0 ? "all" : `${allowed} of`;
+  const namesOf = (wanted: Verdict) => replicas.filter(({ verdict }) => verdict === wanted).map(({ name }) => name);
+  const allowed = namesOf("allowed").length;
+  const share = allowed === replicas.length ? "all" : `${allowed} of`;
   const count =
     replicas.length === 1 && allowed === 1 ? "the replica" : `${share} ${plural(replicas.length, "replica")}`;
-  const summary = `${from} may connect to ${count} of the service ${service.name}`;
+  const exceptions = (["denied", "unknown"] as const).flatMap((verdict) =>
+    namesOf(verdict).length === 0 ? [] : `${verdict}: ${namesOf(verdict).join(", ")}`,
+  );
+  const { name, network, address } = service;
   const heading = [
-    denied.length === 0 ? summary : `${summary}; denied: ${denied.join(", ")}`,
+    [`${from} may connect to ${count} of the service ${name}`, ...exceptions].join("; "),
+    ...(address === undefined
+      ? []
+      : [`  the service address ${address} is translated to the address of a ready replica`]),
     ...unreadyNotes(service),
   ];
-  const worst = (["denied", "undecided"] as const).find((wanted) => replicas.some(({ outcome }) => outcome === wanted));
   return {
-    view: { service: service.name, network: service.network, replicas: replicas.map(({ view }) => view) },
+    verdict: worstVerdict(replicas),
+    view: { service: name, network, address, replicas: replicas.map(({ verdict, view }) => ({ verdict, ...view })) },
     text: [heading.join("\n"), ...replicas.map(({ text }) => text)].join("\n\n"),
-    outcome: worst ?? "allowed",
   };
 }

@@ -1,5 +1,5 @@
 /** `weave policy ls` and `show` as text. Pure functions of the API's answers. */
-import type { PolicyEndView, PolicyStateView, PolicyStatusView, PolicyView } from "../../api/policy.ts";
+import type { PolicyStateView, PolicyStatusView, PolicyView } from "../../api/policy.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
 import { labelled, table } from "../render.ts";
 
@@ -65,7 +65,12 @@ function domainNotes({ meshPolicies = [], otherClusters = [] }: PolicyStatusView
   ];
 }
 
-export function ownNetworkNotes({ pod, ownNetworks = [] }: Pick<PolicyEndView, "pod" | "ownNetworks">): string[] {
+interface Uncovered {
+  readonly pod: string | null;
+  readonly ownNetworks?: readonly string[] | undefined;
+}
+
+export function ownNetworkNotes({ pod, ownNetworks = [] }: Uncovered): string[] {
   return ownNetworks.map(
     (name) => `  ! ${pod} is also on its runtime's own network ${name}, which stays outside all policies`,
   );
@@ -124,7 +129,7 @@ function rulesText(policy: PolicyView): readonly string[] {
 const width = 8;
 
 /** Returns a note if the listed policies may not be in force on this host, with the reason. */
-export function stateNotes({ state, problem }: PolicyStateView): readonly string[] {
+function stateNotes({ state, problem }: PolicyStateView): readonly string[] {
   if (state === "unused") return ["  ! this host has no policies, so it allows all connections"];
   return state === "failing" ? [`  ! the last change failed, so the previous policies are in force: ${problem}`] : [];
 }

@@ -5,7 +5,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../api/client.ts";
 import type { MapContainerView, MapHostView } from "../../api/mesh-map.ts";
 import type { NetworkView } from "../../api/networks.ts";
-import { parseHostPort } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import { familyOf, ipOf, type Prefix, parseIp, prefixContains } from "../../base/ip.ts";
 import { isOverlayDevice } from "../../host/devices/network-devices.ts";
@@ -141,22 +140,6 @@ export class Ends {
     return { text: text || host.name, addresses, networks: [defaultNetwork], host, isHost: true };
   }
 
-  /** Finds the port that a member publishes at this address outside the mesh. Returns undefined if none is known. */
-  async publishedAt(address: string, port: number, protocol: string) {
-    const { self, hosts } = await this.#client.call("GET /v1/map");
-    const isOwn = (await listAddresses()).some((own) => ipOf(own.address) === address);
-    const owner = hosts.find(({ id, underlay }) =>
-      isOwn ? id === self : parseHostPort(underlay ?? "", 0)?.host === address,
-    );
-    const host = await this.#described(owner?.id);
-    const published = host?.published.find(({ address: at, hostPorts }) => {
-      const [range = "", ownProtocol] = hostPorts.split("/");
-      const [first = 0, last = first] = range.split("-").map(Number);
-      return (at ?? address) === address && ownProtocol === protocol && first <= port && port <= last;
-    });
-    return host && published && { ...published, host: host.name };
-  }
-
   async #containerHere(text: string): Promise<End | undefined> {
     const [address] = await this.#addressesOf(text, ({ state }) => state === "self");
     return address === undefined ? undefined : this.at(text, address);
@@ -211,7 +194,7 @@ function tested<Target>(text: string, targets: readonly Target[]): readonly Targ
   return targets.slice(0, targetsMax);
 }
 
-export const isIpv6 = (address: string) => familyOf(address) === "IPv6";
+const isIpv6 = (address: string) => familyOf(address) === "IPv6";
 
 /**
  * Whether the source has an IPv6 address. For this host it asks the kernel, because the map lists only its IPv4

@@ -23,20 +23,24 @@ export interface ServiceTrace {
 
 /** A service is reachable only if every new connection works, whichever replica it goes to. */
 export async function serviceVerdictOf(trace: ServiceTrace): Promise<Verdict> {
-  const verdict = obstacleOf(trace) ?? (await connect(trace));
-  return { ...verdict, reason: [verdict.reason, ...unreadyNotes(trace.service)].join("\n") };
+  const verdict = failureOf(trace) ?? (await connect(trace));
+  return { ...verdict, sentence: [verdict.sentence, ...unreadyNotes(trace.service)].join("\n") };
 }
 
-function obstacleOf({ from, service, isByAddress, rules, replicas }: ServiceTrace): Verdict | undefined {
-  const failure = (cause: Verdict["cause"], reason: string): Verdict => ({ verdict: "not reachable", cause, reason });
+function failureOf({ from, service, isByAddress, rules, replicas }: ServiceTrace): Verdict | undefined {
+  const failure = (reason: Verdict["reason"], sentence: string): Verdict => ({
+    verdict: "not reachable",
+    reason,
+    sentence,
+  });
   if (rules === "lost")
-    return failure("service-address", `a program has removed the rules for services inside ${from.text}. Restart it`);
+    return failure("service_address", `a program has removed the rules for services inside ${from.text}. Restart it`);
   if (isByAddress && (rules === "none" || !from.networks.includes(service.network)))
     return failure(
-      "service-address",
+      "service_address",
       `${from.text} does not translate this address. It works only in containers of Docker and podman on the network ${service.network}. Use the name ${service.name}`,
     );
-  if (replicas.length === 0) return failure("no-replica", `the service ${service.name} has no ready replica`);
+  if (replicas.length === 0) return failure("no_replica", `the service ${service.name} has no ready replica`);
   const namesOf = (results: typeof replicas) => [...new Set(results.map(({ to }) => to))];
   const all = plural(namesOf(replicas).length, "replica");
   const failed = namesOf(replicas.filter(({ verdict }) => verdict === "not reachable"));
@@ -46,8 +50,8 @@ function obstacleOf({ from, service, isByAddress, rules, replicas }: ServiceTrac
   if (unknown.length === 0) return undefined;
   return {
     verdict: "unknown",
-    cause: null,
-    reason: `${unknown.length} of ${all} gave no result: ${unknown.join(", ")}`,
+    reason: null,
+    sentence: `${unknown.length} of ${all} gave no result: ${unknown.join(", ")}`,
   };
 }
 
@@ -63,12 +67,20 @@ async function connect({
 }: ServiceTrace): Promise<Verdict> {
   const answered = "every tested replica answered";
   if (rules !== "in-force" || service.address === undefined)
-    return { verdict: "reachable", cause: null, reason: `${answered}. ${from.text} gets their own addresses by DNS` };
+    return {
+      verdict: "reachable",
+      reason: null,
+      sentence: `${answered}. ${from.text} gets their own addresses by DNS`,
+    };
   if (tcpPort === undefined || sender === undefined)
-    return { verdict: "reachable", cause: null, reason: `${answered}. Add a TCP port to test the service address too` };
+    return {
+      verdict: "reachable",
+      reason: null,
+      sentence: `${answered}. Add a TCP port to test the service address too`,
+    };
   const addresses = replicas.flatMap(({ address }) => address ?? []);
   if (await attemptService(sender, service.address, addresses, tcpPort, roundTripMs))
-    return { verdict: "reachable", cause: null, reason: `${answered}, and so did the service address` };
-  const reason = `${answered}, but the service address did not. Check the firewall and the routes inside ${from.text}`;
-  return { verdict: "not reachable", cause: "service-address", reason };
+    return { verdict: "reachable", reason: null, sentence: `${answered}, and so did the service address` };
+  const sentence = `${answered}, but the service address did not. Check the firewall and the routes inside ${from.text}`;
+  return { verdict: "not reachable", reason: "service_address", sentence };
 }

@@ -3,26 +3,27 @@
  * answered.
  */
 import { WeaveClient } from "../../api/client.ts";
+import type { OutcomeView, PortRangeView, SenderRequest } from "../../api/decision.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
 import { underlayText } from "../../api/host-path.ts";
-import type { PolicyEndView } from "../../api/policy.ts";
+import type { NamedEndView } from "../../api/policy.ts";
 import { WeaveError } from "../../base/error.ts";
 import { familyOf } from "../../base/ip.ts";
 import { pushAll } from "../../base/lists.ts";
 import { serviceRulesIn } from "../../host/containers/service-rules.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { openRangeLines, policyLines, reasonLines, translationLines } from "../diagnosis/decision-text.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { meantService } from "../networks/meant-service.ts";
 import { note, print } from "../output.ts";
 import { parseTarget } from "../policy/policy.ts";
-import { openingsText, verdictText } from "../policy/policy-explain-text.ts";
 import { ownNetworkNotes } from "../policy/policy-text.ts";
 import { lossText, roundTrip, table } from "../render.ts";
 import { type Attempt, attempt, type Service, senderOf } from "./attempt.ts";
 import { defaultNetwork, type End, Ends } from "./ends.ts";
-import { type Connection, clusterOf, entersMesh, nodeRoleClusterOf, routeFor } from "./obstacles.ts";
+import { clusterOf, entersMesh, nodeRoleClusterOf, routeFor } from "./route.ts";
 import { serviceVerdictOf } from "./service.ts";
-import { type Verdict, verdictOf } from "./verdict.ts";
+import { type Connection, type Verdict, verdictOf } from "./verdict.ts";
 
 export interface TraceOptions {
   readonly json?: boolean;
@@ -30,7 +31,7 @@ export interface TraceOptions {
 }
 
 /** The result for one address of the target. `--json` prints a list of these results. */
-export interface TraceResult extends Verdict, Pick<Connection, "route" | "path" | "policy" | "port"> {
+export interface TraceResult extends Verdict, Pick<Connection, "route" | "path" | "outcome" | "port"> {
   readonly from: string;
   readonly to: string;
   readonly address: string | undefined;
@@ -38,8 +39,10 @@ export interface TraceResult extends Verdict, Pick<Connection, "route" | "path" 
   readonly service?: string;
   /** The name of the target's host. */
   readonly host: string | undefined;
+  /** If the user named no port, and policies or an allowlist deny some: the decisions on all ports. */
+  readonly ranges: readonly PortRangeView[] | undefined;
   /** The ends that a policy restricts, but that are also on a container runtime's network, which has no policies. */
-  readonly uncovered: readonly Pick<PolicyEndView, "pod" | "ownNetworks">[];
+  readonly uncovered: readonly Pick<NamedEndView, "name" | "ownNetworks">[];
 }
 
 type Question = Pick<Connection, "from" | "to" | "port"> & Pick<TraceOptions, "protocol">;
@@ -76,12 +79,7 @@ interface Request extends Omit<Question, "to"> {
 async function traceName(client: WeaveClient, ends: Ends, request: Request): Promise<readonly TraceResult[]> {
   const { from, name, roundTripMs } = request;
   const targets = await ends.targets(name, from, async () => (await senderOf(from, linkLocalAddress))?.netns);
-  return Promise.all(
-    targets.map(async (to) => {
-      const question = { ...request, to };
-      return withPublishedPort(await resultOf(client, question, roundTripMs), question, ends);
-    }),
-  );
+  return Promise.all(targets.map((to) => resultOf(client, { ...request, to }, roundTripMs)));
 }
 
 /** Returns the result for a service, followed by those of its replicas. Returns undefined for any other target. */
@@ -105,34 +103,22 @@ async function traceService(
   const verdict = await serviceVerdictOf({ from, service, isByAddress, tcpPort, sender, rules, replicas, roundTripMs });
   // Another host may have another address for the service.
   const address = isByAddress || (isTranslated && sender !== undefined) ? service.address : undefined;
-  const whole = { host: undefined, route: undefined, path: undefined, policy: undefined, uncovered: [] };
+  const whole = {
+    host: undefined,
+    route: undefined,
+    path: undefined,
+    outcome: undefined,
+    ranges: undefined,
+    uncovered: [],
+  };
   return [{ from: from.text, to: name, address, port, service: service.name, ...whole, ...verdict }, ...replicas];
 }
 
-/** Corrects the explanation if the port is published: a container answers there, and not one of the host's programs. */
-async function withPublishedPort(
-  result: TraceResult,
-  { to, port, protocol }: Question,
-  ends: Ends,
-): Promise<TraceResult> {
-  const { address, cause } = result;
-  const isUnexplained = cause === "port-closed" || cause === "no-answer";
-  if (!isUnexplained || address === undefined || port === undefined || to.networks.length > 0) return result;
-  const published = await ends.publishedAt(address, port, protocol);
-  if (published === undefined) return result;
-  const { host, name, ports, dead } = published;
-  const outcome = cause === "port-closed" ? "refused the connection" : "did not answer";
-  const advice = dead
-    ? `weave publish ls on ${host} shows why the port does not work`
-    : `Check that a program in ${name} listens there. If this client has a private address, publish the port with --masquerade`;
-  return { ...result, reason: `${to.text} ${outcome}. ${host} publishes this port to ${name}:${ports}. ${advice}` };
-}
-
 async function resultOf(client: WeaveClient, question: Question, roundTripMs: number): Promise<TraceResult> {
-  const connection = await connectionOf(client, question);
-  const { from, to, port, sender, route, path, policy } = connection;
+  const [way, { service, outcome, ranges }] = await Promise.all([wayOf(client, question), plan(client, question)]);
+  const connection = { ...way, outcome };
+  const { from, to, port, sender, route, path } = connection;
   const [address] = to.addresses;
-  const service = serviceOf(question, policy);
   const verdict = verdictOf(
     connection,
     service,
@@ -149,26 +135,25 @@ async function resultOf(client: WeaveClient, question: Question, roundTripMs: nu
     ...verdict,
     route: isBypassed ? undefined : route,
     path: isBypassed ? undefined : path,
-    policy,
+    outcome,
+    ranges,
     uncovered: await uncoveredOf(client, question),
   };
 }
 
-/**
- * Finds the ends of the connection that are also on a network of their container runtime, where policies do not apply.
- * The query uses the source's mesh address, because policies do not know its address on the runtime's network.
- */
+/** Finds the ends that policies select, but that are also on a network of their runtime, where policies do not apply. */
 async function uncoveredOf(client: WeaveClient, question: Question): Promise<TraceResult["uncovered"]> {
-  const view = await policyOf(client, question.from.addresses, { ...question, port: undefined });
-  return (view ? [view.from, view.to] : []).flatMap(({ pod, ownNetworks }) =>
-    ownNetworks ? { pod, ownNetworks } : [],
-  );
+  const [to] = question.to.addresses;
+  const from = question.from.addresses.find((source) => to !== undefined && familyOf(source) === familyOf(to));
+  if (from === undefined || to === undefined) return [];
+  const ends = await client.call("GET /v1/policy/ends", { from, to });
+  return [ends.from, ends.to].flatMap(({ name, ownNetworks }) => (ownNetworks ? { name, ownNetworks } : []));
 }
 
-async function connectionOf(client: WeaveClient, question: Question): Promise<Connection> {
+async function wayOf(client: WeaveClient, question: Question): Promise<Omit<Connection, "outcome">> {
   const { from, to, port } = question;
   const [address] = to.addresses;
-  const [{ router }, { members }, { routes, uses, mode }] = await Promise.all([
+  const [{ router }, { members }, { routes }] = await Promise.all([
     client.call("GET /v1/status"),
     client.call("GET /v1/members"),
     client.call("GET /v1/routes"),
@@ -185,52 +170,47 @@ async function connectionOf(client: WeaveClient, question: Question): Promise<Co
   if (start === router.id) remoteId = end;
   else if (end === router.id) remoteId = start;
   const path = remoteId === undefined ? undefined : await client.call("GET /v1/trace", { to: remoteId });
-  const sources = sender?.route?.source === undefined ? from.addresses : [sender.route.source];
-  const policy = router.policy.state === "unused" ? undefined : await policyOf(client, sources, question);
+  return { from, to, port, sender, route, path, members };
+}
+
+/** The test packet, and the router's decision on it. */
+interface Plan extends Pick<TraceResult, "outcome" | "ranges"> {
+  readonly service: Service;
+}
+
+const ping: Service = { protocol: "icmp", port: 0 };
+
+/** Asks for the router's decision. If the user named no port, it chooses a ping, or else a port that is allowed. */
+async function plan(client: WeaveClient, { from: source, to: target, port, protocol }: Question): Promise<Plan> {
+  const service = port === undefined ? ping : { protocol, port };
+  const from = senderRequestOf(source);
+  // A target whose name the source cannot resolve may be on another network, which the decision then says.
+  const to = target.addresses[0] ?? target.container?.addresses[0] ?? (target.isHost ? target.host?.address : null);
+  if (from === undefined || !to) return { service, outcome: undefined, ranges: undefined };
+  if (port !== undefined) {
+    const { decisions } = await client.call("POST /v1/decisions", { connections: [{ from, to, protocol, port }] });
+    return { service, outcome: decisions[0]?.outcome, ranges: undefined };
+  }
+  const { ranges } = await client.call("POST /v1/decisions/ports", { from, to });
+  const candidates = ["icmp", "tcp", "udp"].flatMap((wanted) => ranges.filter((range) => range.protocol === wanted));
+  const chosen = candidates.find(({ outcome }) => !isForbidden(outcome)) ?? candidates[0];
+  const hasPort = chosen?.protocol === "tcp" || chosen?.protocol === "udp";
   return {
-    from,
-    to,
-    port,
-    sender,
-    route,
-    uses,
-    path,
-    policy,
-    members,
-    isRouted: mode === "routed",
-    controlPort: router.port,
+    service: hasPort ? { protocol: chosen.protocol, port: chosen.lastPort ?? 0 } : ping,
+    outcome: chosen?.outcome,
+    ranges: ranges.some(({ outcome }) => isForbidden(outcome) && isByRule(outcome)) ? ranges : undefined,
   };
 }
 
-/** Asks the router how policies judge the connection. Returns undefined if no policy applies to it. */
-async function policyOf(
-  client: WeaveClient,
-  sources: readonly string[],
-  question: Question,
-): Promise<Connection["policy"]> {
-  const { port, protocol } = question;
-  const [to] = question.to.addresses;
-  const from = sources.find((source) => to !== undefined && familyOf(source) === familyOf(to));
-  if (from === undefined || to === undefined) return undefined;
-  const view =
-    port === undefined
-      ? await client.call("GET /v1/policy/openings", { from, to })
-      : await client.call("GET /v1/policy/verdict", { from, to, port, protocol: protocol === "tcp" ? "TCP" : "UDP" });
-  const applies = [view.from, view.to].some(({ isolatedBy, clusterRules }) => isolatedBy.length > 0 || clusterRules);
-  return applies ? view : undefined;
-}
+const isForbidden = (outcome: OutcomeView) =>
+  outcome.verdict === "denied" || (outcome.verdict === "unknown" && outcome.expected !== undefined);
+const isByRule = (outcome: OutcomeView) =>
+  outcome.policies.some(({ allowed }) => !allowed) ||
+  (outcome.verdict === "denied" && outcome.reason === "egress_label");
 
-/**
- * Chooses the protocol and port of the test packet. If the user named no port, picks one that policies allow, because
- * they may drop a ping. If there is no such port, chooses a ping.
- */
-function serviceOf({ port, protocol }: Question, policy: Connection["policy"]): Service {
-  if (port !== undefined) return { protocol, port };
-  const openings = policy !== undefined && "openings" in policy ? policy.openings : [];
-  const open =
-    openings.find((opening) => opening.protocol === "TCP") ?? openings.find((opening) => opening.protocol === "UDP");
-  if (open === undefined) return { protocol: "icmp", port: 0 };
-  return { protocol: open.protocol === "TCP" ? "tcp" : "udp", port: open.lastPort };
+function senderRequestOf({ isHost, host, addresses: [address] }: End): SenderRequest | undefined {
+  if (isHost && host !== undefined) return { kind: "host", host: host.id };
+  return address === undefined ? undefined : { kind: "address", address };
 }
 
 function unsent({ text, host }: End): Attempt {
@@ -255,11 +235,13 @@ function resultText({
   host,
   service,
   verdict,
-  cause,
   reason,
+  sentence,
+  contradiction,
   route,
   path,
-  policy,
+  outcome,
+  ranges,
   uncovered,
 }: TraceResult): string {
   let way = "";
@@ -269,13 +251,19 @@ function resultText({
   const parts = service === undefined ? [own, way] : [`service ${service}`, own && `at ${own}`];
   const place = parts.filter(Boolean).join(" ");
   const target = port === undefined ? to : `${to.includes(":") ? `[${to}]` : to}:${port}`;
-  const limit = verdict === "reachable" && port === undefined && policy ? " where policies allow it" : "";
-  const lines = [`${from} -> ${target}${place && ` (${place})`}: ${verdict}${limit}`, reason];
-  if (path && cause === "no-path") pushAll(lines, alternatives(path));
-  if (path && path.path !== "local" && (cause === null || cause === "no-answer")) lines.push(pathText(path));
-  if (policy && (cause === null || cause === "policy"))
-    lines.push("allowed" in policy ? verdictText(policy) : openingsText(policy));
-  else pushAll(lines, uncovered.flatMap(ownNetworkNotes));
+  const limit = verdict === "reachable" && ranges && !contradiction ? " where policies allow it" : "";
+  const code = reason === null ? "" : ` (${reason})`;
+  const lines = [`${from} -> ${target}${place && ` (${place})`}: ${verdict}${limit}${code}`, sentence];
+  if (contradiction) lines.push(`  ! the packet contradicts weave's decision: ${contradiction}`);
+  if (path && reason === "no_path") pushAll(lines, alternatives(path));
+  if (path && path.path !== "local" && (reason === null || reason === "no_answer")) lines.push(pathText(path));
+  // A connection that works although a host should deny it matters more than any other unknown decision.
+  if (outcome && reason === null && !contradiction && isForbidden(outcome)) pushAll(lines, reasonLines(outcome));
+  if (outcome) pushAll(lines, [...translationLines(outcome), ...openRangeLines(ranges ?? []), ...policyLines(outcome)]);
+  pushAll(
+    lines,
+    uncovered.flatMap(({ name, ownNetworks }) => ownNetworkNotes({ pod: name, ownNetworks })),
+  );
   return lines.join("\n");
 }
 

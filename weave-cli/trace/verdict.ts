@@ -1,72 +1,132 @@
-/** Judges a connection. The test packet decides whether it works, and the known obstacles explain a failure. Pure. */
+/**
+ * Judges a traced connection. The test packet shows whether it works. A failure is explained by the router's decision,
+ * or else by a cause that is not about permission. Pure.
+ */
+import type { RouteView } from "../../api/announced-routes.ts";
+import type { DenialReason, OutcomeView } from "../../api/decision.ts";
+import type { TraceView } from "../../api/diagnosis.ts";
+import type { MemberView } from "../../api/members.ts";
 import { anonymousClient } from "../../api/policy-types.ts";
-import { splitFullName } from "../../host/nftables/transaction.ts";
 import { isWeaves, placeText } from "../../host/probe/trace.ts";
-import type { Attempt, Service } from "./attempt.ts";
-import { type Connection, clusterOf, firstObstacle, nodeRoleClusterOf, type Obstacle } from "./obstacles.ts";
+import { serverName, stopText } from "../diagnosis/decision-text.ts";
+import type { Attempt, Sender, Service } from "./attempt.ts";
+import { defaultNetwork, type End } from "./ends.ts";
+import { clusterOf, nodeRoleClusterOf } from "./route.ts";
 
-/** A service has no ready replica, some of its replicas fail, or the source does not translate its address. */
-type ServiceCause = "no-replica" | "replica" | "service-address";
+/** All that is known about one connection before the test packet is sent. */
+export interface Connection {
+  readonly from: End;
+  readonly to: End;
+  readonly port: number | undefined;
+  /** Undefined if this host cannot send packets as the source. */
+  readonly sender: Sender | undefined;
+  /** The announced route to a target outside the mesh. */
+  readonly route: RouteView | undefined;
+  /** The path between this host and the other end's host. Undefined unless one end is on this host. */
+  readonly path: TraceView | undefined;
+  /** The router's decision on the test packet. Undefined if an end has no address. */
+  readonly outcome: OutcomeView | undefined;
+  readonly members: readonly MemberView[];
+}
+
+/** The reasons for a failure that are not denials (docs/reference/reasons.md). */
+export const traceReasons = {
+  no_name: "the sender cannot resolve the target's name",
+  port_closed: "the target refused the connection",
+  rule: "a firewall rule on this host dropped the packet",
+  no_answer: "the target did not answer",
+  no_replica: "the service has no ready replica",
+  replica: "connections to some replicas of the service fail",
+  service_address: "the sender does not translate the service address",
+} as const;
 
 export interface Verdict {
   /** `unknown` means that no packet was sent, or that a missing answer proves nothing, as with UDP. */
   readonly verdict: "reachable" | "not reachable" | "unknown";
-  readonly cause: Obstacle["cause"] | "port-closed" | "rule" | "no-answer" | ServiceCause | null;
-  readonly reason: string;
+  readonly reason: DenialReason | keyof typeof traceReasons | null;
+  readonly sentence: string;
+  /** Present if the packet did not do what the router decided. */
+  readonly contradiction?: string;
 }
 
-/** The purpose of each group of weave's nftables rules, shown for a drop that no known obstacle explains. */
-const purposes: Readonly<Record<string, string>> = {
-  allowlist:
-    "the container's label weave.egress does not permit this address and port. A name opens only public addresses",
-  spoofing: "a container may send only from its own addresses",
-  closed: "a container is cut off until its labels are known",
-  ingress: "only weave expose and routes connect the mesh with a host and its other networks",
-  networks: "networks are separate",
-  own_traffic: "the mesh does not carry its own tunnels",
-  pod_policy: "a policy of the cluster forbids it",
-  policy: "a policy forbids it",
-  routed: "a routed mesh accepts only the addresses of its hosts",
-  routes: "a gateway forwards only to the networks that it announces",
-};
+const failure = (reason: Verdict["reason"], sentence: string): Verdict => ({
+  verdict: "not reachable",
+  reason,
+  sentence,
+});
 
 export function verdictOf(connection: Connection, service: Service, attempt: Attempt): Verdict {
-  const { to, port } = connection;
-  // If the user named no port, a reset shows that packets pass both ways.
-  if (attempt.kind === "answered" || (attempt.kind === "refused" && port === undefined))
-    return { verdict: "reachable", cause: null, reason: `${to.text} answered ${packetText(service)}` };
-  const obstacle = firstObstacle(connection);
-  if (obstacle !== undefined) return { verdict: "not reachable", ...obstacle };
-  if (attempt.kind === "unsent") return { verdict: "unknown", cause: null, reason: attempt.why };
-  if (attempt.kind === "dropped") return { verdict: "not reachable", cause: "rule", reason: dropText(attempt) };
-  if (attempt.kind === "refused") {
-    const reason = `${to.text} refused the connection: no program listens on port ${port} of this address, or a firewall rejects it`;
-    return { verdict: "not reachable", cause: "port-closed", reason };
+  const { to, port, path, outcome } = connection;
+  const denial = outcome?.verdict === "denied" ? outcome : undefined;
+  // If the user named no port, a reset shows that packets pass both ways, unless a rule that denies them has sent it.
+  if (attempt.kind === "answered" || (attempt.kind === "refused" && port === undefined && denial === undefined)) {
+    const sentence = `${to.text} answered ${packetText(service)}`;
+    const contradiction =
+      denial &&
+      `${denial.host.name} should deny this connection (${denial.reason}): ${denial.sentence}. ${report(denial.host.name)}`;
+    return { verdict: "reachable", reason: null, sentence, ...(contradiction && { contradiction }) };
   }
+  if (denial !== undefined && denial.reason !== "no_path") return failure(denial.reason, stopText(denial));
+  if (to.addresses.length === 0) return failure("no_name", missingNameText(connection));
+  const [note] = outcome?.notes ?? [];
+  if (note !== undefined && attempt.kind !== "unsent") return failure(note.reason, stopText(note));
+  if (path?.reachable === false) return failure("no_path", path.sentence);
+  if (denial !== undefined) return failure(denial.reason, stopText(denial));
+  if (attempt.kind === "unsent") return { verdict: "unknown", reason: null, sentence: attempt.why };
+  if (attempt.kind === "dropped") return dropVerdict(attempt, outcome);
+  if (attempt.kind === "refused") {
+    const place = publishedServer(outcome) ?? "this address";
+    const listening = `no program listens on port ${outcome?.server.port ?? port} of ${place}`;
+    return failure("port_closed", `${to.text} refused the connection: ${listening}, or a firewall rejects it`);
+  }
+  if (connection.sender && connection.sender.route === undefined)
+    return failure("no_route", `${connection.from.text} has no route to ${to.addresses[0]}`);
   if (port === undefined && connection.route?.services)
-    return { verdict: "unknown", cause: null, reason: `a Service answers only on its ports. Use ${to.text}:PORT` };
+    return { verdict: "unknown", reason: null, sentence: `a Service answers only on its ports. Use ${to.text}:PORT` };
   const isUdp = service.protocol === "udp";
   const hint = isUdp ? "Most UDP servers ignore a packet that they do not understand" : hintFor(connection);
-  const reason = `${to.text} did not answer ${packetText(service)}. ${hint}`;
-  return { verdict: isUdp ? "unknown" : "not reachable", cause: "no-answer", reason };
+  const sentence = `${to.text} did not answer ${packetText(service)}. ${hint}`;
+  return { verdict: isUdp ? "unknown" : "not reachable", reason: "no_answer", sentence };
+}
+
+const report = (host: string) =>
+  `Run weave doctor on ${host}. If it finds nothing, file a bug with the output of weave report`;
+
+/** Returns the container to which a host translates the connection, if it does. */
+function publishedServer(outcome: Connection["outcome"]): string | undefined {
+  return outcome !== undefined && outcome.translatedBy.length > 0 ? serverName(outcome) : undefined;
 }
 
 function packetText({ protocol, port }: Service): string {
   return protocol === "icmp" ? "a ping" : `on ${protocol.toUpperCase()} port ${port}`;
 }
 
-function dropText({ by, isAnswer }: Extract<Attempt, { kind: "dropped" }>): string {
+function dropVerdict({ by, isAnswer }: Extract<Attempt, { kind: "dropped" }>, outcome: Connection["outcome"]): Verdict {
   const drop = `${placeText(by)} on this host drops the ${isAnswer ? "answer" : "packet"}`;
-  const purpose = isWeaves(by)
-    ? purposes[splitFullName(by.chain).section ?? by.table.name.replace("weave_", "")]
-    : undefined;
-  return purpose === undefined ? `${drop}. nft -a list ruleset shows the rules` : `${drop}: ${purpose}`;
+  const verdict = failure("rule", `${drop}. nft -a list ruleset shows the rules`);
+  if (!isWeaves(by) || outcome?.verdict !== "allowed") return verdict;
+  return {
+    ...verdict,
+    contradiction: `this connection should be allowed, but the rule is weave's. ${report("this host")}`,
+  };
 }
 
-function hintFor({ from, to, route, members }: Connection): string {
+function missingNameText({ from, to }: Connection): string {
+  if (to.isHost && to.host?.exposed === false)
+    return `${to.host.name} has no name in the mesh, and accepts no connections from it. To allow them, run weave expose there`;
+  const network = to.networks[0] ?? defaultNetwork;
+  if (from.networks.length === 0 || from.networks.includes(network))
+    return `the DNS of ${from.text} does not have the name ${to.text}. Use an address, or a name of weave dns ls`;
+  const apart = `${from.text} is on network ${from.networks.join(" and ")}, and the name ${to.text} is on network ${network}`;
+  return `${apart}. ${from.isHost ? "Connect by address" : `Attach ${from.text} to that network too`}`;
+}
+
+function hintFor({ from, to, route, members, outcome }: Connection): string {
+  if (outcome?.verdict === "unknown") return `Weave cannot tell whether it is allowed: ${stopText(outcome)}`;
+  const server = publishedServer(outcome);
+  if (server !== undefined) return `Check that a program in ${server} listens there, and that its firewall allows it`;
   const { host, container, isHost, networks, addresses } = to;
   const own = clusterOf(from, members);
-  const cluster = clusterOf(to, members);
   if (route?.services)
     return `Check that the Service has this port and a ready pod, and that the policies of the cluster ${route.services.cluster} admit the ipBlock ${anonymousClient}/32`;
   if (route !== undefined && own !== undefined && from.container)
@@ -82,8 +142,5 @@ function hintFor({ from, to, route, members }: Connection): string {
   if (container === undefined && byRole !== undefined)
     return `No container of ${host.name} has this address. If it is the node's in the cluster ${byRole}, only the kubelet and NodePorts are open until weave expose`;
   if (container === undefined) return `No container of ${host.name} has this address`;
-  if (cluster !== undefined && cluster !== own)
-    return `A policy of the cluster ${cluster} may forbid it. Run weave policy explain on ${host.name}`;
-  if (byRole !== undefined) return `A policy may forbid it. Run weave policy explain and weave doctor on ${host.name}`;
   return `Check the containers' own firewalls, and run weave doctor on ${host.name}`;
 }

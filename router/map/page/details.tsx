@@ -152,7 +152,7 @@ function AboutLink({ link: { from, flows, path } }: { readonly link: Link }) {
 
 /** Describes a link between two rows of the view by project, with one section for each port and verdict. */
 function AboutFoldedLink({ link: { flows } }: { readonly link: Link }) {
-  const alike = Map.groupBy(flows, (flow) => [formatPort(flow), flow.verdict, flow.policies].join());
+  const alike = Map.groupBy(flows, (flow) => [formatPort(flow), flow.verdict, flow.reason, flow.policies].join());
   return (
     <>
       {Array.from(alike.values(), (some) => {
@@ -171,8 +171,8 @@ function AboutFoldedLink({ link: { flows } }: { readonly link: Link }) {
   );
 }
 
-function Verdict({ flow: { from, to, protocol, verdict, policies } }: { readonly flow: MapFlowView }) {
-  if (policies[0] === "weave.egress")
+function Verdict({ flow: { from, to, protocol, verdict, reason, policies } }: { readonly flow: MapFlowView }) {
+  if (reason === "egress_label")
     return (
       <p class="verdict denied">
         <b>Refused by the label weave.egress</b>
@@ -180,10 +180,13 @@ function Verdict({ flow: { from, to, protocol, verdict, policies } }: { readonly
         that label of {from.name}, and create the container again.
       </p>
     );
-  const text = { allowed: "Allowed", denied: "Refused", unjudged: "No policy applies" }[verdict];
+  const text = { allowed: "Allowed", denied: "Refused", unknown: "Not known to be allowed" }[verdict];
+  const byPolicies = policies.length > 0 && verdict !== "unknown";
   return (
     <p class={`verdict ${verdict}`}>
-      <b>{policies.length === 0 ? text : `${text} by policy ${policies.join(", ")}`}</b>
+      <b>
+        {[text, byPolicies && `by policy ${policies.join(", ")}`, reason && `(${reason})`].filter(Boolean).join(" ")}
+      </b>
       {policies[0] && <code>weave policy show {policies[0]}</code>}
     </p>
   );

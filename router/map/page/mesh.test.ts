@@ -47,7 +47,7 @@ test("a flow stays with the container that began it, also if another one has its
     [host("a", [], { containers })],
     [
       flow(old, "allowed"),
-      flow(old, "unjudged"),
+      flow(old, "allowed"),
       flow({ ...old, name: "new" }, "denied"),
       flow({ type: "internet", name: null, address: "192.0.2.1", host: null }, "denied"),
     ],

@@ -9,8 +9,8 @@ const lab = containerLab({ hosts: 2, ipv6: true, containers: 2 });
 const { sh } = lab;
 const site = siteOf(lab);
 
-/** Traces on h1, and checks address, verdict and exit status against `dig` and `curl`. Returns the cause; null: reachable. */
-async function causeOf(from: string, target: string): Promise<TraceResult["cause"]> {
+/** Traces on h1, and checks address, verdict and exit status against `dig` and `curl`. Returns the reason; null: reachable. */
+async function causeOf(from: string, target: string): Promise<TraceResult["reason"]> {
   const [name = "", port] = target.split(":");
   const real = async () => {
     const asked = ["dig", "+short", `@${linkLocalAddress}`, `${name}.weave.internal`];
@@ -26,11 +26,12 @@ async function causeOf(from: string, target: string): Promise<TraceResult["cause
   const [result] = JSON.parse(traced.stdout) as [TraceResult];
   const expected = connects ? [address, "reachable", 0] : [address, "not reachable", 1];
   expect([result.address, result.verdict, traced.status], traced.stdout).toEqual(expected);
-  return result.cause;
+  expect(result.contradiction).toBeUndefined();
+  return result.reason;
 }
 
 /** By `FROM TO:PORT`. All run at once, because each failure takes seconds. */
-async function expectCauses(expected: Readonly<Record<string, TraceResult["cause"]>>): Promise<void> {
+async function expectCauses(expected: Readonly<Record<string, TraceResult["reason"]>>): Promise<void> {
   const causes = await Promise.all(
     Object.keys(expected).map((ends) => causeOf(...(ends.split(" ") as [string, string]))),
   );
@@ -51,11 +52,11 @@ test("names separate networks, a hidden host and an unapproved route, and resolv
   expect(await lab.known("h1", "db")).not.toBe("");
   await expectCauses({
     "h1 h2c1:80": null,
-    "h1c1 h2c1:82": "port-closed",
-    "h1c1 db:80": "separate-networks",
-    [`h1 ${db.address}:80`]: "separate-networks",
-    "h1c1 h2:80": "not-exposed",
-    "h1c1 printer:80": "route-unusable",
+    "h1c1 h2c1:82": "port_closed",
+    "h1c1 db:80": "isolated",
+    [`h1 ${db.address}:80`]: "no_route",
+    "h1c1 h2:80": "not_exposed",
+    "h1c1 printer:80": "no_gateway",
   });
 });
 
@@ -76,8 +77,8 @@ test("follows a route, and names a missing one, a policy and a firewall", async 
   for (const name of ["web", "h2"]) expect(await lab.known("h1", name), name).not.toBe("");
   await site.becomes("h1c1", machine, siteAddressOf("h2"));
   expect(await site.seenAs("h1c1", `${lab.address("h2c2")}:81`)).toBeUndefined();
-  await expectCauses({ "h1c1 printer:80": null, "h1c2 printer:80": "no-route", "h1c1 h2:80": null });
-  await expectCauses({ "h1 web:81": "policy", "h1 h2c1:82": "rule", "h1c1 h2c1:81": "no-answer" });
+  await expectCauses({ "h1c1 printer:80": null, "h1c2 printer:80": "no_route", "h1c1 h2:80": null });
+  await expectCauses({ "h1 web:81": "policy_ingress", "h1 h2c1:82": "rule", "h1c1 h2c1:81": "no_answer" });
 });
 
 test("without a port it pings, or tries a port that policies allow; it does not guess for another host's container", async () => {
@@ -98,10 +99,10 @@ test("tries each family of a name, but none that the source lacks", async () => 
   await lab.start("h2c1", process.execPath, "-e", server).printed("listening");
   const outcomes = async (from: string) => {
     const { status, stdout } = await lab.exec("h1", "weave", "trace", "--json", from, "h2c1:83");
-    return [status, ...(JSON.parse(stdout) as TraceResult[]).map(({ address, cause }) => [address, cause])];
+    return [status, ...(JSON.parse(stdout) as TraceResult[]).map(({ address, reason }) => [address, reason])];
   };
   const byIpv4 = [lab.address("h2c1"), null];
-  expect(await outcomes("h1c2")).toEqual([1, byIpv4, [lab.ipv6("h2c1"), "port-closed"]]);
+  expect(await outcomes("h1c2")).toEqual([1, byIpv4, [lab.ipv6("h2c1"), "port_closed"]]);
   expect(await outcomes("h1")).toEqual([0, byIpv4]);
 });
 
@@ -123,5 +124,5 @@ test("names another host's port that is closed until its labels are known", asyn
   await soon(async () =>
     (await lab.client("h1").call("GET /v1/map")).hosts.some((host) => host.cutOff.length > 0),
   ).toBe(true);
-  await expectCauses({ [`h1c1 ${lab.address("h2c1")}:80`]: "cut-off" });
+  await expectCauses({ [`h1c1 ${lab.address("h2c1")}:80`]: "labels_unknown" });
 });

@@ -2,6 +2,7 @@
  * This release beside the synthetic next one (test/next-release), with upgrades and downgrades. The steps build on each
  * other. The admin h1 is upgraded first.
  */
+
 import { writeFile } from "node:fs/promises";
 import { DatabaseSync } from "node:sqlite";
 import { beforeAll, expect, test } from "vitest";
@@ -9,6 +10,7 @@ import { readLab } from "../../../weave-cli/lab/state.ts";
 import { networkOfNewTerm } from "../../next-release/additions.ts";
 import { installNextRelease } from "../../next-release/install.ts";
 import { type Box, clusterPolicy, containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
+import { outcomesOn } from "../support/policy/verdicts.ts";
 import { switchRelease } from "../support/releases.ts";
 
 const lab = containerLab({ hosts: 3, containers: 0, launchers: () => ({}) });
@@ -51,9 +53,9 @@ const levels = async () =>
   (await lab.client("h1").call("GET /v1/members")).members.map(({ name, featureLevel }) => `${name}:${featureLevel}`);
 const levelProblem = async (host: string) =>
   (await lab.client(host).call("GET /v1/ready")).checks.find(({ name, ok }) => name === "level" && !ok)?.detail;
-const isAllowed = async (host: string, to: Box) =>
-  (await lab.client(host).call("GET /v1/policy/verdict", { from: boxes.client.address, to: to.address, port: 80 }))
-    .allowed;
+const verdictOn = async (host: string, to: Box) =>
+  (await outcomesOn(lab, host, [{ from: boxes.client.address, to: to.address, protocol: "TCP", port: 80 }]))[0]
+    ?.verdict;
 
 /** Writes the mesh's records in the admin's store, in the form of test/compatibility/samples. */
 async function writeSample(): Promise<void> {
@@ -127,14 +129,17 @@ test("after an override, an older host closes the policy's namespace and says so
     reasons: [expect.stringContaining(problem)],
   });
   for (const host of ["h1", "h2"])
-    expect([await isAllowed(host, boxes.oldCache), await isAllowed(host, boxes.oldBlog)], host).toEqual([false, true]);
+    expect([await verdictOn(host, boxes.oldCache), await verdictOn(host, boxes.oldBlog)], host).toEqual([
+      "denied",
+      "allowed",
+    ]);
 });
 
 test("an upgrade reopens the namespace, and a downgrade closes it again", async () => {
   await switchRelease(lab.name, "h2", releases.next);
   await soon(answering).toBe("oldCache oldBlog guest");
   await soon(levels).toEqual(["h1:2", "h2:2", "h3:1"]);
-  expect([await levelProblem("h2"), await isAllowed("h1", boxes.oldCache)]).toEqual([undefined, true]);
+  expect([await levelProblem("h2"), await verdictOn("h1", boxes.oldCache)]).toEqual([undefined, "allowed"]);
   await switchRelease(lab.name, "h2", releases.current);
   await soon(answering).toBe("oldBlog guest");
   await soon(levels).toEqual(["h1:2", "h2:1", "h3:1"]);

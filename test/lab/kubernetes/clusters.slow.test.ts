@@ -88,14 +88,16 @@ test("a container admits the pods of one cluster, a pod the containers of one ho
 
 test("the commands name the other policy domains, and say which one decides", async () => {
   const explain = (host: string, from: string) => says(host, `weave policy explain ${from} ${at("db@h1").address}:80`);
-  expect(await explain("h1", "shop/web@red")).toMatch(/^the cluster red must decide/);
-  expect(await explain("h2", "shop/web")).toMatch(/@h1 +by the mesh's policies: .* shop\/db ingress 1 allows it/);
+  expect(await explain("h1", "shop/web@red")).toMatch(
+    /^it is unknown whether .*\(cluster_policies\): .* the cluster red,/s,
+  );
+  expect(await explain("h2", "shop/web")).toMatch(/may connect to shop\/db@h1 .* shop\/db ingress 1 allows it/s);
   expect(await says("h2", `weave dns add ${at("db@red").address} --name=db`)).toContain("has no names in the mesh");
   expect(await says("h1", `weave trace ${at("web@h1").path} ${at("db@blue").address}:80`)).toContain(
-    "cluster blue may forbid it",
+    "follows the policies of the cluster blue",
   );
   expect(await sh("h2", `weave trace shop/web ${at("db@h1").address}`)).toContain("answered");
-  expect(await sh("h1", "weave flows")).toMatch(/^shop\/web@blue .* denied by \S+$/m);
+  expect(await sh("h1", "weave flows")).toMatch(/^shop\/web@blue .* denied by \S+ \(policy_ingress\)$/m);
 });
 
 test("an invitation names the Deny rules that will match all pods of the cluster", async () => {

@@ -3,10 +3,12 @@
  * (features/policy/README.md#policy-domains). Both policy domains have a `shop/db`, a `shop/web` and a policy
  * `shop/db`. Each test builds on the ones before it.
  */
+
 import { randomUUID } from "node:crypto";
 import { beforeAll, expect, test } from "vitest";
 import { containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import type { LabProgram } from "../support/mesh-lab.ts";
+import { outcomesOn } from "../support/policy/verdicts.ts";
 import { type SmallCluster, startCluster } from "../support/runtimes/small-cluster.ts";
 
 const lab = containerLab({ hosts: 2, containers: 0 });
@@ -39,7 +41,7 @@ const pings = async (from: End, to: End) =>
 async function passes(from: End, to: End): Promise<boolean> {
   const question = { from: from.address, to: to.address, protocol: "TCP", port: 80 } as const;
   const isAnswered = await pings(from, to);
-  expect(await lab.client("h2").call("GET /v1/policy/verdict", question)).toMatchObject({ allowed: isAnswered });
+  expect(await outcomesOn(lab, "h2", [question])).toMatchObject([{ verdict: isAnswered ? "allowed" : "denied" }]);
   return isAnswered;
 }
 
@@ -120,7 +122,7 @@ test("the container's policy also judges a pod that calls its published port", a
 
 test("commands, metrics and flows show both domains", async () => {
   expect(await says("h2", "weave policy explain shop/web shop/db@node:80")).toMatch(
-    /@node +by the mesh's policies: .* shop\/db ingress 1 allows it/,
+    /may connect to shop\/db@node .* shop\/db ingress 1 allows it/s,
   );
   expect(await sh("h2", "weave policy ls")).toMatch(
     /shop\/db +egress, ingress +1 +[1-9].*node's containers:.*shop\/db +egress, ingress +1 +[1-9]/s,

@@ -1,7 +1,9 @@
 /** docs/guides/policy.md: a Deny of `weave.host` closes a database on h1 to every address of h2. h3 has the same addresses, and passes. */
+
 import { expect, test } from "vitest";
 import { formatIpv4, type Ipv4, parseIpv4 } from "../../../base/address.ts";
 import { type Box, clusterPolicy, containerLab, type Member, selecting, soon } from "../support/container-lab.ts";
+import { outcomesOn } from "../support/policy/verdicts.ts";
 
 const lab = containerLab({ hosts: 3, containers: 1, ipv6: true });
 const { sh, says, pings } = lab;
@@ -36,7 +38,7 @@ async function sendersOf(host: string): Promise<readonly Sender[]> {
 const dbFor = ({ address }: Sender) => (address.includes(":") ? db.ipv6 : db.address);
 const reachesDb = (sender: Sender) => pings(sender.member, `-I ${sender.address} ${dbFor(sender)}`);
 const isAllowed = async (from: string, to: string) =>
-  (await lab.client("h1").call("GET /v1/policy/verdict", { from, to, protocol: "TCP", port: 80 })).allowed;
+  (await outcomesOn(lab, "h1", [{ from, to, protocol: "TCP", port: 80 }]))[0]?.verdict === "allowed";
 
 /** The senders that exchange packets with the database in each direction. The verdicts must agree with the packets. */
 async function openOf(senders: readonly Sender[]): Promise<readonly string[]> {

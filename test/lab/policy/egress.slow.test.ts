@@ -103,7 +103,9 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
       expect(await gets("missing", 2)).toBe(false);
       expect((await lab.queries()).filter((name) => !/^api\.example\.com$|\.example\.org$/.test(name))).toEqual([]);
       expect(await sh("h1", "weave trace job api.example.com:80 || true")).toContain("answered on TCP port 80");
-      expect(await lab.says("h1", "weave trace job example.net:80")).toContain("label weave.egress does not permit");
+      expect(await lab.says("h1", "weave trace job example.net:80")).toMatch(
+        /\(egress_label\)\nthe label weave\.egress of job does not allow/,
+      );
       await soon(() => sh("h1", "weave flows job")).toMatch(/job +www\.example\.com .*denied by weave\.egress/);
     });
 

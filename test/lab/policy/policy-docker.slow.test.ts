@@ -14,6 +14,7 @@ import type { Probe } from "../../policy/judge.ts";
 import { clusterPolicy, containerLab, isFull, networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import { netnsOf } from "../support/datapath/fast-path-lab.ts";
 import { answersTo, type PolicyProber, startProber } from "../support/policy/policy-prober.ts";
+import { outcomesOn } from "../support/policy/verdicts.ts";
 import { dockerRelease, egressAddressOf } from "../support/runtimes/docker-host.ts";
 import { machine, siteAddressOf, siteOf } from "../support/topologies/site.ts";
 import { expectOnlyPorts, streamsProgram, streamsTo } from "../support/traffic/streams.ts";
@@ -38,10 +39,10 @@ interface Box {
   readonly floating: readonly string[];
 }
 
-/** `asked`: the hosts that must all allow it, each with the client's address as a user would give it there. */
+/** `asked`: the host that gives the verdict, and the client's address as a user would give it there. */
 interface Question extends Probe {
   readonly kind: string;
-  readonly asked: readonly (readonly [host: string, from: string])[];
+  readonly asked: readonly [host: string, from: string];
 }
 
 const boxes: Box[] = [];
@@ -87,29 +88,28 @@ function questionsOf(meshAddresses: Readonly<Record<string, string>>): readonly 
     all.push(...some.map((service) => ({ kind, from, to, asked, ...service })));
   for (const { host, name, ipv4, ipv6, egressAddress, floating } of boxes) {
     const other = host === "h1" ? "h2" : "h1";
-    const [here, onBoth] = [[[host, name]] as const, (from: string) => hosts.map((one) => [one, from] as const)];
+    const here = [host, ipv4] as const;
     for (const peer of boxes.filter((one) => one.name !== name)) {
       // Each host must give the whole answer by itself.
-      for (const asked of onBoth(ipv4)) ask("container", ipv4, peer.ipv4, [asked]);
-      ask("container by IPv6", ipv6, peer.ipv6, [[other, ipv6]]);
-      for (const from of floating) ask("from a floating address", from, peer.ipv4, [[other, from]]);
+      for (const asked of hosts) ask("container", ipv4, peer.ipv4, [asked, ipv4]);
+      ask("container by IPv6", ipv6, peer.ipv6, [other, ipv6]);
+      for (const from of floating) ask("from a floating address", from, peer.ipv4, [other, from]);
       for (const to of peer.floating) ask("to a floating address", ipv4, to, here);
     }
-    for (const from of hosts) ask("from a host", meshAddresses[from] ?? "", ipv4, [[host, meshAddresses[from] ?? ""]]);
+    for (const from of hosts) ask("from a host", meshAddresses[from] ?? "", ipv4, [host, meshAddresses[from] ?? ""]);
     ask("its host", egressAddress, siteAddressOf(host), here);
     ask("the LAN", egressAddress, machine, here);
-    ask("the internet", egressAddress, internet, [[other, name]]);
+    ask("the internet", egressAddress, internet, [other, ipv4]);
     // docker-proxy answers a datagram from the address of Docker's bridge, whichever address it was for.
     ask("a port that its host publishes", egressAddress, siteAddressOf(host), here, published.slice(0, 1));
     ask("a port that its host publishes", egressAddress, egressAddress.replace(/\d+$/, "1"), here, published);
-    const viaLan = [...here, [other, siteAddressOf(host)] as const];
-    ask("a port that another host publishes", egressAddress, siteAddressOf(other), viaLan, published);
+    ask("a port that another host publishes", egressAddress, siteAddressOf(other), here, published);
   }
   for (const [at, host] of hosts.entries()) {
     for (const from of [machine, internet, siteAddressOf(host)])
-      ask("a published port", from, siteAddressOf(host), [[host, from]], published);
+      ask("a published port", from, siteAddressOf(host), [host, from], published);
     const loopback = `127.0.0.${at + 1}`;
-    ask("a port on loopback", loopback, "127.0.0.1", [[host, loopback]], [{ protocol: "TCP", port: 65_534 }]);
+    ask("a port on loopback", loopback, "127.0.0.1", [host, loopback], [{ protocol: "TCP", port: 65_534 }]);
   }
   return all;
 }
@@ -195,16 +195,21 @@ function misjudged(refused: readonly RefusedConnectionView[], passed: readonly Q
   });
 }
 
-async function isExplainedAsAllowed({ asked, to, protocol, port }: Question): Promise<boolean> {
-  for (const [host, from] of asked)
-    if (!(await lab.client(host).call("GET /v1/policy/verdict", { from, to, protocol, port })).allowed) return false;
-  return true;
-}
-
 /** Returns the questions that packets passed. */
 async function compare(what: string): Promise<readonly Question[]> {
   const allowed = new Set<Probe>();
-  for (const question of questions) if (await isExplainedAsAllowed(question)) allowed.add(question);
+  for (const [host, some] of Map.groupBy(questions, ({ asked }) => asked[0])) {
+    const outcomes = await outcomesOn(
+      lab,
+      host,
+      some.map((question) => ({ ...question, from: question.asked[1] })),
+    );
+    expect(
+      outcomes.filter(({ verdict }) => verdict === "unknown"),
+      what,
+    ).toEqual([]);
+    for (const [at, question] of some.entries()) if (outcomes[at]?.verdict === "allowed") allowed.add(question);
+  }
   const answers = await answersTo(prober, questions, (probe) => allowed.has(probe));
   const wrong = questions.filter((one, at) => answers[at] !== allowed.has(one));
   expect(
@@ -244,8 +249,8 @@ test("a container that may send nothing asks its resolver, and no other DNS serv
   for (const to of ["127.0.0.11", "169.254.67.83"])
     expect(await finds("web1", `@${to} web2`)).toContain(box("web2").ipv4);
   for (const [from, to, passes] of [...cases.slice(2), ["web1", "169.254.67.83", true] as const]) {
-    const verdict = await lab.client("h1").call("GET /v1/policy/verdict", { from, to, protocol: "UDP", port: 53 });
-    expect(verdict.allowed, `${from} to ${to}`).toBe(passes);
+    const [outcome] = await outcomesOn(lab, "h1", [{ from: box(from).ipv4, to, protocol: "UDP", port: 53 }]);
+    expect(outcome?.verdict, `${from} to ${to}`).toBe(passes ? "allowed" : "denied");
   }
 });
 

@@ -136,7 +136,7 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   // A host is known, and an address that no container has is not.
   await lab.reaches("h3", db.address);
   expect(await explain(web.address.replace(/\d+$/, "200"), `${db.address}:5432`)).toMatch(
-    /no-web\) denies it\n.*no known/,
+    /no known container.*\n.*no-web\) denies it/,
   );
   await lab.apply(onlyWeb);
   expect(await welcome()).toBe("");

@@ -86,7 +86,7 @@ async function applyForTest(
 async function traced(words: string) {
   const { status, output } = await weave("h1", `trace --json ${words}`);
   const results: TraceResult[] = JSON.parse(output);
-  const [service, ...replicas] = results.map(({ to, verdict, cause }) => `${to} ${cause ?? verdict}`);
+  const [service, ...replicas] = results.map(({ to, verdict, reason }) => `${to} ${reason ?? verdict}`);
   return [status, service, ...replicas.toSorted()];
 }
 
@@ -160,7 +160,7 @@ test("trace and explain examine every replica, by the service's name or address"
       "green reachable",
     ]);
   expect(await traced("client web")).toEqual([0, "web reachable", "blue reachable", "green reachable"]);
-  expect(await traced("client web:79")).toEqual([1, "web replica", "blue port-closed", "green port-closed"]);
+  expect(await traced("client web:79")).toEqual([1, "web replica", "blue port_closed", "green port_closed"]);
   expect(await outputOf(`policy explain ${client.name} web:80`)).toContain("to all 2 replicas of the service web");
   // The tests of trace are not flows, although the host sees a replica's address in place of the one that was dialled.
   const tracer = await attach("h1", "tracer", "--label app=tracer");
@@ -172,7 +172,7 @@ test("trace and explain examine every replica, by the service's name or address"
 test("a policy that denies one replica fails its share of the connections, and trace and explain say which", async () => {
   await applyForTest(networkPolicy("default/green", selecting("green", "colour")));
   expect(await answers(client, web)).toBe("-,blue");
-  expect(await traced("client web:80")).toEqual([1, "web replica", "blue reachable", "green policy"]);
+  expect(await traced("client web:80")).toEqual([1, "web replica", "blue reachable", "green policy_ingress"]);
   expect(await outputOf("trace client web:80")).toContain("connections to 1 of 2 replicas fail: green");
   for (const target of ["web:80", `${web}:80`, "web"]) {
     const { status, output } = await weave("h1", `policy explain ${client.address} ${target}`);
@@ -293,7 +293,7 @@ test("doctor and trace find a client whose rules were flushed", async () => {
   expect(await answersInJob(web)).toBe("-");
   const { status, stdout } = await attempt("h1", "weave doctor");
   expect([status, stdout]).toEqual([1, expect.stringMatching(/weave_services inside these containers: job\b/)]);
-  expect(await traced("job web:80")).toEqual([1, "web service-address", "blue reachable", "green reachable"]);
+  expect(await traced("job web:80")).toEqual([1, "web service_address", "blue reachable", "green reachable"]);
   await sh("h1", "docker restart -t0 job");
   await lab.settled();
   expect(await answersInJob(web)).toBe("blue,green");

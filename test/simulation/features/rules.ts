@@ -101,8 +101,7 @@ function* forgotten({ router }: Running, { name, app, address, attachment }: Pla
   // The reader's own replica may come first.
   if (records.length === 0) yield `does not resolve ${name}`;
   if (router.features.directory.at(address)?.labelled?.labels["app"] !== app) yield `lacks the label of ${address}`;
-  if (router.features.policy.verdict(address, address, { protocol: "TCP", port: 80 }).from.pod === null)
-    yield `does not let policies select ${address}`;
+  if (router.features.policy.ends(address, address).from.name === null) yield `does not let policies select ${address}`;
 }
 
 /** While a router restarts in a mesh that is at rest, the state in its kernel does not change. */
