@@ -24,7 +24,7 @@ export function explain(outcome: HostOutcome | undefined, circumstances: Circums
     reason,
     remedy,
   });
-  if (outcome === undefined) return pending("not-asked", "has not been asked yet", "Run weave status to ask it.");
+  if (outcome === undefined) return pending("not-asked", "has not been asked yet", "To ask it, run weave status.");
   const { state, cause, reasons } = outcome;
   const details = reasons.length > 0 ? ` (${reasons.join("; ")})` : "";
   if (state === "applied") return { state: "enforced", cause: null, reason: null, remedy: null };
@@ -46,7 +46,7 @@ export function explain(outcome: HostOutcome | undefined, circumstances: Circums
     return pending("old-key", "has not accepted the new recovery key", remedy);
   }
   if (isAdmin && cause === "not-admin") {
-    const remedy = `Run weave status on ${name}. If it has a new recovery key, this host must accept that with weave recover --accept.`;
+    const remedy = `Run weave status on ${name}. If it has a new recovery key, this host must accept that with weave recover --accept FINGERPRINT.`;
     return pending("not-admin", "does not accept this host as an admin", remedy);
   }
   const remedy = `Run weave doctor on ${name}: a slow connection or a wrong clock delays records.`;

@@ -1,16 +1,20 @@
 /** Hosts with real survey machines, controllers and barriers ask each other in virtual time. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { RecordVersionView } from "../../api/barrier.ts";
 import { Barrier } from "../../base/barrier.ts";
 import { Controllers } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { Variable } from "../../base/input.ts";
+import { Revision, Variable } from "../../base/input.ts";
+import type { EventOutput } from "../../base/machine.ts";
 import { seededRandom } from "../../base/random.ts";
+import { type RestrictionKind, restrictionKinds } from "../../base/restriction-kinds.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
+import type { EnforcementDeps } from "../../features/enforcement/deps.ts";
+import { enforcementFeature } from "../../features/enforcement/feature.ts";
 import { Survey } from "../../gossip/survey/survey.ts";
 import type { SurveyInput } from "../../gossip/survey/survey-types.ts";
 import { MeshBarrier } from "./mesh-barrier.ts";
@@ -27,6 +31,7 @@ class Host {
   /** Whether it takes the other hosts for admins. */
   isTrusting = true;
   readonly controllers: Controllers;
+  readonly local: Barrier;
   /** Why the first controller fails. */
   failure: string | undefined;
   /** How long this host takes to handle a message. */
@@ -44,6 +49,7 @@ class Host {
     const barrier = new Barrier(clock);
     const controllers = new Controllers({ clock, event: () => {}, barrier });
     this.controllers = controllers;
+    this.local = barrier;
     const plan = new Variable(0);
     const follow = (name: string, input: Variable<number>, use: (value: number) => void) =>
       controllers
@@ -223,3 +229,77 @@ test("the answers of a host that is always late still count", async () => {
   host.delayMs = 3_000;
   expect(await mesh.run(mesh.ask([host], [version(1)], 10_000))).toMatchObject([{ state: "applied" }]);
 });
+
+test("a failure counts against the kinds of restriction that its part enforces, and by default against all", async () => {
+  const { mesh, host } = await idleMesh();
+  const stateOf = async (kind: RestrictionKind) =>
+    (await mesh.run(mesh.hosts[0]!.barrier.ask([host.key], [version(1)], 5_000, { kind })))[0]?.state;
+  host.local.track({ name: "the ports", problem: "in use", enforces: ["ports"], pending: () => undefined });
+  expect([await stateOf("ports"), await stateOf("policies")]).toEqual(["failed", "applied"]);
+  host.local.track({ name: "a new part", problem: "broken", pending: () => undefined });
+  expect(await stateOf("policies")).toBe("failed");
+});
+
+test.each([
+  { isComplete: true, isTrusting: true, number: 1, ends: true },
+  { isComplete: false, isTrusting: true, number: 1, ends: false },
+  { isComplete: true, isTrusting: false, number: 1, ends: false },
+  { isComplete: true, isTrusting: true, number: 2, ends: false },
+])("a pause ends only for an admin's complete change that has arrived: %o", async (row) => {
+  const { mesh, host } = await idleMesh();
+  const endPause = vi.fn();
+  host.local.track({ name: "the check", problem: undefined, pending: () => undefined, endPause });
+  host.isTrusting = row.isTrusting;
+  await mesh.run(mesh.hosts[0]!.barrier.ask([host.key], [version(row.number)], 0, { isComplete: row.isComplete }));
+  expect(endPause).toHaveBeenCalledTimes(row.ends ? 1 : 0);
+});
+
+test("an admin asks until all reachable hosts have confirmed, and again only after a change or a return", async () => {
+  const { mesh, host } = await idleMesh();
+  const { self, events, policies, present, enforcement } = monitorOf(mesh);
+  const behind = () => enforcement.report().hosts.flatMap(({ name, cause }) => (cause ? `${name} ${cause}` : []));
+  const messagesIn = async (ms: Millis) => {
+    const before = mesh.messages;
+    await mesh.run(mesh.clock.sleep(ms));
+    return mesh.messages - before;
+  };
+  expect([await messagesIn(3_000), await messagesIn(60_000), behind()]).toEqual([8, 0, []]);
+
+  policies.set([version(2)]);
+  expect(enforcement.isEnforcedBy(self, "policies")).toBe(false);
+  for (const other of mesh.hosts) if (other !== host) other.received.set(2);
+  await messagesIn(70_000);
+  expect([behind(), events]).toEqual([["h1 missing-record"], ["not-enforced"]]);
+
+  mesh.present.delete(host.key);
+  present.advance();
+  await messagesIn(3_000);
+  expect([await messagesIn(60_000), behind()]).toEqual([0, ["h1 offline"]]);
+  host.received.set(2);
+  mesh.present.add(host.key);
+  present.advance();
+  expect([await messagesIn(3_000), behind()]).toEqual([2, []]);
+});
+
+/** Starts the enforcement report on the first host, as the admin of a mesh with one policy. */
+function monitorOf(mesh: Mesh) {
+  const { key: self, barrier, local } = mesh.hosts[0]!;
+  const [policies, present] = [new Variable([version(1)]), new Revision()];
+  const events: string[] = [];
+  const hosts = mesh.hosts.map(({ key }, at) => ({ peer: key, id: `${at}`, name: `h${at}`, state: "member" }));
+  const enforcement = enforcementFeature({
+    self,
+    clock: mesh.clock,
+    barrier: local,
+    ask: barrier.ask.bind(barrier),
+    restrictions: { ...Object.fromEntries(restrictionKinds.map((kind) => [kind, new Variable([])])), policies },
+    revisions: { members: new Revision(), present },
+    present: () => mesh.present,
+    members: () => ({ hosts }),
+    isAdmin: (host: PeerKey) => host === self,
+    store: { get: () => undefined },
+    event: ({ name }: EventOutput) => events.push(name),
+  } as unknown as EnforcementDeps);
+  void enforcement.begin?.();
+  return { self, events, policies, present, enforcement };
+}

@@ -90,6 +90,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "features/containers/directory.ts 3",
     "features/networks/host-networks.ts removalsMax",
     "mesh/connections/member-addresses.ts addressesPerHostMax",
+    "router/barrier/record-versions.ts ephemeralMax",
     "router/map/map-server.ts guardedPortsMax",
   ],
   "An overview shows the most important items, as docs/reference/limits.md says.": [

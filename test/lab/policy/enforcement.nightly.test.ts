@@ -98,6 +98,8 @@ test("an offline host fails a command only with --all-hosts, and the admin notic
   expect(strict).toMatchObject({ status: 1, stderr: expect.stringContaining("not enforced on h5.") });
   await labStart(lab.name, "h5");
   await soon(known).toBe("h1 ok, h2 ok, h3 ok, h4 ok, h5 ok");
+  // The power cut has taken the earlier container's interface.
+  databases.set("h5", await lab.attach("h5", "--label app=db"));
   expect([await open(), await missing()]).toEqual(["", []]);
   expect(await sh("h1", "weave logs")).toMatch(/enforced-again.*h3/);
   expect(await sh("h1", "weave policy rm db")).toBe("deleted default/db\nenforced on 5 of 5 hosts");
