@@ -62,7 +62,7 @@ test("an older host enforces the upgraded admin's policy, and the admin still do
   await lab.client("h1").call("POST /v1/policy/objects", { manifests: [networkPolicy("default/closed", {})] });
   await pingEndsWith(1, "h2c1", lab.address("h3c1"));
   await switchRelease(lab.name, "h1", previous);
-  await pingEndsWith(1, "h1", lab.address("h1c1"));
+  await pingEndsWith(1, "h2c1", lab.address("h1c1"));
   await lab.client("h1").call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace: "default", name: "closed" });
   await allReachAll(false);
   await switchRelease(lab.name, "h1", weave);
