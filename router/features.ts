@@ -10,6 +10,7 @@
  *   in the list itself.
  */
 
+import { levelsContribution } from "../features/levels/decision.ts";
 import type { RunPaths } from "../api/paths.ts";
 import type { ReadyView } from "../api/status.ts";
 import type { Cidr } from "../base/address.ts";
@@ -125,10 +126,11 @@ export function featuresOf(
   const lateContributions = late.add<readonly Contribution[]>("the models of the packet filter");
 
   const enforcement = enforcementFeature({ ...context, restrictions: questions.restrictions, ask: questions.ask });
+  const levels = new FeatureLevels(context, kindOf);
   const decisions = new Decisions({
     ...context,
     contributions: () => lateContributions.get(),
-    isEnforcedBy: (host, kind) => enforcement.isEnforcedBy(host, kind),
+    isEnforcedBy: (host, kind) => levels.readsAll(kind) && enforcement.isEnforcedBy(host, kind),
     confirm: (kinds, timeoutMs) => enforcement.ask({ kinds }, timeoutMs),
   });
 
@@ -192,7 +194,6 @@ export function featuresOf(
         .map(({ network }) => network),
   });
   lateServices.set(services);
-  const levels = new FeatureLevels(context, kindOf);
   const policy = policyFeature(
     {
       ...context,
@@ -389,6 +390,7 @@ export function featuresOf(
       platform: platform.containers,
       identityOf: policyIdentityOf,
     }),
+    levelsContribution(() => levels.releases()),
     networksContribution,
     lanContribution(context),
     sourcesContribution(

@@ -2,8 +2,12 @@
  * Announces this host's feature level, and finds and reports the admins' records that it cannot read
  * (docs/design/compatibility.md#feature-levels). Policies and membership block the traffic that these could affect.
  */
+import type { PeerKey } from "../../base/host-id.ts";
+import type { RestrictionKind } from "../../base/restriction-kinds.ts";
+import { levelOfTerms } from "../../mesh/members/terms.ts";
+import type { MixedReleases } from "./decision.ts";
 import { isDeepStrictEqual } from "node:util";
-import { featureLevel, type Need, refuseOutdated } from "../../api/feature-level.ts";
+import { featureLevel, firstLevel, type Need, refuseOutdated } from "../../api/feature-level.ts";
 import { derived, type Input, Revision } from "../../base/input.ts";
 import { abridged } from "../../base/lists.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -38,6 +42,7 @@ export class FeatureLevels implements Feature {
   readonly #deps: Deps;
   readonly #demands = new Map<string, Demand>();
   readonly #problems: Input<readonly Problem[]>;
+  readonly #termsLevels: Input<MixedReleases["termsLevels"]>;
   readonly #announcer;
 
   constructor(deps: Deps, kindOf: KindOf) {
@@ -61,6 +66,10 @@ export class FeatureLevels implements Feature {
     const { members } = deps.revisions;
     this.closures = derived({ demands, members, levels: levels.entries }, () => this.#closed(), isDeepStrictEqual);
     this.#problems = derived({ demands, members }, () => [...this.#valueProblems(), ...this.#termsProblems()]);
+    this.#termsLevels = derived({ members }, () => {
+      const all = this.#members().map(({ peer, terms }) => [peer, terms.unknown ? undefined : levelOfTerms(terms)] as const);
+      return new Map(all.filter(([, level]) => level !== firstLevel));
+    });
     const own = { host: deps.self };
     this.#announcer = deps.controllers.add({
       name: "the announcement of this host's feature level",
@@ -90,6 +99,18 @@ export class FeatureLevels implements Feature {
   /** Says which records this host cannot read, what it blocks instead, and what to do. Undefined if it reads all. */
   problem(): string | undefined {
     return this.#describe(this.#problems.get());
+  }
+
+  /** False if this host cannot read a record of this kind, so that it does not know what other hosts enforce. */
+  readsAll(kind: RestrictionKind): boolean {
+    return !this.#problems.get().some(({ subject }) => subjects[subject].some((doubted) => doubted === kind));
+  }
+
+  /** Returns the state that `decide` needs. */
+  releases(): MixedReleases {
+    const { self, values } = this.#deps;
+    const levelOf = (host: PeerKey) => announcedLevel(values, host);
+    return { self, closures: this.closures.get(), termsLevels: this.#termsLevels.get(), levelOf };
   }
 
   warnings(): readonly string[] {

@@ -2,7 +2,6 @@
  * This release beside the synthetic next one (test/next-release), with upgrades and downgrades. The steps build on each
  * other. The admin h1 is upgraded first.
  */
-
 import { writeFile } from "node:fs/promises";
 import { DatabaseSync } from "node:sqlite";
 import { beforeAll, expect, test } from "vitest";
@@ -10,7 +9,6 @@ import { readLab } from "../../../weave-cli/lab/state.ts";
 import { networkOfNewTerm } from "../../next-release/additions.ts";
 import { installNextRelease } from "../../next-release/install.ts";
 import { type Box, clusterPolicy, containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
-import { outcomesOn } from "../support/policy/verdicts.ts";
 import { switchRelease } from "../support/releases.ts";
 
 const lab = containerLab({ hosts: 3, containers: 0, launchers: () => ({}) });
@@ -53,9 +51,13 @@ const levels = async () =>
   (await lab.client("h1").call("GET /v1/members")).members.map(({ name, featureLevel }) => `${name}:${featureLevel}`);
 const levelProblem = async (host: string) =>
   (await lab.client(host).call("GET /v1/ready")).checks.find(({ name, ok }) => name === "level" && !ok)?.detail;
-const verdictOn = async (host: string, to: Box) =>
-  (await outcomesOn(lab, host, [{ from: boxes.client.address, to: to.address, protocol: "TCP", port: 80 }]))[0]
-    ?.verdict;
+
+/** The host's verdict on a ping, with the reason if it is unknown. */
+async function verdictOn(host: string, to: Box, from = boxes.client): Promise<string> {
+  const connection = { from: { kind: "container", address: from.address }, to: to.address, protocol: "icmp" } as const;
+  const { decisions } = await lab.client(host).call("POST /v1/decisions", { connections: [connection] });
+  return decisions.map(({ verdict, sentence }) => (verdict === "allowed" ? verdict : `${verdict}: ${sentence}`)).join();
+}
 
 /** Writes the mesh's records in the admin's store, in the form of test/compatibility/samples. */
 async function writeSample(): Promise<void> {
@@ -129,10 +131,9 @@ test("after an override, an older host closes the policy's namespace and says so
     reasons: [expect.stringContaining(problem)],
   });
   for (const host of ["h1", "h2"])
-    expect([await verdictOn(host, boxes.oldCache), await verdictOn(host, boxes.oldBlog)], host).toEqual([
-      "denied",
-      "allowed",
-    ]);
+    expect(await verdictOn(host, boxes.oldCache), host).toMatch(/^unknown: .*cannot read policy.shop.databases/);
+  expect(await verdictOn("h1", boxes.newDb)).toMatch(/^denied/);
+  expect(await verdictOn("h2", boxes.newDb)).toMatch(/^unknown: this host's release cannot read/);
 });
 
 test("an upgrade reopens the namespace, and a downgrade closes it again", async () => {
@@ -161,6 +162,8 @@ test("older hosts cut off a host whose terms they cannot read, and a downgraded 
   await soon(() => levelProblem("h2")).toContain("so this host blocks all traffic of h3");
   await soon(() => lab.pings(boxes.guest, boxes.oldBlog.address)).toBe(false);
   await soon(answering).toBe(all);
+  expect(await verdictOn("h1", boxes.oldBlog, boxes.guest)).toMatch(/^unknown: h2 is too old for the terms/);
+  expect([await verdictOn("h1", boxes.guest), await verdictOn("h2", boxes.guest)]).toEqual(["allowed", expect.stringMatching(/^unknown/)]);
 
   await switchRelease(lab.name, "h1", releases.current);
   await soon(answering).toBe("newDb oldDb oldCache oldBlog");
