@@ -10,7 +10,6 @@
  *   in the list itself.
  */
 
-import { levelsContribution } from "../features/levels/decision.ts";
 import type { RunPaths } from "../api/paths.ts";
 import type { ReadyView } from "../api/status.ts";
 import type { Cidr } from "../base/address.ts";
@@ -55,6 +54,7 @@ import { HostAddress } from "../features/host-access/host-address.ts";
 import { Ingress } from "../features/host-access/ingress.ts";
 import { lanContribution } from "../features/lan/decision.ts";
 import { lanFeature } from "../features/lan/feature.ts";
+import { levelsContribution } from "../features/levels/decision.ts";
 import { FeatureLevels } from "../features/levels/feature.ts";
 import { MeshFileFeature } from "../features/mesh-file/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";

@@ -15,7 +15,7 @@ export interface MixedReleases {
   readonly closures: readonly Closure[];
   /** The members whose terms need more than the first level, with that level. Undefined if this host cannot read them. */
   readonly termsLevels: ReadonlyMap<PeerKey, number | undefined>;
-  levelOf(host: PeerKey): number;
+  readonly levelOf: (host: PeerKey) => number;
 }
 
 const mixedReleases = new SharedState<MixedReleases>("mixed releases");

@@ -2,17 +2,18 @@
  * Announces this host's feature level, and finds and reports the admins' records that it cannot read
  * (docs/design/compatibility.md#feature-levels). Policies and membership block the traffic that these could affect.
  */
-import type { PeerKey } from "../../base/host-id.ts";
-import type { RestrictionKind } from "../../base/restriction-kinds.ts";
-import { levelOfTerms } from "../../mesh/members/terms.ts";
-import type { MixedReleases } from "./decision.ts";
+
 import { isDeepStrictEqual } from "node:util";
 import { featureLevel, firstLevel, type Need, refuseOutdated } from "../../api/feature-level.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input, Revision } from "../../base/input.ts";
 import { abridged } from "../../base/lists.ts";
+import type { RestrictionKind } from "../../base/restriction-kinds.ts";
+import { levelOfTerms } from "../../mesh/members/terms.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { type Closure, namespaceIn, type Scope } from "../requirement.ts";
 import { announcedLevel, hostLevels } from "./announcement.ts";
+import type { MixedReleases } from "./decision.ts";
 import { type Demand, demandOf, type KindOf } from "./demands.ts";
 
 type Deps = Pick<
@@ -67,7 +68,9 @@ export class FeatureLevels implements Feature {
     this.closures = derived({ demands, members, levels: levels.entries }, () => this.#closed(), isDeepStrictEqual);
     this.#problems = derived({ demands, members }, () => [...this.#valueProblems(), ...this.#termsProblems()]);
     this.#termsLevels = derived({ members }, () => {
-      const all = this.#members().map(({ peer, terms }) => [peer, terms.unknown ? undefined : levelOfTerms(terms)] as const);
+      const all = this.#members().map(
+        ({ peer, terms }) => [peer, terms.unknown ? undefined : levelOfTerms(terms)] as const,
+      );
       return new Map(all.filter(([, level]) => level !== firstLevel));
     });
     const own = { host: deps.self };

@@ -256,6 +256,10 @@ function verdictsOn(
     },
   };
   if (isAllowed) return [finding];
+  if (rule?.unreadable !== undefined) {
+    const sentence = `${host.name} cannot read ${rule.unreadable}, so it denies all traffic of ${pod}`;
+    return [finding, denied(`policy_${direction}`, host, sentence, `Upgrade weave on ${host.name}`)];
+  }
   const peer = (isEgress ? relation.to : relation.from)?.id || (isEgress ? packet.destination : packet.source);
   const traffic = packet.port === undefined ? "traffic without ports" : `port ${packet.port}/${packet.protocol}`;
   const what = `${traffic} ${isEgress ? "to" : "from"} ${peer}`;

@@ -12,9 +12,10 @@ import { selectorOf } from "./selector.ts";
  * Returns the id under which a closure is listed. On a host that cannot read a policy, the closure takes the policy's
  * id. Other ids have a colon, so they never equal that of a policy.
  */
-export function closureId({ name, isClosedHere }: Closure): string {
+export function closureId({ name, namespace, isClosedHere }: Closure): string {
   const id = /^(?:policy\/([^/]+\/[^/]+)|cluster-policy\/([^/]+))$/.exec(name);
-  return (isClosedHere && (id?.[1] ?? id?.[2])) || name.replaceAll("/", ":");
+  if (isClosedHere && id !== null) return id[1] ?? (id[2] as string);
+  return (namespace === undefined ? "" : `${namespace}/`) + name.replaceAll("/", ":");
 }
 
 export function closurePolicy(closure: Closure): Policy {
@@ -23,7 +24,15 @@ export function closurePolicy(closure: Closure): Policy {
   const hosts = { key: hostLabel, operator: isClosedHere ? "NotIn" : "In", values: otherHosts } as const;
   const name = `its host cannot read ${closure.name}; upgrade weave there`;
   const denyAll = (direction: Direction): readonly Rule[] => [
-    { id: `${id} ${direction} 1`, name, tier: "Admin", action: "Deny", peers: undefined, ports: undefined },
+    {
+      id: `${id} ${direction} 1`,
+      name,
+      unreadable: closure.name,
+      tier: "Admin",
+      action: "Deny",
+      peers: undefined,
+      ports: undefined,
+    },
   ];
   return {
     id,

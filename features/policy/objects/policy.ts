@@ -57,6 +57,8 @@ export interface Rule {
    * that no known pod has.
    */
   readonly isForStrangers?: true;
+  /** In the rule of a closure, the name of the record that the subject's host cannot read. */
+  readonly unreadable?: string;
   /** The ports that the rule matches. Undefined means all traffic, including protocols without ports. */
   readonly ports: readonly Port[] | undefined;
 }

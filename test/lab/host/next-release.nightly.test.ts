@@ -56,7 +56,9 @@ const levelProblem = async (host: string) =>
 async function verdictOn(host: string, to: Box, from = boxes.client): Promise<string> {
   const connection = { from: { kind: "container", address: from.address }, to: to.address, protocol: "icmp" } as const;
   const { decisions } = await lab.client(host).call("POST /v1/decisions", { connections: [connection] });
-  return decisions.map(({ verdict, sentence }) => (verdict === "allowed" ? verdict : `${verdict}: ${sentence}`)).join();
+  return decisions
+    .map(({ outcome }) => (outcome.verdict === "allowed" ? "allowed" : `${outcome.verdict}: ${outcome.sentence}`))
+    .join();
 }
 
 /** Writes the mesh's records in the admin's store, in the form of test/compatibility/samples. */
@@ -163,7 +165,10 @@ test("older hosts cut off a host whose terms they cannot read, and a downgraded 
   await soon(() => lab.pings(boxes.guest, boxes.oldBlog.address)).toBe(false);
   await soon(answering).toBe(all);
   expect(await verdictOn("h1", boxes.oldBlog, boxes.guest)).toMatch(/^unknown: h2 is too old for the terms/);
-  expect([await verdictOn("h1", boxes.guest), await verdictOn("h2", boxes.guest)]).toEqual(["allowed", expect.stringMatching(/^unknown/)]);
+  expect([await verdictOn("h1", boxes.guest), await verdictOn("h2", boxes.guest)]).toEqual([
+    "allowed",
+    expect.stringMatching(/^unknown/),
+  ]);
 
   await switchRelease(lab.name, "h1", releases.current);
   await soon(answering).toBe("newDb oldDb oldCache oldBlog");
