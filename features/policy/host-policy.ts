@@ -327,6 +327,9 @@ export class HostPolicy {
    */
   summary(): PolicyStateView {
     const view = this.state();
+    const unreadable = this.#deps.levels.closures.get().find(({ isClosedHere }) => isClosedHere);
+    if (unreadable !== undefined && view.state !== "failing")
+      return { state: "failing", problem: `this release cannot read ${unreadable.name}` };
     const isEmpty = !this.#cluster.isKnown && !this.#mesh.shared.hasPolicies;
     return view.state === "in-force" && isEmpty ? { ...view, state: "unused" } : view;
   }

@@ -40,7 +40,7 @@ function tablesOf(policies: readonly PolicyView[]): readonly string[] {
       ? []
       : [
           [
-            policy.name,
+            policyIdOf(policy),
             policy.tier,
             String(policy.priority),
             String(policy.pods.length),

@@ -120,9 +120,13 @@ test("the admin refuses what older hosts cannot enforce, names them, and changes
 });
 
 test("after an override, an older host closes the policy's namespace and says so", async () => {
-  await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
-  await soon(answering).toBe("oldBlog guest");
+  const { status, stdout, stderr } = await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
+  expect([status === 0, stdout + stderr]).toEqual([false, expect.stringContaining("Upgrade weave on h2")]);
+  expect(await answering()).toBe("oldBlog guest");
   const problem = "policy/shop/databases needs feature level 2, and this host has 1";
+  expect(await lab.says("h2", "weave status")).toContain(
+    "Policy: FAILING: this release cannot read policy/shop/databases",
+  );
   expect(await levelProblem("h2")).toContain(problem);
   expect(await lab.warnings("h2")).toContain("in the namespace shop. Upgrade weave on h2");
   expect(await lab.says("h2", "weave doctor")).toContain(problem);
