@@ -22,29 +22,29 @@ test.each<[string, Partial<Terms>]>([
 
 test("a host with unknown terms stays a member without a network, whatever an older admin signs about it", () => {
   const [first, second] = withTwoAdmins();
-  const guest = joined(4, inviteOn(first, 1, { unknown }), first);
-  settle([first, second, guest]);
-  const about = { peer: guest.key, name: guest.name };
+  const friend = joined(4, inviteOn(first, 1, { unknown }), first);
+  settle([first, second, friend]);
+  const about = { peer: friend.key, name: friend.name };
   for (const request of [
     { kind: "rename", ...about, name: "renamed" },
     { kind: "confine", ...about, networks: [weave] },
     { kind: "confine", ...about, networks: undefined },
     { kind: "recover", recoveryKey, dismiss: [first.key] },
-    ejection(guest),
+    ejection(friend),
     { kind: "admit", ...about },
   ] as const) {
     expect(second.request(request), request.kind).toBe("done");
-    settle([first, second, guest]);
-    for (const host of [second, guest]) expect(signedTerms(host, guest)).toMatchObject({ unknown, networks: [] });
+    settle([first, second, friend]);
+    for (const host of [second, friend]) expect(signedTerms(host, friend)).toMatchObject({ unknown, networks: [] });
   }
-  expect([second.members.isMember(guest.key), second.members.mayUseNetwork(guest.key, 0)]).toEqual([true, false]);
+  expect([second.members.isMember(friend.key), second.members.mayUseNetwork(friend.key, 0)]).toEqual([true, false]);
 });
 
 test("unknown terms in a token do not become the host's own limit, which would outlast its upgrade", () => {
   const admin = new Host(1, { found: recoveryKey });
-  const guest = joined(2, inviteOn(admin, 1, { unknown, networks: [weave] }), admin);
-  guest.exchange(admin);
-  expect(guest.members.status().limit).toEqual([weave]);
+  const friend = joined(2, inviteOn(admin, 1, { unknown, networks: [weave] }), admin);
+  friend.exchange(admin);
+  expect(friend.members.status().limit).toEqual([weave]);
 });
 
 test("combined terms keep an unknown term, and grant no network if they cannot keep all", () => {

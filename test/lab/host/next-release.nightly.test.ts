@@ -13,7 +13,7 @@ import { switchRelease } from "../support/releases.ts";
 
 const lab = containerLab({ hosts: 3, containers: 0, launchers: () => ({}) });
 const releases = { current: "", next: "" };
-let boxes: Record<"client" | "newDb" | "oldDb" | "oldCache" | "oldBlog" | "guest", Box>;
+let boxes: Record<"client" | "newDb" | "oldDb" | "oldCache" | "oldBlog" | "friend", Box>;
 
 const startsWithDb = { matchExpressions: [{ key: "app", operator: "StartsWith", values: ["db"] }] };
 const closeDatabases = networkPolicy("shop/databases", { podSelector: startsWithDb });
@@ -33,7 +33,7 @@ beforeAll(async () => {
     oldDb: await attach("h2", "shop", "db-2"),
     oldCache: await attach("h2", "shop", "cache"),
     oldBlog: await attach("h2", "blog", "web"),
-    guest: await attach("h3", "blog", "guest"),
+    friend: await attach("h3", "blog", "friend"),
   };
 }, 120_000);
 
@@ -44,7 +44,7 @@ async function answering(): Promise<string> {
   return others.flatMap(([name], at) => (answers[at] ? name : [])).join(" ");
 }
 
-const all = "newDb oldDb oldCache oldBlog guest";
+const all = "newDb oldDb oldCache oldBlog friend";
 const onAdmin = (words: string) => lab.attempt("h1", `${releases.next} ${words}`);
 const fileOf = (manifest: object) => lab.file("manifest.json", JSON.stringify(manifest));
 const levels = async () =>
@@ -94,10 +94,10 @@ test("the next release takes over this one's state, and its ordinary policies su
   await lab.client("h1").call("POST /v1/members/confine", { peer: "h3", networks: null });
   await switchRelease(lab.name, "h1", releases.next);
   await lab.settled("h1", "h2", "h3");
-  await soon(answering).toBe("oldDb oldCache oldBlog guest");
+  await soon(answering).toBe("oldDb oldCache oldBlog friend");
   await lab.apply(networkPolicy("shop/before", selecting("db-2")));
   await lab.settled();
-  expect(await answering()).toBe("newDb oldCache oldBlog guest");
+  expect(await answering()).toBe("newDb oldCache oldBlog friend");
   expect(await lab.sh("h2", "weave host ls")).toMatch(/LEVEL.*\nh1 .* 2 .*\nh2 .* 1 /);
   await lab.client("h1").call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace: "shop", name: "before" });
 });
@@ -122,7 +122,7 @@ test("the admin refuses what older hosts cannot enforce, names them, and changes
 test("after an override, an older host closes the policy's namespace and says so", async () => {
   const { status, stdout, stderr } = await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
   expect([status === 0, stdout + stderr]).toEqual([false, expect.stringContaining("Upgrade weave on h2")]);
-  expect(await answering()).toBe("oldBlog guest");
+  expect(await answering()).toBe("oldBlog friend");
   const problem = "policy/shop/databases needs feature level 2, and this host has 1";
   expect(await lab.says("h2", "weave status")).toContain(
     "Policy: FAILING: this release cannot read policy/shop/databases",
@@ -144,11 +144,11 @@ test("after an override, an older host closes the policy's namespace and says so
 
 test("an upgrade reopens the namespace, and a downgrade closes it again", async () => {
   await switchRelease(lab.name, "h2", releases.next);
-  await soon(answering).toBe("oldCache oldBlog guest");
+  await soon(answering).toBe("oldCache oldBlog friend");
   await soon(levels).toEqual(["h1:2", "h2:2", "h3:1"]);
   expect([await levelProblem("h2"), await verdictOn("h1", boxes.oldCache)]).toEqual([undefined, "allowed"]);
   await switchRelease(lab.name, "h2", releases.current);
-  await soon(answering).toBe("oldBlog guest");
+  await soon(answering).toBe("oldBlog friend");
   await soon(levels).toEqual(["h1:2", "h2:1", "h3:1"]);
 });
 
@@ -166,10 +166,10 @@ test("older hosts cut off a host whose terms they cannot read, and a downgraded 
   await switchRelease(lab.name, "h3", releases.next);
   await onAdmin(`host confine --allow-outdated h3 weave ${networkOfNewTerm}`);
   await soon(() => levelProblem("h2")).toContain("so this host blocks all traffic of h3");
-  await soon(() => lab.pings(boxes.guest, boxes.oldBlog.address)).toBe(false);
+  await soon(() => lab.pings(boxes.friend, boxes.oldBlog.address)).toBe(false);
   await soon(answering).toBe(all);
-  expect(await verdictOn("h1", boxes.oldBlog, boxes.guest)).toMatch(/^unknown: h2 is too old for the terms/);
-  expect([await verdictOn("h1", boxes.guest), await verdictOn("h2", boxes.guest)]).toEqual([
+  expect(await verdictOn("h1", boxes.oldBlog, boxes.friend)).toMatch(/^unknown: h2 is too old for the terms/);
+  expect([await verdictOn("h1", boxes.friend), await verdictOn("h2", boxes.friend)]).toEqual([
     "allowed",
     expect.stringMatching(/^unknown/),
   ]);
@@ -181,13 +181,13 @@ test("older hosts cut off a host whose terms they cannot read, and a downgraded 
   await switchRelease(lab.name, "h1", releases.next);
   await soon(answering).toBe(all);
   await onAdmin("host confine --undo renamed");
-  await soon(() => lab.pings(boxes.guest, boxes.oldBlog.address)).toBe(true);
+  await soon(() => lab.pings(boxes.friend, boxes.oldBlog.address)).toBe(true);
 });
 
 test("a downgraded admin can remove a policy that it cannot read", async () => {
   await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
   await switchRelease(lab.name, "h1", releases.current);
-  await soon(answering).toBe("oldBlog guest");
+  await soon(answering).toBe("oldBlog friend");
   expect(await lab.says("h1", "weave policy ls")).toContain("shop/databases");
   await lab.attempt("h1", "weave policy rm shop/databases");
   await soon(answering).toBe(all);
