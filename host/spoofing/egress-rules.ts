@@ -10,6 +10,7 @@ import { type EgressInterface, namePrefix } from "../containers/attachment.ts";
 import { egressBridge } from "../devices/network-devices.ts";
 import { type ChainSpec, type SetSpec, sectionOf, setOf, stageChains, type TableSpec } from "../kernel/state.ts";
 import { accept, drop, goto, masquerade, match, type NamedSet, type Rule, set } from "../nftables/rules.ts";
+import { outsidersAsMeshRules } from "./source-rules.ts";
 
 export interface EgressPorts {
   readonly ours: readonly EgressInterface[];
@@ -118,6 +119,7 @@ export function egressPackets({ ours }: EgressPorts): Part {
   const forwarded: readonly Rule[] = [
     [match("oifname", "!=", egressBridge), accept],
     [match("ct state", "==", ["established", "related"]), accept],
+    ...outsidersAsMeshRules,
     // Accept connections to a published port.
     [match("ct status", "==", "dnat"), accept],
     ...[match("ip daddr", "==", ours4), match("ip6 daddr", "==", ours6)].map((destination) => [

@@ -10,7 +10,7 @@
 import { familyOf, type IpFamily, ipFamilies, linkLocalIpv6 } from "../../base/ip.ts";
 import { namePrefix } from "../containers/attachment.ts";
 import { misaddressedPriority, overlayBridge, priorityFor, sleeveMark } from "../devices/bridge.ts";
-import { anyBridge } from "../devices/network-devices.ts";
+import { anyBridge, egressBridge } from "../devices/network-devices.ts";
 import { type ChainSpec, chainsFrom, type SetSpec, setOf } from "../kernel/state.ts";
 import {
   accept,
@@ -28,6 +28,7 @@ import {
   set,
 } from "../nftables/rules.ts";
 import { addressType } from "../nftables/types.ts";
+import { hasOptions } from "./header-rules.ts";
 
 /** The address lists of the source check. Each list holds IPv4 and IPv6 intervals, which must not overlap. */
 export interface Sources {
@@ -305,13 +306,38 @@ export const reassemblyErrorRules: readonly Rule[] = inBothFamilies((family) => 
   ];
 });
 
+/**
+ * Keeps the host's ICMP errors with IP options from containers and from the mesh. The kernel sends an error along the
+ * source route of the packet that caused it, so an outside machine could choose any receiver, and the quoted data.
+ */
+export const sourceRoutedErrorRules: readonly Rule[] = [anyBridge, egressBridge].map((bridge) => [
+  match("meta l4proto", "==", "icmp"),
+  hasOptions,
+  match("oifname", "==", bridge),
+  drop("ip_options"),
+]);
+
+/**
+ * Drops packets that come from outside with a source in the mesh's range, which policies would take for a container's.
+ * A reverse path check misses them if the host has no route to that part of the range. The mark exempts the containers
+ * of other CNI plugins that have their addresses from weave (features/host-access/ingress-rules.ts).
+ */
+export const outsidersAsMeshRules: readonly Rule[] = inBothFamilies((family) => [
+  isIn("saddr", "mesh", family),
+  match("iifname", "!=", anyBridge),
+  match("meta mark &", "!=", sleeveMark),
+  forged,
+]);
+
 /** Returns the source check for the family `inet`. If `sources` is undefined, the sets keep their elements. */
 export function sourcePackets(sources: Sources | undefined): Part {
   return {
     sets: [
-      addressSet(sources, "mesh", "IPv4"),
       addressSet(sources, "routed", "IPv4"),
-      ...ipFamilies.map((family) => addressSet(sources, "receivers", family)),
+      ...ipFamilies.flatMap((family) => [
+        addressSet(sources, "mesh", family),
+        addressSet(sources, "receivers", family),
+      ]),
     ],
     chains: chainsFrom(packetChains),
     arriving: [switchedPacketShortcut, [match("iifname", "==", anyBridge), jump("sources")]],

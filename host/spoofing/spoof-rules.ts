@@ -46,6 +46,7 @@ import {
   type Sources,
   sourceFrames,
   sourcePackets,
+  sourceRoutedErrorRules,
 } from "./source-rules.ts";
 
 export const spoofTable = sectionOf("bridge", "spoofing");
@@ -436,7 +437,7 @@ export function spoofTables(
   const packetStages = stageChains({
     source_check: [...packets.arriving, ...packetSources.arriving, ...portRules],
     input_access: [hostCopyRule],
-    output_access: reassemblyErrorRules,
+    output_access: [...reassemblyErrorRules, ...sourceRoutedErrorRules],
   });
   return [
     {

@@ -1,8 +1,10 @@
 /** Trials for the rules of Docker's bridge for egress interfaces, and for held ports (egress-rules.ts). */
 import { isDeepStrictEqual } from "node:util";
+import { sleeveMark } from "../devices/bridge.ts";
 import { egressBridge } from "../devices/network-devices.ts";
 import type { Element } from "../nftables/rules.ts";
 import { type EgressPorts, egressFrames, egressPackets, heldPortsTable } from "../spoofing/egress-rules.ts";
+import type { Sources } from "../spoofing/source-rules.ts";
 import { spoofTables } from "../spoofing/spoof-rules.ts";
 import { ipOptions, unlistedOptions } from "./header-trials.ts";
 import {
@@ -26,6 +28,21 @@ const ours = [web, db, loose].map((port, index) => ({
 }));
 const ports: EgressPorts = { ours, foreign: [swarm, other] };
 
+/** Packets from this port get the mark of a container that another CNI plugin has connected. */
+const delegated = 1004;
+const sources: Sources = {
+  mesh: [
+    { from: "10.32.0.0", to: "10.39.255.255" },
+    { from: "fd00::", to: "fd00::ffff:ffff" },
+  ],
+  receivers: [],
+  elsewhere: [],
+  own: [],
+  internet: [],
+  routed: [],
+  published: [],
+};
+
 /** The host has learned the MAC of `swarm` for the addresses of `loose`. */
 const layoutWith = (filtersBridges: boolean): Layout => ({
   links: {
@@ -37,14 +54,20 @@ const layoutWith = (filtersBridges: boolean): Layout => ({
     vethcache: { bridge: "docker0" },
     vethqueue: { bridge: "docker0" },
     vethpod: {},
+    "weave-tap": { bridge: "weave", machines: ["10.32.0.9", "fd00::9"] },
     eth0: { machines: ["192.168.5.254", "fd05::fe"] },
   },
-  addresses: { [egressBridge]: ["172.18.0.1/16", "fd18::1/64"], eth0: ["192.168.5.2/24", "fd05::2/64"] },
+  addresses: {
+    weave: ["10.32.255.1/16", "fd00::1/96"],
+    [egressBridge]: ["172.18.0.1/16", "fd18::1/64"],
+    eth0: ["192.168.5.2/24", "fd05::2/64"],
+  },
   script: `for port in ${web} ${db} ${swarm} ${other}; do echo link set dev $port learning off; done | bridge -batch -
     sysctl -qw net.bridge.bridge-nf-call-iptables=${Number(filtersBridges)} net.bridge.bridge-nf-call-ip6tables=${Number(filtersBridges)} \\
       net.ipv4.conf.${egressBridge}.send_redirects=0 net.ipv4.conf.all.send_redirects=0
     nft 'table inet docker { chain published { type nat hook prerouting priority -100
-      udp dport 8080 dnat ip to 172.18.0.3; udp dport 8080 dnat ip6 to fd18::3; }; }'`,
+      udp dport 8080 dnat ip to 172.18.0.3; udp dport 8080 dnat ip6 to fd18::3; }
+      chain marks { type filter hook prerouting priority -150; udp sport ${delegated} meta mark set ${sleeveMark}; }; }'`,
 });
 
 const identities: Readonly<Record<string, readonly Element[]>> = {
@@ -53,8 +76,8 @@ const identities: Readonly<Record<string, readonly Element[]>> = {
   addresses6: ours.map(({ port, addresses }) => ({ key: [port, addresses[1] as string] })),
 };
 
-/** `at`: the address with this last part on the bridge. `outside`, `own`: a machine behind `eth0`, and the host's address there. */
-function trialsIn(at: (last: number) => string, outside: string, own: string) {
+/** `at`: the address with this last part on the bridge. `outside`, `own`: a machine behind `eth0`, and the host's address there. `member`: a container on another host. */
+function trialsIn(at: (last: number) => string, outside: string, own: string, member: string) {
   const call: Packet = { from: web, source: at(2), target: outside };
   const visit: Packet = { from: "eth0", source: outside, target: own, port: 8080 };
   const ofSwarm: Packet = { from: swarm, nextHop: other, source: at(9), target: at(10) };
@@ -84,6 +107,13 @@ function trialsIn(at: (last: number) => string, outside: string, own: string) {
         )),
     ...trials(`${at(2)} gets a reply`, { ...replyTo(call, "eth0"), after: [call] }, web, ...droppedWith({ after: [] })),
     ...trials(`a visitor of ${at(3)}`, visit, `${db} to ${at(3)}`),
+    ...trials(
+      `a visitor poses as ${member}`,
+      { ...visit, source: member },
+      "dropped",
+      [{ from: "weave-tap" }, `${db} to ${at(3)}`],
+      [{ sourcePort: delegated }, `${db} to ${at(3)}`],
+    ),
     ...trials(
       `${at(2)} calls a neighbour's published port`,
       { ...call, target: own, port: 8080 },
@@ -129,8 +159,8 @@ const advertisement: Packet = {
   subject: "fd18::2",
 };
 const egressTrials = [
-  ...trialsIn((last) => `172.18.0.${last}`, "192.168.5.254", "192.168.5.2"),
-  ...trialsIn((last) => `fd18::${last}`, "fd05::fe", "fd05::2"),
+  ...trialsIn((last) => `172.18.0.${last}`, "192.168.5.254", "192.168.5.2", "10.32.0.9"),
+  ...trialsIn((last) => `fd18::${last}`, "fd05::fe", "fd05::2", "fd00::9"),
   ...trials(
     "ARP of a foreign container",
     arp,
@@ -172,7 +202,7 @@ const ownRules = [
 ];
 
 function egressSetUp(filtersBridges: boolean): SetUp {
-  const tables = spoofTables((set) => identities[set] ?? [], ports, undefined);
+  const tables = spoofTables((set) => identities[set] ?? [], ports, sources);
   return {
     name: `egress interfaces, br_netfilter ${filtersBridges ? "on" : "off"}`,
     tables,

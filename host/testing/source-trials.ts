@@ -10,8 +10,10 @@ import {
   type Sources,
   sourceFrames,
   sourcePackets,
+  sourceRoutedErrorRules,
 } from "../spoofing/source-rules.ts";
 import { spoofTables } from "../spoofing/spoof-rules.ts";
+import { ipOptions } from "./header-trials.ts";
 import { everyOf, type Layout, type Packet, packetBench, replyTo, type SetUp, trials } from "./packet-bench.ts";
 
 const [tap, web, lan] = ["weave-tap", "vethweplweb", "lan0"];
@@ -40,11 +42,13 @@ const layout: Layout = {
     "weave-rt-ipip": {},
     vethdb: { bridge: "docker0", machines: ["172.17.0.2", "fd17::2"] },
     vethcache: { bridge: "docker0" },
+    vethegress: { bridge: "docker_gwbridge", machines: ["172.18.0.2"] },
     eth0: { machines: ["192.168.5.254", "fd05::fe"] },
   },
   addresses: {
     weave: ["10.32.255.1/16", "fd00::1/96", "239.1.1.1/32 autojoin", `${beyond.host}/24`, `${beyond.host6}/64`],
     docker0: ["172.17.0.1/16", "fd17::1/64"],
+    docker_gwbridge: ["172.18.0.1/16"],
     eth0: ["192.168.5.2/24", "fd05::2/64", "192.168.7.130/32", "fd07::130/128"],
   },
   // Docker's translations, a container that uses the route `default`, a LAN port, and a program that routes by the mark.
@@ -513,10 +517,25 @@ function trialsOfReassemblyErrors() {
   });
 }
 
+function trialsOfSourceRoutedErrors() {
+  const tracked = (fate: string) => `${fate}, tracked`;
+  const ping: Packet = { from: "host", source: "10.32.255.1", target: "10.32.0.2", protocol: "icmp", type: 8 };
+  return trials(
+    "the host sends ICMP with IP options to a container",
+    { ...ping, options: ipOptions.routerAlert },
+    "dropped",
+    [{ options: "" }, tracked(web)],
+    [{ target: "172.18.0.2" }, "dropped"],
+    [{ target: "192.168.5.254" }, tracked("eth0")],
+    [{ protocol: "udp" }, tracked(web)],
+  ).concat(trials("the host pings an egress interface", { ...ping, target: "172.18.0.2" }, tracked("vethegress")));
+}
+
 const allTrials = (filtersBridges: boolean) => [
   ...trialsForHost(),
   ...trialsOfFragments(),
   ...trialsOfReassemblyErrors(),
+  ...trialsOfSourceRoutedErrors(),
   ...trialsAcrossBridge(filtersBridges),
   ...trialsForAll(filtersBridges),
 ];
@@ -526,6 +545,7 @@ const ownRules = [
   hostCopyRule,
   ...containerCopyRules,
   ...reassemblyErrorRules,
+  ...sourceRoutedErrorRules,
   ...parts.flatMap(({ arriving, chains }) => [...arriving, ...chains.flatMap(({ rules }) => rules)]),
 ];
 export const isSourceRule = (rule: Rule): boolean => ownRules.some((own) => isDeepStrictEqual(own, rule));
