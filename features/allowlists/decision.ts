@@ -37,9 +37,9 @@ const model: Model = {
   check(snapshot, hop) {
     const { host, entry, original } = hop;
     // A pod cannot have the label. The rules match the address before NAT, which a recorded translation has lost.
-    if (!("endpoint" in entry) || entry.endpoint.isPod || hop.translatedBy === "recorded") return undefined;
+    const client = senderAt(hop);
+    if (client === undefined || client.isPod || hop.translatedBy === "recorded") return undefined;
     if (entry.kind === "container" && original.destination === linkLocalAddress) return undefined;
-    const client = entry.endpoint;
     const all = snapshot.facts(host.key, allowlistFacts);
     if (all === undefined) {
       const restricted = snapshot.facts(host.key, restrictedFacts);
@@ -49,6 +49,13 @@ const model: Model = {
     }
     const own = all.find(({ sources }) => client.addresses.some((own) => sources.includes(own)));
     if (own === undefined) return undefined;
+    if (entry.kind === "outside")
+      return denied(
+        "egress_label",
+        host,
+        `${client.name} has the label ${egressLabel}, which blocks the networks of its runtime`,
+        "Use only networks with the driver weave",
+      );
     if (!client.isRecorded && !own.sources.includes(original.source))
       return denied(
         "egress_label",
@@ -64,6 +71,12 @@ const model: Model = {
     return entries.flatMap(({ port }) => (port === undefined ? [] : [port, port + 1]));
   },
 };
+
+/** Returns the container whose packet enters its own host on this hop, by whichever of its interfaces. */
+function senderAt({ entry, earlier, connection: { from } }: Hop): Endpoint | undefined {
+  if ("endpoint" in entry) return entry.endpoint;
+  return earlier.length === 0 && from.kind === "container" ? from.endpoint : undefined;
+}
 
 const withPorts = { tcp: "TCP", udp: "UDP", sctp: "SCTP", icmp: undefined, other: undefined } as const;
 
@@ -96,7 +109,8 @@ function refusal(snapshot: Snapshot, { names }: AllowlistFacts, client: Endpoint
     "egress_label",
     hop.host,
     `the label ${egressLabel} of ${client.name} does not allow ${wanted}${isUnresolved ? ". Its names allow only the addresses that the container has received from DNS" : ""}`,
-    `Add ${wanted} to the label, and create the container again`,
+    // The rules see a replica's address, and only the service's name also covers later replicas.
+    `Add ${hop.connection.to === destination ? wanted : "the service's name"} to the label, and create the container again`,
   );
 }
 
