@@ -5359,17 +5359,30 @@ paths:
         default:
           description: Failure, POLICY_INVALID, HOSTS_OUTDATED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-  /v1/policy/dry-run:
+  /v1/plan:
     post:
-      summary: List the recorded connections of all hosts that these manifests would refuse. Nothing is applied
+      summary: List the recorded connections of all hosts that some operations would deny or allow. Runs none of them
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
-              properties: {manifests: {type: array, items: {}, description: As for `POST /v1/policy/objects`.}}
-              required: [manifests]
+              properties:
+                operations:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      route:
+                        type: string
+                        minLength: 1
+                        maxLength: 4096
+                        description: An operation of this API, such as `POST /v1/policy/objects`.
+                      request: {description: "Its request, including the parameters of its path."}
+                    required: [route, request]
+                  description: The operations, in the order in which they would run on this host.
+              required: [operations]
       responses:
         "200":
           description: Success
@@ -5400,15 +5413,10 @@ paths:
                           description: Why connections may be missing, a sentence for each reason. Empty if none is missing.
                       required: [id, name, state, watchedMs, incomplete]
                     description: The hosts that were asked for their records, this host first.
-                  policies:
-                    type: array
-                    items: {type: string}
-                    description: The policies in the manifests, as `namespace/name` or `name`.
-                  judged:
+                  recorded:
                     type: integer
-                    description: The number of distinct connections of containers in the records, without denied flows and TCP attempts that
-                      were never accepted.
-                  refused:
+                    description: The number of distinct connections in the records, including failed attempts.
+                  denied:
                     type: array
                     items:
                       type: object
@@ -5454,15 +5462,360 @@ paths:
                         protocol: {type: string, description: "The protocol, as in `FlowView`."}
                         port: {anyOf: [{type: integer}, {type: "null"}]}
                         lastMs: {type: number, description: Milliseconds since the connection's last packet.}
-                        policies: {type: array, items: {type: string}, description: The policies that refuse the connection.}
                         partly:
                           type: boolean
                           description: The client stands for all visitors of a published port, and only some of their possible addresses are
-                            refused.
-                        already: {type: boolean, description: The policies that were in force before refuse it too.}
-                      required: [from, to, protocol, port, lastMs, policies, partly, already]
-                    description: The connections that are refused once the manifests are applied.
-                required: [hosts, policies, judged, refused]
+                            concerned.
+                        reason:
+                          enum:
+                            [
+                              policy_egress,
+                              policy_ingress,
+                              egress_label,
+                              labels_unknown,
+                              spoofed,
+                              forged_source,
+                              misaddressed,
+                              isolated,
+                              not_exposed,
+                              no_gateway,
+                              private_client,
+                              local_only,
+                              loop,
+                              confined,
+                              no_route,
+                              no_return_route,
+                              no_address,
+                              no_receiver,
+                              no_path,
+                              host_facts,
+                              enforcement,
+                              cluster_policies,
+                              lan_port
+                            ]
+                          type: string
+                          description: "A code of `POST /v1/decisions`: why the connection is denied or its verdict is unknown. For a connection
+                            that becomes allowed, why it was denied."
+                        sentence: {type: string, description: The reason in words.}
+                        policies:
+                          type: array
+                          items: {type: string}
+                          description: The policies that deny the connection, or that denied it if it becomes allowed.
+                      required: [from, to, protocol, port, lastMs, partly, reason, sentence, policies]
+                    description: The connections that have worked, and that the change denies.
+                  allowed:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        from:
+                          type: object
+                          properties:
+                            type:
+                              enum: [container, host, route, name, internet]
+                              type: string
+                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                                address without a name; name: an outside address that the client got for a DNS name, or
+                                a name that it was refused; internet: a public address without a name, or all visitors
+                                of a published port."
+                            address:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                                published port, and for a refused name.
+                            name:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The name of the container or host when the flow began, or the DNS name.
+                            ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                          required: [type, address, name]
+                        to:
+                          type: object
+                          properties:
+                            type:
+                              enum: [container, host, route, name, internet]
+                              type: string
+                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                                address without a name; name: an outside address that the client got for a DNS name, or
+                                a name that it was refused; internet: a public address without a name, or all visitors
+                                of a published port."
+                            address:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                                published port, and for a refused name.
+                            name:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The name of the container or host when the flow began, or the DNS name.
+                            ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                          required: [type, address, name]
+                        protocol: {type: string, description: "The protocol, as in `FlowView`."}
+                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                        lastMs: {type: number, description: Milliseconds since the connection's last packet.}
+                        partly:
+                          type: boolean
+                          description: The client stands for all visitors of a published port, and only some of their possible addresses are
+                            concerned.
+                        reason:
+                          enum:
+                            [
+                              policy_egress,
+                              policy_ingress,
+                              egress_label,
+                              labels_unknown,
+                              spoofed,
+                              forged_source,
+                              misaddressed,
+                              isolated,
+                              not_exposed,
+                              no_gateway,
+                              private_client,
+                              local_only,
+                              loop,
+                              confined,
+                              no_route,
+                              no_return_route,
+                              no_address,
+                              no_receiver,
+                              no_path,
+                              host_facts,
+                              enforcement,
+                              cluster_policies,
+                              lan_port
+                            ]
+                          type: string
+                          description: "A code of `POST /v1/decisions`: why the connection is denied or its verdict is unknown. For a connection
+                            that becomes allowed, why it was denied."
+                        sentence: {type: string, description: The reason in words.}
+                        policies:
+                          type: array
+                          items: {type: string}
+                          description: The policies that deny the connection, or that denied it if it becomes allowed.
+                      required: [from, to, protocol, port, lastMs, partly, reason, sentence, policies]
+                    description: The connections and attempts that are denied now, and that the change allows.
+                  unknown:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        from:
+                          type: object
+                          properties:
+                            type:
+                              enum: [container, host, route, name, internet]
+                              type: string
+                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                                address without a name; name: an outside address that the client got for a DNS name, or
+                                a name that it was refused; internet: a public address without a name, or all visitors
+                                of a published port."
+                            address:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                                published port, and for a refused name.
+                            name:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The name of the container or host when the flow began, or the DNS name.
+                            ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                          required: [type, address, name]
+                        to:
+                          type: object
+                          properties:
+                            type:
+                              enum: [container, host, route, name, internet]
+                              type: string
+                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                                address without a name; name: an outside address that the client got for a DNS name, or
+                                a name that it was refused; internet: a public address without a name, or all visitors
+                                of a published port."
+                            address:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                                published port, and for a refused name.
+                            name:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The name of the container or host when the flow began, or the DNS name.
+                            ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                          required: [type, address, name]
+                        protocol: {type: string, description: "The protocol, as in `FlowView`."}
+                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                        lastMs: {type: number, description: Milliseconds since the connection's last packet.}
+                        partly:
+                          type: boolean
+                          description: The client stands for all visitors of a published port, and only some of their possible addresses are
+                            concerned.
+                        reason:
+                          enum:
+                            [
+                              policy_egress,
+                              policy_ingress,
+                              egress_label,
+                              labels_unknown,
+                              spoofed,
+                              forged_source,
+                              misaddressed,
+                              isolated,
+                              not_exposed,
+                              no_gateway,
+                              private_client,
+                              local_only,
+                              loop,
+                              confined,
+                              no_route,
+                              no_return_route,
+                              no_address,
+                              no_receiver,
+                              no_path,
+                              host_facts,
+                              enforcement,
+                              cluster_policies,
+                              lan_port
+                            ]
+                          type: string
+                          description: "A code of `POST /v1/decisions`: why the connection is denied or its verdict is unknown. For a connection
+                            that becomes allowed, why it was denied."
+                        sentence: {type: string, description: The reason in words.}
+                        policies:
+                          type: array
+                          items: {type: string}
+                          description: The policies that deny the connection, or that denied it if it becomes allowed.
+                      required: [from, to, protocol, port, lastMs, partly, reason, sentence, policies]
+                    description: The connections on which the change may have an effect, but whose verdict is unknown.
+                  stillDenied:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        from:
+                          type: object
+                          properties:
+                            type:
+                              enum: [container, host, route, name, internet]
+                              type: string
+                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                                address without a name; name: an outside address that the client got for a DNS name, or
+                                a name that it was refused; internet: a public address without a name, or all visitors
+                                of a published port."
+                            address:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                                published port, and for a refused name.
+                            name:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The name of the container or host when the flow began, or the DNS name.
+                            ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                          required: [type, address, name]
+                        to:
+                          type: object
+                          properties:
+                            type:
+                              enum: [container, host, route, name, internet]
+                              type: string
+                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                                address without a name; name: an outside address that the client got for a DNS name, or
+                                a name that it was refused; internet: a public address without a name, or all visitors
+                                of a published port."
+                            address:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                                published port, and for a refused name.
+                            name:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The name of the container or host when the flow began, or the DNS name.
+                            ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
+                          required: [type, address, name]
+                        protocol: {type: string, description: "The protocol, as in `FlowView`."}
+                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                        lastMs: {type: number, description: Milliseconds since the connection's last packet.}
+                        partly:
+                          type: boolean
+                          description: The client stands for all visitors of a published port, and only some of their possible addresses are
+                            concerned.
+                        reason:
+                          enum:
+                            [
+                              policy_egress,
+                              policy_ingress,
+                              egress_label,
+                              labels_unknown,
+                              spoofed,
+                              forged_source,
+                              misaddressed,
+                              isolated,
+                              not_exposed,
+                              no_gateway,
+                              private_client,
+                              local_only,
+                              loop,
+                              confined,
+                              no_route,
+                              no_return_route,
+                              no_address,
+                              no_receiver,
+                              no_path,
+                              host_facts,
+                              enforcement,
+                              cluster_policies,
+                              lan_port
+                            ]
+                          type: string
+                          description: "A code of `POST /v1/decisions`: why the connection is denied or its verdict is unknown. For a connection
+                            that becomes allowed, why it was denied."
+                        sentence: {type: string, description: The reason in words.}
+                        policies:
+                          type: array
+                          items: {type: string}
+                          description: The policies that deny the connection, or that denied it if it becomes allowed.
+                      required: [from, to, protocol, port, lastMs, partly, reason, sentence, policies]
+                    description: The connections that have worked, but are denied with or without the change.
+                  unchecked:
+                    type: array
+                    items: {type: integer}
+                    description: The positions of the operations whose effect cannot be predicted, from 0.
+                required: [hosts, recorded, denied, allowed, unknown, stillDenied, unchecked]
+        default:
+          description: Failure, POLICY_INVALID, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/policy/changes:
+    post:
+      summary: Compare manifests with the stored policies and namespaces. Changes nothing
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                manifests: {type: array, items: {}, description: As for `POST /v1/policy/objects`., default: []}
+                removed:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      namespace: {type: string, minLength: 1, maxLength: 4096, default: ""}
+                      name: {type: string, minLength: 1, maxLength: 4096}
+                    required: [name]
+                  description: The policies to remove. A ClusterNetworkPolicy has no namespace.
+                  default: []
+              required: []
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  changes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id:
+                          type: string
+                          description: "`policy/NAMESPACE/NAME`, `cluster-policy/NAME` or `namespace/NAME`."
+                        before:
+                          description: The spec of a policy, or the labels of a namespace. Null if the object does not exist.
+                        after: {}
+                      required: [id, before, after]
+                    description: The objects that would change.
+                required: [changes]
         default:
           description: Failure, POLICY_INVALID
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}

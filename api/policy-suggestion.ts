@@ -1,12 +1,12 @@
-/** Policies that are suggested from the recorded flows, and dry runs against these flows. */
+/** Policies that are suggested from the recorded flows. */
 import * as v from "valibot";
-import { FlowEndView, FlowRecordView } from "./mesh-map.ts";
+import { FlowRecordView } from "./mesh-map.ts";
 import { about, integer, type Json, word } from "./schema.ts";
 
 const texts = v.array(v.string());
 
 export type WatchingHostView = Json<typeof WatchingHostView>;
-const WatchingHostView = v.omit(FlowRecordView, ["flows"]);
+export const WatchingHostView = v.omit(FlowRecordView, ["flows"]);
 const hosts = about(v.array(WatchingHostView), "The hosts that were asked for their records, this host first.");
 
 const connection = {
@@ -59,30 +59,4 @@ export const PolicySuggestionView = v.object({
   unlabelled: about(texts, "The running containers that get no policy, because they have no label to select them by."),
   otherClusters: about(texts, "The clusters whose pods get no policy, because one file is for one policy domain."),
   otherPolicies: about(texts, "The policies in force that also select these containers, and are not replaced."),
-});
-
-export type RefusedConnectionView = Json<typeof RefusedConnectionView>;
-const RefusedEndView = v.pick(FlowEndView, ["type", "address", "name", "ended"]);
-const RefusedConnectionView = v.object({
-  from: RefusedEndView,
-  to: RefusedEndView,
-  ...connection,
-  lastMs: about(v.number(), "Milliseconds since the connection's last packet."),
-  policies: about(texts, "The policies that refuse the connection."),
-  partly: about(
-    v.boolean(),
-    "The client stands for all visitors of a published port, and only some of their possible addresses are refused.",
-  ),
-  already: about(v.boolean(), "The policies that were in force before refuse it too."),
-});
-
-export type PolicyDryRunView = Json<typeof PolicyDryRunView>;
-export const PolicyDryRunView = v.object({
-  hosts,
-  policies: about(texts, "The policies in the manifests, as `namespace/name` or `name`."),
-  judged: about(
-    integer,
-    "The number of distinct connections of containers in the records, without denied flows and TCP attempts that were never accepted.",
-  ),
-  refused: about(v.array(RefusedConnectionView), "The connections that are refused once the manifests are applied."),
 });

@@ -66,6 +66,7 @@ import {
 import { MulticastView } from "./multicast.ts";
 import { namesRoutes } from "./name-routes.ts";
 import { networkRoutes } from "./networks.ts";
+import { planRoutes } from "./plan.ts";
 import {
   NamedEndsRequest,
   NamedEndsView,
@@ -75,7 +76,7 @@ import {
   PolicyRefusalsView,
   PolicyStatusView,
 } from "./policy.ts";
-import { PolicyDryRunView, PolicySuggestionRequest, PolicySuggestionView } from "./policy-suggestion.ts";
+import { PolicySuggestionRequest, PolicySuggestionView } from "./policy-suggestion.ts";
 import { publishRoutes } from "./publish.ts";
 import { ReportView } from "./report.ts";
 import { about, ChangeView, done, type Json, type Parsed, requestListOf, withChanged, word } from "./schema.ts";
@@ -430,13 +431,7 @@ export const routes = {
     answer: withChanged(PolicyAppliedView),
     errors: ["POLICY_INVALID", "HOSTS_OUTDATED"],
   },
-  "POST /v1/policy/dry-run": {
-    summary: "List the recorded connections of all hosts that these manifests would refuse. Nothing is applied",
-    request: v.object({ manifests: about(v.array(v.unknown()), "As for `POST /v1/policy/objects`.") }),
-    bodyBytesMax: policyBytesMax,
-    answer: PolicyDryRunView,
-    errors: ["POLICY_INVALID"],
-  },
+  ...planRoutes(policyBytesMax),
   "GET /v1/policy/suggestion": {
     summary: "Suggest policies that permit the recorded connections of all hosts, and no others",
     request: PolicySuggestionRequest,

@@ -63,6 +63,7 @@ import { networksContribution } from "../features/networks/decision.ts";
 import { Networks } from "../features/networks/host-networks.ts";
 import { limitReportFeature } from "../features/networks/limit-report.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
+import { planFeature } from "../features/plan/feature.ts";
 import { podmanFeature } from "../features/podman/feature.ts";
 import { policyContribution, policyIdentityOf } from "../features/policy/decision.ts";
 import { policyFeature } from "../features/policy/feature.ts";
@@ -452,6 +453,12 @@ export function featuresOf(
   };
 
   // Features begin in this order, and their hooks run in it. The order is a safety property.
+  const records = {
+    directory,
+    routeNames: () => names.routeNames.all(),
+    domain: config.dns.domain,
+    records: () => flows.week("all"),
+  };
   const list: readonly Feature[] = [
     networks,
     directory,
@@ -464,15 +471,8 @@ export function featuresOf(
     ownTrafficFeature(context),
     lanFeature(context, { networks, directory }, platform.lan),
     flows,
-    suggestFeature({
-      members: context.members,
-      clock: context.clock,
-      directory,
-      policy,
-      routeNames: () => names.routeNames.all(),
-      domain: config.dns.domain,
-      records: () => flows.week("all"),
-    }),
+    suggestFeature({ ...records, members: context.members, policy }),
+    planFeature({ ...context, ...records, decisions, policy }),
     // Claims the addresses that containers have, before anything allocates one.
     containers,
     // Not a warning, which would fail `weave doctor` and fire an alert for a day after the clients have been reloaded.

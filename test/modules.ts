@@ -202,8 +202,20 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["gossip/survey", "features/containers", "features/policy", "features/policy/objects"],
   },
   "features/suggest": {
-    job: "suggests policies from the recorded flows, and judges these flows for a dry run",
+    job: "suggests policies from the recorded flows",
     imports: ["features/containers", "features/policy", "features/policy/objects", "features/policy/compiler"],
+  },
+  "features/plan": {
+    job: "predicts which recorded connections a change denies or allows",
+    imports: [
+      "features/host-access",
+      "features/networks",
+      "features/policy",
+      "features/policy/objects",
+      "features/publish",
+      "features/subnet-routes",
+      "features/suggest",
+    ],
   },
   "features/allowlists": {
     job: "the label weave.egress: a container reaches only the names and networks that it lists",

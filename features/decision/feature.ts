@@ -98,6 +98,25 @@ export class Decisions implements Feature {
     return this.#snapshotWith(fetched);
   }
 
+  /**
+   * Like `complete`, for a caller that is about to change the state. It reads the shared state before it returns, and
+   * waits for no confirmation.
+   */
+  async beforeChange(): Promise<Snapshot> {
+    const { self, present } = this.#deps;
+    const fetched = new Map<PeerKey, NonNullable<ReturnType<FetchedFacts["get"]>>>();
+    const snapshot = this.#snapshotWith(fetched);
+    for (const { part } of this.#readings()) if (!(part instanceof HostFacts)) snapshot.get(part);
+    const fetching = this.#exchange.fetch(
+      [...present()].filter((host) => host !== self),
+      this.#hostFacts(),
+    );
+    await this.#refresh();
+    for (const part of this.#hostFacts()) snapshot.facts(self, part);
+    for (const [host, facts] of await fetching) fetched.set(host, facts);
+    return snapshot;
+  }
+
   #snapshotWith(fetched: FetchedFacts): Snapshot {
     const { self } = this.#deps;
     const readers = new Map(this.#readings().map(({ part, read }) => [part, read]));

@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import { formatIpv4 } from "../../base/address.ts";
 import { familyOf, type Ip, ipValue } from "../../base/ip.ts";
+import { type Addresses, IpSet } from "../../base/ip-set.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
 import { factFields } from "./interface-facts.ts";
 
@@ -20,4 +21,13 @@ export function isInIntervals(set: Intervals, address: string): boolean {
     ({ from, to }) =>
       familyOf(from) === familyOf(address) && ipValue(from as Ip) <= value && value <= ipValue(to as Ip),
   );
+}
+
+export function intervalsWithout(set: Intervals, removed: Addresses): Intervals {
+  const ranges = set.map(({ from, to }) => ({
+    family: familyOf(from),
+    first: ipValue(from as Ip),
+    last: ipValue(to as Ip),
+  }));
+  return IpSet.of(ranges).without(removed).intervals();
 }

@@ -54,6 +54,8 @@ export interface Endpoint {
    * assumed to have a route to the destination.
    */
   readonly isRecorded?: boolean | undefined;
+  /** For a recorded endpoint that is not on the mesh but on its runtime's bridge: its address there. */
+  readonly egressAddress?: string | undefined;
 }
 
 /** An address that a host has on a network's bridge. */
@@ -85,6 +87,8 @@ export interface Mesh {
   endpointsAt(address: string): readonly Endpoint[];
   /** Returns all interfaces of the endpoint's container. */
   interfacesOf(endpoint: Endpoint): readonly Endpoint[];
+  /** Returns the recorded endpoint with this `egressAddress` on a host. */
+  recordedAt?(host: PeerKey, address: string): Endpoint | undefined;
   hostAddressAt(address: string): HostAddress | undefined;
   addressesOf(host: PeerKey): readonly HostAddress[];
 }
@@ -117,6 +121,7 @@ export function withEndpoints(snapshot: Snapshot, endpoints: readonly Endpoint[]
       const added = addedAt(address);
       return added ? [added] : mesh.endpointsAt(address);
     },
+    recordedAt: (host, address) => endpoints.find((added) => added.host === host && added.egressAddress === address),
     hostAddressAt: (address) => (addedAt(address) ? undefined : mesh.hostAddressAt(address)),
     interfacesOf: (endpoint) => (endpoints.includes(endpoint) ? [endpoint] : mesh.interfacesOf(endpoint)),
   });

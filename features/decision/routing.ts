@@ -73,6 +73,8 @@ type KnownInterface = ContainerInterface & { readonly endpoint: Endpoint };
 
 /** Chooses the interface and the source address with which a container sends to `destination`. */
 export function departureOf(snapshot: Snapshot, client: Endpoint, destination: string): Departure | Stop {
+  if (client.egressAddress !== undefined)
+    return { entry: { kind: "egress", endpoint: client }, source: client.egressAddress, isSwitched: false };
   const mesh = snapshot.get(meshState);
   const interfaces = mesh.interfacesOf(client);
   const all = interfaces.flatMap((endpoint) => {
@@ -222,6 +224,8 @@ export function hasBridgeRoute(snapshot: Snapshot, host: PeerKey, network: numbe
 /** Routes a packet that the host's IP stack handles. Returns undefined if the destination is outside the mesh. */
 export function hostExit(snapshot: Snapshot, { host, packet: { destination } }: Translated): Side | Stop | undefined {
   const mesh = snapshot.get(meshState);
+  const recorded = mesh.recordedAt?.(host.key, destination);
+  if (recorded !== undefined) return { kind: "egress", endpoint: recorded };
   const holder = holderOf(mesh, destination);
   const isInMesh = isInRange(mesh, destination);
   const held = snapshot.facts(host.key, interfaceFacts)?.addresses;

@@ -42,7 +42,7 @@ interface OwnCluster extends Pick<Cluster, "policies" | "pods"> {
   readonly between: (ends: Ends) => Cluster;
 }
 
-const meshPolicies = new SharedState<MeshPolicies>("mesh policies");
+export const meshPolicies = new SharedState<MeshPolicies>("mesh policies");
 const ownCluster = new SharedState<OwnCluster | undefined>("cluster policies");
 const meshNames = new SharedState<Pick<Responses, "domain" | "replicasOf">>("mesh names");
 
@@ -191,6 +191,8 @@ function podAt(mesh: Mesh, endpoint: Endpoint, ip: NumberedIp, isHere: boolean):
 /** Returns the pod that stands for the other end, as mesh-objects.ts and other-domains.ts build it. */
 function peersAt(mesh: Mesh, ip: NumberedIp, namespaces: Cluster["namespaces"]): readonly Pod[] {
   const endpoint = mesh.endpointAt(ip.text);
+  // No host's record lists this address, so it is a stranger.
+  if (endpoint?.isRecorded && endpoint.identity === undefined) return [];
   const pod = endpoint && podAt(mesh, endpoint, ip, false);
   if (pod !== undefined && endpoint?.cluster !== undefined) {
     const given = endpoint.identity?.namespaceLabels ?? namespaces.get(pod.namespace);

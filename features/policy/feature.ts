@@ -24,11 +24,8 @@ export function policyFeature(
   });
 }
 
-/** The API routes of this feature. The two excluded routes need recorded flows, and `features/suggest` serves them. */
-type PolicyRoute = Exclude<
-  Extract<keyof Handlers, `${string} /v1/policy${string}`>,
-  "GET /v1/policy/suggestion" | "POST /v1/policy/dry-run"
->;
+/** The API routes of this feature. The excluded route needs recorded flows, and `features/suggest` serves it. */
+type PolicyRoute = Exclude<Extract<keyof Handlers, `${string} /v1/policy${string}`>, "GET /v1/policy/suggestion">;
 
 function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
   return {
@@ -38,6 +35,12 @@ function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
       if (!allowOutdated) policy.refuseOutdated(manifests);
       return policy.apply(manifests);
     },
+    "POST /v1/policy/changes": ({ manifests, removed }) => ({
+      changes: policy.changes(
+        manifests,
+        removed.map((id) => (id.namespace ? id : { name: id.name })),
+      ),
+    }),
     "DELETE /v1/policy/objects/{namespace}/{name}": async (id) => ({ changed: await policy.withdraw(id) }),
     "DELETE /v1/policy/cluster-policies/{name}": async ({ name }) => ({ changed: await policy.withdraw({ name }) }),
     "PUT /v1/policy/kubernetes": (objects) => policy.replace(readObjects(objects)),

@@ -6,6 +6,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
+import type { PolicyChangeView } from "../../api/plan.ts";
 import type {
   NamedEndsView,
   PolicyAppliedView,
@@ -242,6 +243,12 @@ export class HostPolicy {
     const previewed = this.#mesh.shared.preview(manifests);
     refuseServiceRange(previewed.applied, previewed.objects.policies, this.#deps.serviceRange);
     return previewed;
+  }
+
+  /** Lists the stored objects that applying `manifests` and removing `removed` would change. @throws POLICY_INVALID */
+  changes(manifests: readonly unknown[], removed: readonly PolicyName[]): readonly PolicyChangeView[] {
+    this.preview(manifests);
+    return this.#mesh.shared.changes(manifests, removed);
   }
 
   /**

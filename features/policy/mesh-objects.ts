@@ -4,8 +4,10 @@
  * incremental: only the values and containers that have changed are read.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
 import { firstLevel, type Need } from "../../api/feature-level.ts";
+import type { PolicyChangeView } from "../../api/plan.ts";
 import { type PodObject, type PolicyName, type PolicyObject, policyIdOf } from "../../api/policy-types.ts";
 import { parseIpv4 } from "../../base/address.ts";
 import { bytesEqual } from "../../base/bytes.ts";
@@ -19,7 +21,7 @@ import { isShareable } from "../../gossip/shared-values.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
-import { type Closure, requirementIn, withRequirement } from "../requirement.ts";
+import { type Closure, contentOf, requirementIn, withRequirement } from "../requirement.ts";
 import { hasRecordOf } from "../shared-value.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
 import type { Cluster } from "./objects/cluster.ts";
@@ -182,14 +184,38 @@ export class MeshObjects {
    * Returns a copy of the policies and namespaces, as `apply` would leave them. It has no pods.
    * @throws POLICY_INVALID
    */
-  preview(manifests: readonly unknown[]): { readonly applied: readonly PolicyName[]; readonly objects: Cluster } {
+  preview(manifests: readonly unknown[]): {
+    readonly applied: readonly PolicyName[];
+    /** The names of the manifests' namespaces. */
+    readonly namespaces: readonly string[];
+    readonly objects: Cluster;
+  } {
     const { policies, values } = sharedValuesOf(manifests);
     const objects = new Objects("mesh", this.#objects.hosts);
     objects.setPodRanges(this.#objects.podRanges);
     objects.replace({ ...this.#objects.given(), pods: [] });
     objects.change({ set: objectsIn(values).objects, removed: none });
     objects.setClosures(this.#closures.filter((closure) => !values.some(([name]) => name === closure.name)));
-    return { applied: policies, objects };
+    return {
+      applied: policies,
+      namespaces: values.flatMap(([name]) => namespaceLabels.keyOf(name)?.id ?? []),
+      objects,
+    };
+  }
+
+  /** Lists the stored objects that `apply` and `withdraw` would change. @throws POLICY_INVALID */
+  changes(manifests: readonly unknown[], removed: readonly PolicyName[]): readonly PolicyChangeView[] {
+    const wanted = new Map<string, Uint8Array | undefined>(sharedValuesOf(manifests).values);
+    for (const policy of removed) wanted.set(this.#storedNameOf(policy), undefined);
+    const contentIn = (value: Uint8Array | undefined) =>
+      value === undefined ? null : (contentOf(jsonIn(value)) ?? jsonIn(value) ?? "unreadable");
+    return [...wanted]
+      .map(([id, value]) => ({ id, before: contentIn(this.#deps.values.get(id)), after: contentIn(value) }))
+      .filter(({ before, after }) => !isDeepStrictEqual(before, after));
+  }
+
+  #storedNameOf(policy: PolicyName): string {
+    return this.#objects.policies.get(policyIdOf(policy))?.closure?.name ?? valueNameOf(policy);
   }
 
   hasRecord(policy: PolicyName): boolean {
@@ -201,7 +227,7 @@ export class MeshObjects {
    * exists.
    */
   async withdraw(policy: PolicyName): Promise<boolean> {
-    const name = this.#objects.policies.get(policyIdOf(policy))?.closure?.name ?? valueNameOf(policy);
+    const name = this.#storedNameOf(policy);
     if (this.#deps.values.get(name) === undefined) return false;
     await this.#deps.share(name, undefined);
     return true;

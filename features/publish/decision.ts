@@ -32,7 +32,7 @@ const PublishFacts = v.object({
   gatewayClients: list(v.object({ bridge: name, source: name })),
 });
 
-const publishFacts = new HostFacts<PublishFacts>("published-ports", PublishFacts, "members");
+export const publishFacts = new HostFacts<PublishFacts>("published-ports", PublishFacts, "members");
 
 /** The addresses of IPv6 at which ports are published: all but loopback, link-local and multicast. */
 const publishableIpv6 = IpSet.parse(["::/0"]).without(IpSet.parse(["::/3", "fe00::/7"]));

@@ -69,7 +69,7 @@ const RouteFacts = v.object({
   unused: list(v.object({ network: prefix, reason: text, remedy: v.optional(text) })),
 });
 
-const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts, "members");
+export const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts, "members");
 
 const isOnDefaultBridge = (side: Side) => networkAt(side) === defaultNetwork;
 

@@ -178,7 +178,7 @@ function assertOffered(parts: RoutesParts, range: Cidr): void {
 }
 
 /** @throws ROUTE_INVALID */
-function parseDestination(text: string, verb: "route" | "accept" = "route"): Cidr {
+export function parseDestination(text: string, verb: "route" | "accept" = "route"): Cidr {
   const network = text === "default" ? everywhere : parseCidr(text);
   const reason = network === undefined ? whyNotNetwork(text) : whyNotRoutable(network);
   if (network !== undefined && reason === undefined) return network;

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { PolicyDryRunView } from "../../api/policy-suggestion.ts";
+import type { PlanView } from "../../api/plan.ts";
 import { tombstonesKept } from "../../gossip/tombstones.ts";
 import type { Host } from "./host.ts";
 import { siteAddress, type Underlay } from "./underlay.ts";
@@ -96,9 +96,8 @@ export class Workload {
     await this.#admin.machine.ok("sh", "-c", "weave policy suggest >/tmp/policies");
     // The dry run exits with 1, because no suggestion permits the pings of the jobs.
     const dryRun = await this.#admin.machine.exec("weave", "policy", "apply", "--dry-run", "--json", "/tmp/policies");
-    const broken = (JSON.parse(dryRun.stdout) as PolicyDryRunView).refused.filter(
-      ({ protocol }) => protocol !== "icmp",
-    );
+    const { denied, stillDenied } = (JSON.parse(dryRun.stdout) as { connections: PlanView }).connections;
+    const broken = [...denied, ...stillDenied].filter(({ protocol }) => protocol !== "icmp");
     if (broken.length > 0) throw new Error(`the suggested policies would refuse ${JSON.stringify(broken)}`);
   }
 }

@@ -4,7 +4,13 @@
  */
 import { expect, test } from "vitest";
 import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
-import { type Labels, type PolicyName, type PolicyObjects, type PolicySpec, policyIdOf } from "../../api/policy-types.ts";
+import {
+  type Labels,
+  type PolicyName,
+  type PolicyObjects,
+  type PolicySpec,
+  policyIdOf,
+} from "../../api/policy-types.ts";
 import { hiddenValue } from "../../base/labels.ts";
 import { type Random, seededRandom } from "../../base/random.ts";
 import { namespaceOf } from "../../features/policy/objects/read-objects.ts";

@@ -6,25 +6,20 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { Labels } from "../../api/policy-types.ts";
+import { parseIp } from "../../base/ip.ts";
 import { seededRandom } from "../../base/random.ts";
-import type { Objects } from "../../features/policy/objects/objects.ts";
 import { namespaceOf } from "../../features/policy/objects/read-objects.ts";
-import { connectionsIn, type RunningContainer } from "../../features/suggest/connections.ts";
-import { dryRunOf, isAtStake } from "../../features/suggest/dry-run.ts";
-import { dryRunText, reportText } from "../../weave-cli/policy/policy-dry-run.ts";
+import type { RunningContainer } from "../../features/suggest/connections.ts";
+import { effectLines } from "../../weave-cli/plan/plan-text.ts";
 import { isSameAddress } from "./digits.ts";
 import { drawObjects, drawProbe } from "./draw.ts";
 import { withTiers } from "./draw-tiers.ts";
 import { isAllowed } from "./judge.ts";
 import { podRanges } from "./judge-tiers.ts";
-import { confinedHosts, container, flow, inForce, outside, pod, recordOf, running, suggest } from "./suggestions.ts";
+import { effectsOn, refusedBy } from "./plans.ts";
+import { container, flow, inForce, outside, pod, recordOf, running, suggest } from "./suggestions.ts";
 
 const composeService = "com.docker.compose.service";
-
-function refusedBy(after: Objects, flows: readonly RecordedFlowView[], before = inForce({})) {
-  const connections = connectionsIn([recordOf(flows)], { ranges: after.podRanges, running: [], confinedHosts });
-  return connections.filter(isAtStake).flatMap((connection) => dryRunOf({ before, after })(connection) ?? []);
-}
 
 const [web, db] = [container("web", 1, { app: "web" }), container("db", 2, { app: "db" })];
 const visitors = outside("internet", null);
@@ -312,7 +307,11 @@ describe("a suggestion", () => {
 
   test("stays within the limits of a policy when a service has thousands of peers, and says so", () => {
     const many = Array.from({ length: 3_000 }, (_, at) =>
-      flow(web, outside("internet", `2001:db8::${(at + 1).toString(16)}`), `tcp/${1 + 2 * at}`),
+      flow(
+        { ...web, address: "fd00::1" },
+        outside("internet", `2001:db8::${(at + 1).toString(16)}`),
+        `tcp/${1 + 2 * at}`,
+      ),
     );
     const flows = [...many, flow(web, db, "tcp/1")];
     const { policies, view, text } = suggest(flows);
@@ -324,14 +323,16 @@ describe("a suggestion", () => {
   });
 });
 
-describe("a dry run", () => {
-  test("refuses what the judge refuses under random policies, although no container runs any more", () => {
+describe("a plan", () => {
+  test("denies what the judge denies under random policies, and their removal allows it, although no container runs any more", () => {
     let refusals = 0;
+    const none = inForce({}, podRanges);
     for (let seed = 0; seed < 150; seed++) {
       const random = seededRandom(seed);
       const drawn = drawObjects(random, { namespaces: 3, pods: 8, policies: 5 });
       const objects = { ...(seed % 2 === 0 ? drawn : withTiers(random, drawn)), nodes: [] };
-      const endAt = (address: string): FlowEndView => {
+      const endAt = (spelled: string): FlowEndView => {
+        const address = parseIp(spelled) ?? "";
         const found = objects.pods.find(({ addresses }) => addresses.some((own) => isSameAddress(own, address)));
         if (found === undefined) return outside("route", address);
         const { name, namespace, labels, ports } = found;
@@ -341,6 +342,9 @@ describe("a dry run", () => {
       for (const probe of Array.from({ length: 30 }, () => drawProbe(random, objects))) {
         const recorded = flow(endAt(probe.from), endAt(probe.to), `${probe.protocol.toLowerCase()}/${probe.port}`);
         const isRefused = refusedBy(after, [recorded]).length > 0;
+        const attempt = { ...recorded, verdict: "denied" as const, answered: false };
+        if (seed % 5 === 0)
+          expect(effectsOn([attempt], after, none).map(({ kind }) => kind)).toEqual(isRefused ? ["allowed"] : []);
         expect(isRefused, `seed ${seed}: ${JSON.stringify(probe)}`).toBe(!isAllowed(objects, probe));
         refusals += Number(isRefused);
       }
@@ -355,38 +359,55 @@ describe("a dry run", () => {
 
   test.for([
     [["0.0.0.0/0"], ["0.0.0.0/1", "128.0.0.0/1"], []],
-    [["0.0.0.0/0"], ["198.51.100.7/32"], [{ partly: true, already: false }]],
-    [["0.0.0.0/0"], ["10.0.0.0/8"], [{ partly: false, already: false }]],
-    [["198.51.100.7/32"], ["198.51.100.0/24"], [{ partly: true, already: true }]],
-    [["198.51.100.0/24"], ["198.51.100.7/32"], [{ partly: true, already: false }]],
-    [[], [], [{ partly: false, already: true }]],
+    [["0.0.0.0/0"], ["198.51.100.7/32"], ["denied some"]],
+    [["0.0.0.0/0"], ["10.0.0.0/8"], ["denied all"]],
+    [["198.51.100.7/32"], ["198.51.100.0/24"], ["allowed some", "stillDenied some"]],
+    [["198.51.100.0/24"], ["198.51.100.7/32"], ["denied some"]],
+    [["198.51.100.0/24"], ["192.0.2.0/24"], ["allowed some", "denied some"]],
+    [[], [], ["stillDenied all"]],
   ] as const)("judges visitors by all public addresses: from %j to %j", ([before, after, expected]) => {
-    expect(refusedBy(admitting(...after), [flow(visitors, web, "tcp/80")], admitting(...before))).toMatchObject(
-      expected,
-    );
+    const effects = effectsOn([flow(visitors, web, "tcp/80")], admitting(...before), admitting(...after));
+    expect(effects.map(({ kind, view }) => `${kind} ${view.partly ? "some" : "all"}`).toSorted()).toEqual(expected);
   });
 
-  test("lists what the file refuses, and only counts what other policies refused before", () => {
-    const row = { from: web, to: db, protocol: "tcp", lastMs: 0, policies: ["shop/old"], partly: false, already: true };
-    const refused = [
-      { ...row, port: 1, already: false },
-      { ...row, port: 2, policies: ["shop/db"] },
-      { ...row, port: 3 },
-      { ...row, port: 4, from: visitors, policies: ["shop/db"], partly: true },
-      { ...row, port: 5, from: visitors, partly: true, already: false },
-    ];
-    const view = { hosts: [recordOf([])], policies: ["shop/db"], judged: 9, refused };
-    expect(dryRunText(view).split("\n")).toEqual([
-      "would refuse 3 of 9 recorded connections:",
-      "  FROM           TO  PORT   LAST  REFUSED BY",
-      "  web            db  tcp/1  0ms   shop/old",
-      "  web            db  tcp/2  0ms   shop/db",
-      "  some visitors  db  tcp/5  0ms   shop/old",
-      "other policies already refuse 1, which --json lists",
-      "h1 watched for 1m 0s",
-      "nothing was applied",
+  test("says that a verdict is unknown if a host's facts are missing", () => {
+    const flows = [flow(web, outside("internet", "192.0.2.1"), "tcp/443")];
+    expect(effectsOn(flows, admitting(), admitting("10.0.0.0/8"), false)).toMatchObject([
+      { kind: "unknown", view: { reason: "host_facts" } },
     ]);
-    expect(reportText({ ...view, refused: refused.slice(2, 4) })).toBe("");
+  });
+
+  test("lists what changes, only counts what stays denied, and names each gap", () => {
+    const why = { reason: "policy_ingress", sentence: "h2 is offline", policies: ["shop/db"] } as const;
+    const row = { from: web, to: db, protocol: "tcp", port: 1, lastMs: 0, partly: false, ...why };
+    const effect = {
+      hosts: [recordOf([]), { ...recordOf([]), name: "h2", state: "silent" as const }],
+      recorded: 9,
+      denied: [row, { ...row, port: 5, from: visitors, partly: true }],
+      allowed: [{ ...row, port: 2 }],
+      unknown: [{ ...row, port: 6 }],
+      stillDenied: [
+        { ...row, port: 3 },
+        { ...row, port: 4, from: visitors, partly: true },
+      ],
+      unchecked: ["exposure on weave from wg0"],
+    };
+    expect(effectLines(effect, true)).toEqual([
+      "would deny 2 of 9 recorded connections:",
+      "  FROM           TO  PORT   LAST  DENIED BY",
+      "  web            db  tcp/1  0ms   policy_ingress: shop/db",
+      "  some visitors  db  tcp/5  0ms   policy_ingress: shop/db",
+      "would allow 1 of 9 recorded connections:",
+      "  FROM  TO  PORT   LAST  WAS DENIED BY",
+      "  web   db  tcp/2  0ms   policy_ingress: shop/db",
+      "1 connection that worked earlier would stay denied; see --json",
+      "h1 watched for 1m 0s",
+      "! some connections were not checked: h2 did not answer",
+      "! the verdict on 1 connection is unknown, because h2 is offline: web to db tcp/6",
+      "! the effect of these changes is unknown: exposure on weave from wg0",
+    ]);
+    const quiet = { hosts: [recordOf([])], denied: [], allowed: [], unknown: [], unchecked: [] };
+    expect(effectLines({ ...effect, ...quiet }, false)).toEqual([]);
   });
 
   test("counts one-way datagrams, but not attempts, queries to the container's resolver, or connections to pods", () => {

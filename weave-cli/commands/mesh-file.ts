@@ -40,7 +40,7 @@ export function addCommands(program: Command): void {
       usage: "diff <file>",
       summary: "Show what weave apply would change on this host",
       details:
-        "The exit status is 1 if weave apply would change something or a key is not accepted, and 2 if FILE is invalid. Settings that wait for another host are listed, and do not count.",
+        "Lists the changed fields, and the connections of the last week that the change would deny or allow. The exit status is 1 if weave apply would change something or a key is not accepted, and 2 if FILE is invalid. Settings that wait for another host are listed, and do not count.",
       examples: [
         ["diff mesh.yaml", ""],
         ["diff mesh.yaml --prune", "also list what the file lacks"],

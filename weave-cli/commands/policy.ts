@@ -4,6 +4,8 @@ import { type Command, Option } from "commander";
 import { allowOutdatedOption, command, lazily } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
+const dryRunText = "change nothing, and list the recorded connections that would be denied or allowed";
+
 export function addCommands(program: Command): void {
   const policy = command(program, {
     usage: "policy",
@@ -21,7 +23,7 @@ export function addCommands(program: Command): void {
     usage: "suggest [namespace]",
     summary: "Print policies that permit only the recorded connections",
     details:
-      "Reads the connections that all hosts have recorded in the last week, so run it on an admin host. Prints a policy for each service, which selects its containers by their labels, and the label weave.egress for services that used DNS names. Comments list the flows that stay refused, such as ICMP and unanswered attempts. A Compose project is a namespace. Nothing is applied. Exit status 6: the record of a host is missing or incomplete, so the policies may refuse connections that you need.",
+      "Reads the connections that all hosts have recorded in the last week, so run it on an admin host. Prints a policy for each service, which selects its containers by their labels, and the label weave.egress for services that used DNS names. Comments list the flows that stay refused, such as ICMP and unanswered attempts. A Compose project is a namespace. The policies allow nothing that an existing policy denies. Nothing is applied, and standard error shows what applying them would change. Exit status 6: the record of a host is missing or incomplete, so the policies may refuse connections that you need.",
     examples: [
       ["policy suggest shop >shop.yaml", "one Compose project"],
       ["policy suggest", "all namespaces"],
@@ -33,16 +35,16 @@ export function addCommands(program: Command): void {
       usage: "apply <paths...>",
       summary: "Apply policies from files or folders to the whole mesh",
       details:
-        "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. The command waits until all reachable hosts enforce the policies, and fails if one does not. Established connections end if the policies forbid them. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl. The command lists the connections of the last week that the policies refuse. Exit status of --dry-run: 0: none is refused; 1: some are; 6: none is known, but the record of a host is missing or incomplete.",
+        "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. The command waits until all reachable hosts enforce the policies, and fails if one does not. Established connections end if the policies forbid them. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl. The command lists the changed fields, and the connections of the last week that the change denies or allows. Exit status of --dry-run: 0: there are none; 1: there are some; 6: none is known, but a record is missing or a verdict is unknown.",
       examples: [
         ["policy apply policies/", "all manifests in a folder"],
         ["policy apply deny-all.yaml", ""],
-        ["policy apply --dry-run shop.yaml", "see what it would refuse"],
+        ["policy apply --dry-run shop.yaml", "see what it would change"],
         ["policy apply -", "from standard input"],
       ],
     }),
   )
-    .option("--dry-run", "apply nothing, and list the recorded connections that the files would refuse")
+    .option("--dry-run", dryRunText)
     .addOption(allowOutdatedOption())
     .action(lazily(async () => (await import("../policy/policy-apply.ts")).apply));
 
@@ -51,13 +53,15 @@ export function addCommands(program: Command): void {
       usage: "rm <policy>",
       summary: "Remove a policy from the whole mesh",
       details:
-        "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them.",
+        "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them. The command lists the connections and attempts of the last week that the removal allows or denies. --dry-run has the same exit statuses as for weave policy apply.",
       examples: [
         ["policy rm shop/db", ""],
+        ["policy rm --dry-run shop/db", "see what it would open"],
         ["policy rm guard", "a ClusterNetworkPolicy"],
       ],
     }),
   )
+    .option("--dry-run", dryRunText)
     .option("--cluster", "remove the ClusterNetworkPolicy with this name")
     .action(lazily(async () => (await import("../policy/policy-apply.ts")).withdraw));
 

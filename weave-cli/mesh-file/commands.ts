@@ -8,6 +8,8 @@ import { escapeControls } from "../../base/printable.ts";
 import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { note, type OutputOptions, print, printLines } from "../output.ts";
+import { followEffect, predictEffect } from "../plan/effect.ts";
+import { changeLines, type Effect, effectLines, planJson, planLines } from "../plan/plan-text.ts";
 import { type ApplyOptions, applyFile, diffFile, exportMesh } from "./operations.ts";
 import type { Plan, UnacceptedHost } from "./plan.ts";
 import { type ReadFile, readMeshFile } from "./read.ts";
@@ -15,21 +17,25 @@ import type { Step } from "./step.ts";
 
 type Options = ApplyOptions & WaitOptions;
 
-const signs = { add: "+", change: "~", remove: "-" } as const;
-
 export async function apply(path: string, options: Options): Promise<void> {
   const file = await load(path);
   const client = new WeaveClient();
-  const plan = await applyFile(client, file, options, (step) => {
-    if (!options.json) printLines(escapeControls(stepText(step)));
+  let effect = async (): Promise<Effect | null> => null;
+  const printStep = (step: Step) => {
+    if (!options.json) printLines(changeLines(step).join("\n"));
+  };
+  const plan = await applyFile(client, file, options, printStep, async (steps) => {
+    effect = await followEffect(client, steps);
   });
+  const connections = await effect();
   const { published } = await client.call("GET /v1/published");
   const problems = published.flatMap(({ hostPorts, problem }) =>
     problem ? `the published port ${hostPorts} ${problem}` : [],
   );
   const { result, text } = reportOf(
     { ...plan, warnings: [...plan.warnings, ...problems] },
-    plan.steps.length > 0 ? [] : ["Nothing to change on this host."],
+    connections,
+    plan.steps.length > 0 ? effectLines(connections, false) : ["Nothing to change on this host."],
   );
   // Only an admin's steps concern other hosts. It waits even without steps, so that a repeated run checks again.
   const { admin } = await client.call("GET /v1/members");
@@ -48,8 +54,10 @@ export async function apply(path: string, options: Options): Promise<void> {
 }
 
 export async function diff(path: string, options: Options): Promise<void> {
-  const plan = await diffFile(new WeaveClient(), await load(path), options);
-  const { result, text } = reportOf(plan, plan.steps.map(stepText));
+  const client = new WeaveClient();
+  const plan = await diffFile(client, await load(path), options);
+  const connections = await predictEffect(client, plan.steps);
+  const { result, text } = reportOf(plan, connections, planLines({ changes: plan.steps, connections }));
   print(options, result, () => text);
   noteWarnings(result, options);
   if (plan.steps.length + plan.unaccepted.length > 0) process.exitCode = 1;
@@ -81,27 +89,20 @@ function changeOf({ steps }: Plan): Change {
 }
 
 /** Describes a plan, as JSON and as text. The text starts with `lines`, and goes on with the unaccepted hosts and the settings that wait. */
-function reportOf({ steps, waiting, unaccepted, warnings }: Plan, lines: readonly string[]) {
-  const changes = steps.map(({ action, host, setting, replaces }) => ({
-    action,
-    host: host ?? null,
-    setting,
-    replaces: replaces ?? null,
-  }));
+function reportOf(
+  { steps, waiting, unaccepted, warnings }: Plan,
+  connections: Effect | null,
+  lines: readonly string[],
+) {
   const waits = waiting.length === 0 ? [] : ["Waiting:", ...waiting.map(({ text }) => `  ${text}`)];
   const text = [...lines, ...unaccepted.flatMap(unacceptedText), ...waits]
     .map((line) => escapeControls(line))
     .join("\n");
-  return { result: { changed: steps.length > 0, changes, waiting, unaccepted, warnings }, text };
+  return { result: { ...planJson({ changes: steps, connections }), waiting, unaccepted, warnings }, text };
 }
 
 function noteWarnings({ warnings }: Pick<Plan, "warnings">, options: Options): void {
   if (!options.json) for (const warning of warnings) note(escapeControls(`weave: warning: ${warning}`));
-}
-
-function stepText({ action, host, setting, replaces }: Step): string {
-  const owner = replaces === undefined ? "" : `; replaces the setting of the admin ${replaces}`;
-  return `${signs[action]} ${host === undefined ? "" : `${host}: `}${setting}${owner}`;
 }
 
 function unacceptedText({ name, key, withheld, policies }: UnacceptedHost): readonly string[] {

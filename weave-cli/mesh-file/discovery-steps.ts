@@ -1,9 +1,10 @@
 /** Plans the networks that a host serves through discovery, and the hosts that it trusts there. Pure. */
 import type { HostSettings } from "../../api/mesh-file.ts";
 import { usableNetworks } from "../../api/network-limit.ts";
+import { call } from "../plan/call.ts";
 import { type HostPlanning, stepsFor } from "./host-steps.ts";
 import { identityOf, memberWith, sameName } from "./mesh.ts";
-import { call, type Step, type Wait } from "./step.ts";
+import type { Step, Wait } from "./step.ts";
 
 export function discoverySteps(planning: HostPlanning, { discovery }: HostSettings): readonly (Step | Wait)[] {
   const { name, host, member, prune } = planning;

@@ -6,10 +6,11 @@ import type { GrantView } from "../../api/mesh-file.ts";
 import { checkedName } from "../../features/containers/dns-name.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { covers, idOf, portsText } from "../../features/publish/ports.ts";
+import { type Call, call } from "../plan/call.ts";
 import { type HostPlanning, stepsFor } from "./host-steps.ts";
 import { type Mesh, overlapsRange, sameName, serviceIn, serviceOf, shortName, wholeName } from "./mesh.ts";
 import type { Path } from "./read.ts";
-import { type Call, call, lacking, otherAdmin, type Step, type Wait } from "./step.ts";
+import { lacking, otherAdmin, type Step, type Wait } from "./step.ts";
 
 type Grant = Pick<GrantView, "kind" | "id" | "names">;
 
@@ -38,7 +39,8 @@ function confinementSteps(planning: HostPlanning): readonly Step[] {
   const confine = (make: typeof widen, networks: readonly string[] | null): Step => {
     const listed = (names: readonly string[] | null | undefined) => (names ? `[${names.join(", ")}]` : "none");
     const request = call("POST /v1/members/confine", { peer: member.key, networks });
-    return { ...make(["confinement"], `confinement ${listed(networks)} (was ${listed(present)})`, request), replaces };
+    const fields = [{ path: "confinement", before: present ?? "none", after: networks ?? "none" }];
+    return { ...make(["confinement"], `confinement ${listed(networks)}`, request), replaces, fields };
   };
   if (host.confinement === undefined) return [];
   if (host.confinement === "none") return present === undefined ? [] : [confine(widen, null)];
@@ -121,7 +123,7 @@ function approvalSteps(planning: HostPlanning): readonly (Step | Wait)[] {
       ...(lacking(after, before).length > 0 ? [stepTo(widen, grant)] : []),
     ].map((step) => ({
       ...step,
-      setting: `${step.setting} (had ${before.join(", ") || "no names"})`,
+      fields: [{ path: "names", before, after: step.phase === "close" ? namesText(kept, mesh) : after }],
       replaces: otherAdmin(mesh, old.by),
     }));
   });

@@ -6,10 +6,11 @@ import { cidrContains, parseCidr } from "../../base/address.ts";
 import { exposedOwner } from "../../features/containers/owners.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { mappingText, overlap, portsText, readPorts } from "../../features/publish/ports.ts";
+import { type Call, call } from "../plan/call.ts";
 import { identityOf, memberWith, overlapsRange, sameName, serviceOf, shortName, wholeName } from "./mesh.ts";
 import type { Path } from "./read.ts";
 import type { Host, Port } from "./schema.ts";
-import { type Call, call, lacking, type Planning, type Step, type Wait } from "./step.ts";
+import { lacking, type Planning, type Step, type Wait } from "./step.ts";
 
 export interface HostPlanning extends Planning {
   /** The host's name, as the mesh file spells it. */
@@ -115,7 +116,8 @@ function routeSteps(planning: HostPlanning, { routes }: HostSettings): Planned {
     let make = add;
     if (present !== undefined) make = twoWay ? widen : narrow;
     const step = make(["routes", network], setting, call("PUT /v1/routes", { network, twoWay }));
-    return [waitForNetwork(planning, defaultNetworkName, setting) ?? step];
+    const fields = present ? [{ path: "twoWay", before: present.twoWay, after: twoWay }] : [];
+    return [waitForNetwork(planning, defaultNetworkName, setting) ?? { ...step, fields }];
   });
   return [...removed, ...wanted];
 }

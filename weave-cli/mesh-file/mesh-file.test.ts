@@ -125,7 +125,7 @@ test.each([
 
 describe("a grant", () => {
   const file = (key = "") => `hosts: { vps: { ${key && `key: ${key},`} confinement: none, routes: { default: {} } } }`;
-  const granted = ["change confinement none (was [weave])", "add approval of the route default"];
+  const granted = ["change confinement none", "add approval of the route default"];
 
   test.each([
     ["no key", file(), []],

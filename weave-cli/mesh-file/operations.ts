@@ -11,12 +11,13 @@ import { policyIdOf } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
 import { pushAll } from "../../base/lists.ts";
 import { cliError } from "../error.ts";
+import type { Call } from "../plan/call.ts";
 import { checkFile } from "./check.ts";
 import { type Exported, exportOf } from "./export.ts";
 import { isOnAdmin, type Mesh } from "./mesh.ts";
 import { type Plan, planOf } from "./plan.ts";
 import type { ReadFile } from "./read.ts";
-import type { Call, Step } from "./step.ts";
+import type { Step } from "./step.ts";
 
 export type Client = Pick<WeaveClient, "call">;
 
@@ -65,6 +66,7 @@ export async function diffFile(
  * Applies a mesh file. Returns the steps that ran, with their warnings and the settings that still wait. Stops at the
  * first step that fails, because later steps may give access that the failed step should have limited.
  * @param done called after each step
+ * @param begin called with the planned steps, before the first one runs
  * @throws the errors of `diffFile` and HOSTS_OUTDATED, before any change; the router's error, with the file's line; MESH_FILE_CONTESTED
  */
 export async function applyFile(
@@ -72,11 +74,13 @@ export async function applyFile(
   file: ReadFile,
   { prune = false, accept = [], allowOutdated = false }: ApplyOptions,
   done: (step: Step) => void = () => {},
+  begin: (steps: readonly Step[]) => Promise<void> = async () => {},
 ): Promise<Plan> {
   let mesh = await readMesh(client);
   checkFile(file, mesh, prune);
   let plan = planOf({ file, mesh, prune }, accept);
   if (!allowOutdated) refuseOutdated(needsOf(file, plan), mesh.members);
+  await begin(plan.steps);
   const ran: Step[] = [];
   const warnings: string[] = [];
   for (let round = 1; plan.steps.length > 0; round++) {

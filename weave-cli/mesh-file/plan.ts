@@ -8,13 +8,14 @@ import { isFields } from "../../base/json/values.ts";
 import { pushAll } from "../../base/lists.ts";
 import { hostLabel } from "../../features/policy/objects/owner-labels.ts";
 import { cliError } from "../error.ts";
+import { call } from "../plan/call.ts";
 import { discoverySteps } from "./discovery-steps.ts";
 import { grantSteps } from "./grant-steps.ts";
 import { type HostPlanning, hostSteps } from "./host-steps.ts";
 import { activeMembers, hasAcceptance, hostIn, identityOf, isOnAdmin, memberWith, sameName } from "./mesh.ts";
 import type { ReadFile } from "./read.ts";
 import { networkSteps, policySteps } from "./shared-steps.ts";
-import { call, isStep, type Planning, phases, type Step, type Wait } from "./step.ts";
+import { isStep, type Planning, phases, type Step, type Wait } from "./step.ts";
 
 export interface UnacceptedHost {
   readonly name: string;

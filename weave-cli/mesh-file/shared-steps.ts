@@ -6,9 +6,11 @@ import type { SettingsView } from "../../api/mesh-file.ts";
 import { isFields } from "../../base/json/values.ts";
 import { abridged } from "../../base/lists.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
+import { type Call, call } from "../plan/call.ts";
+import { fieldChanges, policyChange } from "../plan/changes.ts";
 import { activeMembers, type Mesh } from "./mesh.ts";
 import type { ReadFile } from "./read.ts";
-import { type Call, call, otherAdmin, type Planning, type Step, type Wait } from "./step.ts";
+import { otherAdmin, type Planning, type Step, type Wait } from "./step.ts";
 
 const hostsNamedMax = 5;
 
@@ -47,8 +49,16 @@ export function networkSteps({ file, mesh, prune }: Planning): readonly (Step | 
     if (present !== undefined && (present.ipv6 || !ipv6)) return [];
     const setting = [`network ${name}`, subnet, ipv6 && "IPv6"].filter(Boolean).join(", ");
     const request = call("POST /v1/networks", { name, subnet, ipv6 });
+    const fields = present ? fieldChanges(false, true, "ipv6") : [];
     return [
-      { phase: "add-network", action: present ? "change" : "add", setting, path: ["networks", name], call: request },
+      {
+        phase: "add-network",
+        action: present ? "change" : "add",
+        setting,
+        fields,
+        path: ["networks", name],
+        call: request,
+      },
     ];
   });
   return [...removed, ...added];
@@ -58,9 +68,6 @@ export function networkSteps({ file, mesh, prune }: Planning): readonly (Step | 
 export function isBlankNamespace({ id, content }: { readonly id: string; readonly content: unknown }): boolean {
   return id.startsWith("namespace/") && isFields(content) && Object.keys(content).length <= 1;
 }
-
-/** `policy/shop/db` becomes `policy shop/db`. */
-const policyText = (id: string) => id.replace("/", " ").replace(/^cluster-policy/, "cluster policy");
 
 export function policySteps({ file, mesh, prune }: Planning): readonly Step[] {
   // The steps for all changed policies share one request, which is sent once, so that the policies take effect
@@ -73,10 +80,13 @@ export function policySteps({ file, mesh, prune }: Planning): readonly Step[] {
   });
   const request = call("POST /v1/policy/objects", { manifests: changed.map(({ manifest }) => manifest) });
   const added = changed.map(
-    ({ id, present, at }): Step => ({
+    ({ id, content, present, at }): Step => ({
       phase: "add-policy",
-      action: present === undefined || isBlankNamespace(present) ? "add" : "change",
-      setting: policyText(id),
+      ...policyChange({
+        id,
+        before: present === undefined || isBlankNamespace(present) ? null : (present.content ?? {}),
+        after: content,
+      }),
       replaces: otherAdmin(mesh, present?.by),
       path: ["policies", at],
       call: request,
@@ -85,10 +95,9 @@ export function policySteps({ file, mesh, prune }: Planning): readonly Step[] {
   const removed = mesh.policies
     .filter((present) => prune && !isBlankNamespace(present) && !file.policies.some(({ id }) => id === present.id))
     .map(
-      ({ id, by }): Step => ({
+      ({ id, content, by }): Step => ({
         phase: "remove-policy",
-        action: "remove",
-        setting: policyText(id),
+        ...policyChange({ id, before: content ?? {}, after: null }),
         replaces: otherAdmin(mesh, by),
         path: ["policies"],
         call: removalOf(id),

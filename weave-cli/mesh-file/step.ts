@@ -2,7 +2,9 @@
  * The items of a plan: a `Step` is a request that `weave apply` sends; a `Wait` is a change that another host must
  * make. Pure.
  */
-import type { RequestOf, RouteName } from "../../api/routes.ts";
+
+import type { Call } from "../plan/call.ts";
+import type { Change } from "../plan/changes.ts";
 import { type Mesh, memberWith } from "./mesh.ts";
 import type { Path, ReadFile } from "./read.ts";
 
@@ -14,25 +16,13 @@ import type { Path, ReadFile } from "./read.ts";
  */
 export const phases = ["close", "remove-network", "add-network", "add-policy", "remove-policy", "open"] as const;
 
-export interface Step {
+export interface Step extends Change {
   readonly phase: (typeof phases)[number];
-  readonly action: "add" | "change" | "remove";
-  /** The name of the host whose setting changes. Absent for a setting of the whole mesh. */
-  readonly host?: string;
-  /** The setting in words for the user, such as `route 192.168.5.0/24`. */
-  readonly setting: string;
-  /** The name of the admin that wrote the value which this step replaces, unless that admin is this host. */
-  readonly replaces?: string | undefined;
   /** The path of the setting's field in the mesh file, or of the nearest enclosing field. */
   readonly path: Path;
   readonly call: Call;
   /** An error code that the router may return although the step has taken effect. */
   readonly harmlessError?: string;
-}
-
-export interface Call {
-  readonly route: RouteName;
-  readonly request: unknown;
 }
 
 export interface Wait {
@@ -46,10 +36,6 @@ export interface Planning {
   readonly file: ReadFile;
   readonly mesh: Mesh;
   readonly prune: boolean;
-}
-
-export function call<Name extends RouteName>(route: Name, request: RequestOf<Name>): Call {
-  return { route, request };
 }
 
 export const isStep = (item: Step | Wait): item is Step => "call" in item;

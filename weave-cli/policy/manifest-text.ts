@@ -31,10 +31,12 @@ export function manifestText(manifest: unknown, blocks: Readonly<Record<string, 
   return fieldLines(manifest).join("\n");
 }
 
-function inline(value: unknown): string {
+/** Formats a JSON value as YAML on one line. */
+export function inline(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(inline).join(", ")}]`;
   if (typeof value === "string") return isPlain(value) ? value : escapeControls(JSON.stringify(value));
   if (!isFields(value)) return JSON.stringify(value);
+  if (Object.keys(value).length === 0) return "{}";
   return `{ ${Object.entries(value)
     .map(([key, field]) => `${inline(key)}: ${inline(field)}`)
     .join(", ")} }`;

@@ -9,11 +9,11 @@ import { WeaveClient } from "../../api/client.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
 import { type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
-import { printEnforced, type WaitOptions } from "../enforcement.ts";
+import type { WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { note } from "../output.ts";
 import { lineOf } from "./manifest-line.ts";
-import { applyAndReport, printDryRun } from "./policy-dry-run.ts";
+import { callOf, makeEdit, planEdit, printDryRun } from "./policy-plan.ts";
 
 interface Manifest {
   readonly file: string;
@@ -60,8 +60,12 @@ export async function apply(
   const hasPods = (await client.call("GET /v1/members")).members.some(({ cluster }) => cluster !== null);
   try {
     const request = { manifests: manifests.map(({ value }) => value) };
-    if (dryRun) await printDryRun(client, request, json);
-    else await applyAndReport(client, { ...request, allowOutdated }, options, appliedText);
+    const send = async () => {
+      const answer = await client.call("POST /v1/policy/objects", { ...request, allowOutdated });
+      return { fields: answer, notes: idleLines(answer) };
+    };
+    if (dryRun) printDryRun(await planEdit(client, request), options);
+    else await makeEdit(client, request, options, send);
     if (hasPods && !json) note("These policies do not protect pods. For pods, use kubectl apply");
   } catch (error) {
     const { code, message, facts } = error as WeaveError;
@@ -74,22 +78,16 @@ export async function apply(
 
 /**
  * @example
- * applied shop/db
- *   ! it selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:
+ * ! shop/db selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:
  *     weave attach --namespace shop --label app=db CONTAINER
  */
-export function appliedText({ applied }: PolicyAppliedView): string {
+function idleLines({ applied }: PolicyAppliedView): readonly string[] {
   return applied
+    .filter(({ selected }) => selected === 0)
     .flatMap((policy) => [
-      `applied ${policyIdOf(policy)}`,
-      ...(policy.selected > 0
-        ? []
-        : [
-            "  ! it selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:",
-            `    weave attach --namespace ${policy.namespace || "NAMESPACE"} --label ${policy.labels.join(" --label ") || "KEY=VALUE"} CONTAINER`,
-          ]),
-    ])
-    .join("\n");
+      `! ${policyIdOf(policy)} selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:`,
+      `    weave attach --namespace ${policy.namespace || "NAMESPACE"} --label ${policy.labels.join(" --label ") || "KEY=VALUE"} CONTAINER`,
+    ]);
 }
 
 /**
@@ -98,24 +96,33 @@ export function appliedText({ applied }: PolicyAppliedView): string {
  */
 export async function withdraw(
   text: string,
-  { cluster = false, ...options }: WaitOptions & { readonly cluster?: boolean },
+  {
+    cluster = false,
+    dryRun = false,
+    ...options
+  }: WaitOptions & { readonly cluster?: boolean; readonly dryRun?: boolean },
 ): Promise<void> {
   const client = new WeaveClient();
   const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
-  const policy: PolicyName = cluster ? { name: text } : policyToDelete([...policies, ...meshPolicies], text);
-  const remove = ({ namespace, name }: PolicyName) =>
-    namespace === undefined
-      ? client.call("DELETE /v1/policy/cluster-policies/{name}", { name })
-      : client.call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
-  const answer = await remove(policy).catch((error: WeaveError) => {
-    // The name may mean a ClusterNetworkPolicy that was removed before, and so is not listed. Try it as one, so that a
-    // repeated removal succeeds.
-    if (error.code === "POLICY_UNKNOWN" && !text.includes("/")) return remove({ name: text });
-    throw error;
+  const removed: PolicyName = cluster ? { name: text } : policyToDelete([...policies, ...meshPolicies], text);
+  if (dryRun) {
+    const plan = await planEdit(client, { removed });
+    if (plan.changes.length > 0) return printDryRun(plan, options);
+    throw cliError("POLICY_UNKNOWN", `the mesh has no policy ${text}; weave policy ls shows all`, { policy: text });
+  }
+  const remove = (policy: PolicyName) => {
+    const { route, request } = callOf({ removed: policy });
+    return client.call(route, request as never);
+  };
+  await makeEdit(client, { removed }, options, async () => {
+    await remove(removed).catch((error: WeaveError) => {
+      // The name may mean a ClusterNetworkPolicy that was removed before, and so is not listed. Try it as one, so that
+      // a repeated removal succeeds.
+      if (error.code === "POLICY_UNKNOWN" && !text.includes("/")) return remove({ name: text });
+      throw error;
+    });
+    return {};
   });
-  await printEnforced(client, options, { kinds: ["policies"] }, answer, ({ changed }) =>
-    changed ? `deleted ${policyIdOf(policy)}` : `${text} is deleted already`,
-  );
 }
 
 /**

@@ -5,9 +5,11 @@ import { abridged, abridgedLines } from "../../base/lists.ts";
 import { gapLines, serviceText, watchedLines } from "../diagnosis/flow-records-text.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, type OutputOptions, print, withProgress } from "../output.ts";
+import { askingHosts, recordsTimeoutMs } from "../plan/effect.ts";
+import { planJson, planLines } from "../plan/plan-text.ts";
 import { plural } from "../render.ts";
 import { commentOf, manifestText } from "./manifest-text.ts";
-import { askingHosts, recordsTimeoutMs } from "./policy-dry-run.ts";
+import { planEdit } from "./policy-plan.ts";
 
 /** The most items of a list that a comment in the output shows. `--json` has all items. */
 const itemsShown = 10;
@@ -29,13 +31,18 @@ const reasons: Readonly<Record<OmittedConnectionView["reason"], string>> = {
   denied: "a policy refused it",
 };
 
-/** Prints the suggested policies. The output is a valid file even if the exit status says that records are missing. */
+/** Prints the suggested policies, and their plan on standard error. The output is a valid file even if the exit status says that records are missing. */
 export async function suggest(namespace: string | undefined, options: OutputOptions): Promise<void> {
   const request = namespace === undefined ? {} : { namespace };
-  const asking = new WeaveClient().call("GET /v1/policy/suggestion", request, recordsTimeoutMs);
+  const client = new WeaveClient();
+  const asking = client.call("GET /v1/policy/suggestion", request, recordsTimeoutMs);
   const view = await withProgress(askingHosts, asking);
-  print(options, view, suggestionText);
-  if (!options.json) for (const warning of warningsOf(view)) note(`! ${warning}`);
+  if (!options.json) print({}, view, suggestionText);
+  // The mesh does not know the policies of a cluster, so there is no plan for pods.
+  const manifests = view.cluster === null ? view.services.flatMap((service) => service.manifests) : [];
+  const plan = manifests.length > 0 ? await planEdit(client, { manifests }) : { changes: [], connections: null };
+  if (options.json) print(options, { ...view, ...planJson(plan) }, () => "");
+  else for (const line of [...planLines(plan), ...warningsOf(view).map((warning) => `! ${warning}`)]) note(line);
   if (gapLines(view.hosts).length > 0) process.exitCode = exitStatuses.timeout.status;
 }
 

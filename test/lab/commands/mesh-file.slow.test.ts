@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import type { PlanView } from "../../../api/plan.ts";
 import { anyStatus, run } from "../../../host/run.ts";
 import { labFolder } from "../../../weave-cli/lab/state.ts";
 import { networkPolicy, selecting, soon } from "../support/container-lab.ts";
@@ -66,6 +67,34 @@ test("an export of what commands have set up differs on no host", async () => {
   });
 });
 
+test("diff names the recorded connections that a revoked approval, a confinement or another port would deny", async () => {
+  await weave(home, `attach --route ${siteNetwork} ${lab.pathOf("h1c1")}`);
+  await site.becomes("h1c1", machine, siteAddressOf(office));
+  const deniedBy = async (host: string, hosts: object, flags: string) => {
+    writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts }));
+    const { stdout, stderr } = await attempt(host, `diff ${flags} ${pathOf("other.yaml")}`);
+    const { denied } = (JSON.parse(stdout || expect.fail(stderr)) as { connections: PlanView }).connections;
+    return denied
+      .map(({ from, to, reason }) => `${from.name ?? "visitors"} ${to.name ?? to.address} ${reason}`)
+      .toSorted();
+  };
+  await soon(() => deniedBy(home, { [vps]: {}, [office]: {} }, "--json --prune")).toEqual([
+    `h1c1 ${machine} no_gateway`,
+    "visitors h1c1 no_gateway",
+  ]);
+  expect(await deniedBy(home, { [vps]: { confinement: ["shared"] } }, "--json")).toEqual(["visitors h1c1 confined"]);
+  // Only an admin has the record of the container's host, and the server says so.
+  writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts: { [vps]: {} } }));
+  expect((await attempt(vps, `diff --prune ${pathOf("other.yaml")}`)).stdout).toMatch(
+    /^! some connections were not checked: .*not an admin\n(!.*\n)*! the effect of these changes is unknown: exposure/m,
+  );
+  // The admin publishes the container too, and the file has another port of the container.
+  await weave(home, "publish add h1c1 8080:80");
+  const publish = (ports: string) => ({ [home]: { publish: [{ ports, container: "h1c1", host: home }] } });
+  expect(await deniedBy(home, publish("8080:81"), "--json")).toEqual(["visitors h1c1 no_receiver"]);
+  await weave(home, "publish rm 8080");
+});
+
 test("an export has no setting that a host has only claimed, and no part of a silent host", async () => {
   const client = lab.client(vps);
   await client.call("PUT /v1/routes", { network: "192.168.77.0/24" });
@@ -90,7 +119,7 @@ test("a new server gets nothing until the admin accepts it, and then every servi
 
   const refused = await attempt(home, `apply ${file()}`);
   expect(refused).toMatchObject({ status: 5, stdout: expect.stringContaining(`! ${vps}: nobody has accepted`) });
-  expect(refused.stdout).toContain(`~ ${vps}: confinement [weave] (was none)`);
+  expect(refused.stdout).toContain(`~ ${vps}: confinement [weave]\n    confinement: none -> [weave]\n`);
   expect((await lab.client(home).call("GET /v1/published")).approvals).toEqual([]);
   expect((await attempt(home, `diff ${file()}`)).status).toBe(1);
 

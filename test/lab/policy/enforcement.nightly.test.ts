@@ -102,6 +102,8 @@ test("an offline host fails a command only with --all-hosts, and the admin notic
   databases.set("h5", await lab.attach("h5", "--label app=db"));
   expect([await open(), await missing()]).toEqual(["", []]);
   expect(await sh("h1", "weave logs")).toMatch(/enforced-again.*h3/);
-  expect(await sh("h1", "weave policy rm db")).toBe("deleted default/db\nenforced on 5 of 5 hosts");
+  expect(await sh("h1", "weave policy rm db")).toMatch(
+    /^- policy default\/db\nthe change allows \d of .*\n( {2}.*\n)+enforced on 5 of 5 hosts$/,
+  );
   await soon(open).toBe("h2,h3,h4,h5");
 });

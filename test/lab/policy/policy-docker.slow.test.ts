@@ -4,7 +4,7 @@
  */
 import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { RefusedConnectionView } from "../../../api/policy-suggestion.ts";
+import type { PlannedConnectionView } from "../../../api/plan.ts";
 import { seededRandom } from "../../../base/random.ts";
 import { blocksOf } from "../../markdown.ts";
 import { applicable } from "../../policy/applicable.ts";
@@ -132,11 +132,19 @@ const jail = ["n0", "n1"].map((namespace) =>
   networkPolicy(`${namespace}/jail`, { policyTypes: ["Ingress", "Egress"] }),
 );
 
+/** The recorded connections that a plan reports as denied once these manifests are applied. */
+async function deniedWith(manifests: readonly object[]): Promise<readonly PlannedConnectionView[]> {
+  const operations = [{ route: "POST /v1/policy/objects", request: { manifests } }];
+  const { denied, stillDenied, unknown } = await lab.client("h1").call("POST /v1/plan", { operations });
+  expect(unknown).toEqual([]);
+  return [...denied, ...stillDenied];
+}
+
 /**
  * Replaces all policies, which must have new names. They are in force on both hosts when it returns. Returns the connections that a
  * dry run of the second half refuses while the first half is in force.
  */
-async function replacePolicies(manifests: readonly object[]): Promise<readonly RefusedConnectionView[]> {
+async function replacePolicies(manifests: readonly object[]): Promise<readonly PlannedConnectionView[]> {
   const admin = lab.client("h1");
   for (const [namespace = "", name = ""] of applied.map((id) => id.split("/")))
     await (namespace === ""
@@ -146,7 +154,7 @@ async function replacePolicies(manifests: readonly object[]): Promise<readonly R
     all.map(({ namespace, name }) => `${namespace}/${name}`).toSorted();
   const half = Math.floor(manifests.length / 2);
   await admin.call("POST /v1/policy/objects", { manifests: manifests.slice(0, half) });
-  const { refused } = await admin.call("POST /v1/policy/dry-run", { manifests: manifests.slice(half) });
+  const refused = await deniedWith(manifests.slice(half));
   applied = idsOf((await admin.call("POST /v1/policy/objects", { manifests: [...manifests] })).applied);
   await lab.settled();
   expect(idsOf((await lab.client("h2").call("GET /v1/policy")).policies)).toEqual(applied);
@@ -177,7 +185,7 @@ function recordedAs({
 }
 
 /** Describes the questions on which the dry run and the packets disagree. */
-function misjudged(refused: readonly RefusedConnectionView[], passed: readonly Question[]): readonly string[] {
+function misjudged(refused: readonly PlannedConnectionView[], passed: readonly Question[]): readonly string[] {
   return questions.flatMap((question) => {
     const rows = recordedAs(question).flatMap(([from, to, port]) =>
       refused.filter(
@@ -224,8 +232,7 @@ test("every kind of connection works without policies, and none where they allow
   await inside(box("web1"), "sysctl net.ipv6.conf.eth1.accept_dad=0 net.ipv6.conf.eth1.disable_ipv6=0");
   expect(await compare("no policies")).toHaveLength(questions.length);
   await soon(() => pings(box("web1"), gateway)).toBe(true);
-  const dryRun = () => lab.client("h1").call("POST /v1/policy/dry-run", { manifests: jail });
-  await soon(async () => misjudged((await dryRun()).refused, [])).toEqual([]);
+  await soon(async () => misjudged(await deniedWith(jail), [])).toEqual([]);
   await replacePolicies(jail);
   expect([await compare("all denied"), await pings(box("web1"), gateway)]).toEqual([[], false]);
 });

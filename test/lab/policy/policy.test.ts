@@ -52,7 +52,20 @@ test("only an admin applies a policy, and it holds on all hosts, also after a re
   await lab.apply(admitting({ from: [{ podSelector: { matchLabels: { constructor: "x" } } }] }));
   // This shows that a policy takes effect without the barrier.
   await soon(welcome).toBe("other");
-  expect(await applyFile(JSON.stringify(onlyWeb))).toMatch(/^applied shop\/db\nthe policies now refuse 2 of 3 /);
+  expect(await applyFile(JSON.stringify(onlyWeb))).toMatch(
+    new RegExp(
+      [
+        "^~ policy shop/db",
+        "    spec.ingress.*constructor: x -> \\(absent\\)",
+        "    spec.ingress.*app: \\(absent\\) -> web",
+        "the change denies 1 of 3 .*\\n.*",
+        `  ${other.name} .* policy_ingress: shop/db`,
+        "the change allows 1 of 3 .*\\n.*",
+        `  ${web.name} .* policy_ingress: shop/db`,
+        "enforced on 3 of 3 hosts",
+      ].join("\n"),
+    ),
+  );
   expect(await welcomeNow()).toBe("web");
   expect(await lab.json("h1", "policy", "ls")).toMatchObject({ policies: [{ name: "db", pods: [`shop/${db.name}`] }] });
   const poser = await lab.attach("h3", "--namespace shop2 --label app=web");
@@ -94,7 +107,13 @@ test("flows, the policy's counters and the metrics show what was allowed and wha
   );
   const metrics = () => sh("h1", "curl -s --noproxy '*' 127.0.0.1:6782/metrics");
   await soon(metrics).toMatch(/^weave_policy_allowed_connections_total\{policy="shop\/db",rule="ingress 1"\} [1-9]/m);
-  expect(await sh("h1", "weave policy rm shop/db")).toBe("deleted shop/db\nenforced on 3 of 3 hosts");
+  const tried = await lab.attempt("h1", "weave policy rm --dry-run shop/db");
+  expect([tried.status, await welcome()]).toEqual([1, "web"]);
+  const opened = `^- policy shop/db\nVERB \\d of .*\n(  .*\n)*  ${other.name} +${db.name} +icmp .*\n(  .*\n)*`;
+  expect(tried.stdout).toMatch(new RegExp(opened.replace("VERB", "would allow")));
+  expect(await sh("h1", "weave policy rm shop/db")).toMatch(
+    new RegExp(`${opened.replace("VERB", "the change allows")}enforced on 3 of 3 hosts$`),
+  );
   expect(await welcome()).toBe("web,other,free");
   // The count and the verdicts outlast the rules, which go with the last policy.
   await soon(metrics).toMatch(/^weave_datapath_dropped_packets_total\{reason="policy_ingress"\} [1-9]/m);
@@ -129,7 +148,7 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   const linkLocal = `${linkLocalOfMac(db.mac)}%ethwe`;
   await lab.reaches(web, linkLocal);
   expect(await applyFromGuide("kind: ClusterNetworkPolicy")).toMatch(
-    /^applied guard\nthe policies now refuse .* guard\nenforced on 3 of 3 hosts\n/s,
+    /^\+ cluster policy guard\nthe change denies .* guard\nenforced on 3 of 3 hosts\n/s,
   );
   expect(await welcomeNow()).toBe("other,free");
   expect(await pings(web, linkLocal)).toBe(false);
@@ -243,7 +262,7 @@ test("a policy that selects no container says how to label one, and that works",
   const policy = JSON.stringify(networkPolicy("shop/db", selecting("free")));
   await follow(lab, "h3", await applyFile(policy), { CONTAINER: free.path });
   await lab.settled();
-  expect(await applyFile(policy)).toMatch(/^applied shop\/db\n(?! +!)/);
+  expect(await applyFile(policy)).toMatch(/^Nothing to change.\n(?!!)/);
   expect(await pings(other, free.address)).toBe(false);
 });
 

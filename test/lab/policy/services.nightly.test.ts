@@ -210,11 +210,9 @@ test("weave.egress and domainNames permit a service's replicas, also later ones 
     { action: "Deny", to: [{ networks: ["0.0.0.0/0"] }] },
   ];
   const byName = clusterPolicy("names", { subject: { pods: selecting("client") }, egress });
-  expect(await lab.client("h1").call("POST /v1/policy/dry-run", { manifests: [byName] })).toMatchObject({
-    refused: expect.not.arrayContaining([
-      expect.objectContaining({ to: expect.objectContaining({ name: blue.name }) }),
-    ]),
-  });
+  const operations = [{ route: "POST /v1/policy/objects", request: { manifests: [byName] } }];
+  const { denied, stillDenied } = await lab.client("h1").call("POST /v1/plan", { operations });
+  expect([...denied, ...stillDenied].map(({ to }) => to.name)).not.toContain(blue.name);
   await applyForTest(byName, networkPolicy("default/web", { ...selecting("web"), ingress: [{}] }));
   const others = await resolve(client, "others");
   expect(await sh("h1", "docker exec job nslookup -type=a web")).toContain(web);

@@ -1,0 +1,118 @@
+/** Compares the verdicts of `decide` on a recorded connection before and after a change. The module is pure. */
+import type { DenialReason } from "../../api/decision.ts";
+import type { PlannedConnectionView, PlanView } from "../../api/plan.ts";
+import type { Connection as Question } from "../decision/connection.ts";
+import { decide } from "../decision/decide.ts";
+import { assumingEnforcement } from "../decision/enforcement.ts";
+import { withEndpoints } from "../decision/mesh.ts";
+import type { Snapshot } from "../decision/snapshot.ts";
+import type { Connection, End } from "../suggest/connections.ts";
+import { clusterOf } from "../suggest/services.ts";
+import { type Names, questionMaker } from "./questions.ts";
+
+export interface Change {
+  readonly before: Snapshot;
+  readonly after: Snapshot;
+  /** Whether nothing but the mesh's policies changes. */
+  readonly isOfPolicies: boolean;
+  /** Whether the change may allow a connection that `after` denies for this reason. */
+  readonly mayAllow: (connection: Connection, reason: DenialReason) => boolean;
+}
+
+/** The list of a plan in which a connection belongs. */
+type Kind = keyof Pick<PlanView, "denied" | "allowed" | "unknown" | "stillDenied">;
+export type Effect = { readonly kind: Kind; readonly view: PlannedConnectionView };
+
+type Reason = Pick<PlannedConnectionView, "reason" | "sentence" | "policies">;
+type Verdict =
+  | { readonly verdict: "allowed" }
+  | ({ readonly verdict: "denied" | "unknown"; readonly hasPassedAllChecks?: boolean } & Reason);
+
+const unpredictable: Verdict = {
+  verdict: "unknown",
+  reason: "host_facts",
+  sentence: "a host works out the effect of a new route, port or exposure only when it applies it",
+  policies: [],
+};
+
+/**
+ * Returns a function that lists the effects of the change on a connection. Only the visitors of a published port can
+ * have several, because a change may allow some of their addresses and deny others.
+ */
+export function effectsOf(change: Change, names: Names): (connection: Connection) => readonly Effect[] {
+  const questionsFor = questionMaker(change.before, change.after, names);
+  return (connection) => {
+    const { from, to, protocol, port, lastMs } = connection;
+    const isSubject = (end: End) => end.namespace !== undefined && clusterOf(end) === undefined;
+    if (change.isOfPolicies && !isSubject(from) && !isSubject(to)) return [];
+    const { endpoints, questions } = questionsFor(connection);
+    const [before, after] = [change.before, change.after].map((snapshot) =>
+      withEndpoints(assumingEnforcement(snapshot), endpoints),
+    ) as [Snapshot, Snapshot];
+    const results = questions.flatMap((question) => {
+      const old = verdictOn(before, question, connection);
+      const next = verdictOn(after, question, connection);
+      // The policies allow the connection on both sides, so the missing facts have no bearing on this change.
+      if (change.isOfPolicies && [old, next].every((side) => side.verdict === "allowed" || side.hasPassedAllChecks))
+        return [];
+      const isInDoubt = next.verdict === "denied" && change.mayAllow(connection, next.reason as DenialReason);
+      return compare(old, isInDoubt ? unpredictable : next, connection) ?? [];
+    });
+    const byKind = Map.groupBy(results, ({ kind }) => kind);
+    const closed = results.filter(({ kind }) => kind === "denied" || kind === "stillDenied").length;
+    if (byKind.has("denied")) byKind.delete("stillDenied");
+    return Array.from(byKind, ([kind, same]) => {
+      const { reason, sentence } = (same[0] as (typeof same)[number]).why;
+      const policies = [...new Set(same.flatMap(({ why }) => why.policies))];
+      const partly = (kind === "denied" ? closed : same.length) < questions.length;
+      const ends = { from: viewOf(from), to: viewOf(to) };
+      return { kind, view: { ...ends, protocol, port, lastMs, partly, reason, sentence, policies } };
+    });
+  };
+}
+
+function compare(old: Verdict, next: Verdict, connection: Connection): { kind: Kind; why: Reason } | undefined {
+  if (next.verdict === "denied") {
+    // Another obstacle, such as a missing route, may be temporary, so it must not hide a new denial.
+    const isOld = old.verdict === "denied" && (old.reason === next.reason || old.reason.startsWith("policy_"));
+    return hasWorked(connection) ? { kind: isOld ? "stillDenied" : "denied", why: next } : undefined;
+  }
+  if (next.verdict === "allowed") {
+    if (old.verdict === "allowed") return undefined;
+    if (old.verdict === "denied") return { kind: "allowed", why: old };
+    return connection.outcome === "denied" ? { kind: "unknown", why: old } : undefined;
+  }
+  // A cluster's policies do not change, and everything else allows the connection on both sides.
+  if (old.verdict === "unknown" && old.reason === "cluster_policies" && next.reason === old.reason) return undefined;
+  return { kind: "unknown", why: next };
+}
+
+/**
+ * Whether a denial would break the connection. An unanswered datagram counts, because syslog and StatsD never reply. An
+ * attempt that the server has refused or a rule has denied does not count.
+ */
+function hasWorked({ protocol, outcome }: Connection): boolean {
+  return outcome === "answered" || (outcome === "unanswered" && protocol !== "tcp");
+}
+
+function verdictOn(snapshot: Snapshot, question: Question, { to, port }: Connection): Verdict {
+  const decision = decide(snapshot, question);
+  if (decision.verdict !== "allowed") {
+    const { verdict, reason, sentence } = decision;
+    const denying = reason.startsWith("policy_") ? decision.policies.find(({ allowed }) => !allowed) : undefined;
+    const last = decision.hops.at(-1);
+    const hasPassedAllChecks =
+      verdict === "unknown" && last !== undefined && "exit" in last && last.exit.kind !== "mesh";
+    return { verdict, reason, sentence, policies: denying?.policies ?? [], hasPassedAllChecks };
+  }
+  // A visitor's packet to a port that is no longer published stays on the host, or goes to another port.
+  const isLost =
+    question.to !== to.address && !(decision.translatedBy.includes("publish") && decision.packet.port === port);
+  if (!isLost) return decision;
+  const sentence = `${decision.hops[0]?.host.name} does not forward port ${question.port} to port ${port} of ${to.name}`;
+  return { verdict: "denied", reason: "no_receiver", sentence, policies: [] };
+}
+
+function viewOf({ type, address, name, ended }: End): PlannedConnectionView["from"] {
+  return { type, address, name, ...(ended && { ended }) };
+}

@@ -1,0 +1,166 @@
+/**
+ * Turns a recorded connection into questions for `decide`. Each container is described by its record, so one that has
+ * stopped stands for the container that will replace it. The module is pure.
+ */
+import { cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import {
+  familyOf,
+  type Ip,
+  type IpFamily,
+  ipFromValue,
+  lengthOf,
+  low32Bits,
+  parseIp,
+  prefixContains,
+} from "../../base/ip.ts";
+import { getOrCreate } from "../../base/maps.ts";
+import { isPublicAddress } from "../../base/public-address.ts";
+import type { Connection as Question, Sender } from "../decision/connection.ts";
+import { type Endpoint, hostOf, type Mesh, meshState } from "../decision/mesh.ts";
+import { isStop } from "../decision/model.ts";
+import { hostSource } from "../decision/routing.ts";
+import type { Snapshot } from "../decision/snapshot.ts";
+import { meshPolicies } from "../policy/decision.ts";
+import { parseBlock } from "../policy/objects/ip.ts";
+import { publishFacts } from "../publish/decision.ts";
+import { announcedRoutes } from "../subnet-routes/route-denials.ts";
+import type { Connection, End } from "../suggest/connections.ts";
+import { clusterOf } from "../suggest/services.ts";
+import { isInBlock, visitorsBlock } from "../suggest/visitors.ts";
+
+export interface Questions {
+  /** The recorded containers, for `withEndpoints`. */
+  readonly endpoints: readonly Endpoint[];
+  /** One question, or for the visitors of a published port one for each address that is tried. */
+  readonly questions: readonly Question[];
+}
+
+/** Returns the names that a recorded server has in the mesh's DNS, without the domain. */
+export interface Names {
+  readonly domain: string;
+  of(server: End): readonly string[];
+}
+
+/** Returns the function that makes the questions. They are the same for the snapshots before and after a change. */
+export function questionMaker(before: Snapshot, after: Snapshot, names: Names): (connection: Connection) => Questions {
+  const mesh = before.get(meshState);
+  const keys = new Map([...mesh.hosts.values()].map(({ id, key }) => [id, key]));
+  // A host that has left the mesh has no key any more. Its id serves as one, so that policies still judge its containers.
+  const keyOf = ({ host }: End) => (host === null ? mesh.self : (keys.get(host) ?? (host as PeerKey)));
+  const visitors = new Map<string, readonly string[]>();
+  return ({ from, to, protocol, port }) => {
+    const address = to.address ?? "";
+    // The record comes from another host, which may be hostile.
+    if (parseIp(address) !== address || (from.address !== null && parseIp(from.address) !== from.address))
+      return { endpoints: [], questions: [] };
+    // The hosts no longer know by which route a stopped container reached the internet, so only its policies judge it.
+    const hasLostRoute = from.ended && isPublicAddress(address as Ip, mesh.ranges);
+    const client = endpointOf(mesh, hasLostRoute ? { ...from, isInRange: false } : from, keyOf(from));
+    const server = endpointOf(mesh, to, keyOf(to));
+    const endpoints = [client ?? [], server ?? []].flat();
+    const asked = {
+      to: address,
+      ...serviceOf(protocol, port),
+      names: to.type === "name" && to.name !== null ? [to.name] : names.of(to).map((name) => `${name}.${names.domain}`),
+    } as const;
+    if (from.address === null) {
+      const family = familyOf(address);
+      const clients = getOrCreate(visitors, `${family} ${to.isInRange}`, () =>
+        visitorsToTry([before, after], to, family),
+      );
+      const publishers = to.isInRange ? publishedAt(before, asked, [to.name ?? "", ...names.of(to)]) : [];
+      const ways = publishers.length > 0 ? publishers : [{ host: keyOf(to), wasTranslated: true }];
+      const questions = ways.flatMap(({ host, ...way }) =>
+        clients.map((visitor): Question => ({ ...asked, ...way, from: { kind: "outside", host, address: visitor } })),
+      );
+      return { endpoints, questions };
+    }
+    let sender: Sender = { kind: "host", host: keyOf(from) };
+    if (client !== undefined) sender = { kind: "container", endpoint: client };
+    else if (from.type !== "host")
+      sender = { kind: "outside", host: gatewayOf(before, from.address) ?? keyOf(to), address: from.address };
+    // Only a published port leads from anywhere but the host to a container's address on its runtime's bridge.
+    const wasTranslated = server?.egressAddress !== undefined && sender.kind !== "host";
+    return { endpoints, questions: [{ ...asked, from: sender, source: from.address, wasTranslated }] };
+  };
+}
+
+function serviceOf(protocol: string, port: number | null): Pick<Question, "protocol" | "port"> {
+  if (port !== null && (protocol === "tcp" || protocol === "udp" || protocol === "sctp")) return { protocol, port };
+  return { protocol: protocol.startsWith("icmp") ? "icmp" : "other", port: undefined };
+}
+
+/** Describes a recorded container, or another holder of an address in the mesh's range, such as a device on a LAN. */
+function endpointOf(mesh: Mesh, end: End, host: PeerKey): Endpoint | undefined {
+  const { type, address, name, namespace, labels = {}, namespaceLabels, ports, resolvers, isInRange, isFloating } = end;
+  if (address === null || type === "host" || (type !== "container" && !isInRange)) return undefined;
+  const ipv4 = formatIpv4(low32Bits(address as Ip));
+  const [narrowest] = mesh.networks
+    .filter(({ subnet }) => isInRange && prefixContains(subnet, ipv4))
+    .toSorted((a, b) => lengthOf(b.subnet) - lengthOf(a.subnet));
+  return {
+    host,
+    id: `recorded ${name ?? address}`,
+    name: name ?? address,
+    network: narrowest?.number ?? 0,
+    addresses: isInRange && !isFloating ? [address] : [],
+    floating: isFloating ? [address] : [],
+    identity: namespace === undefined ? undefined : { namespace, labels, namespaceLabels, ports },
+    cluster: end.cluster,
+    isPod: clusterOf(end) !== undefined,
+    resolvers,
+    isRecorded: true,
+    egressAddress: isInRange || isFloating ? undefined : address,
+  };
+}
+
+/**
+ * Returns the hosts, addresses and ports at which `weave publish` forwards to a server. The record has only the
+ * server's own address and port.
+ */
+function publishedAt(snapshot: Snapshot, { to, protocol, port = 0 }: Omit<Question, "from">, names: readonly string[]) {
+  const mesh = snapshot.get(meshState);
+  return [...mesh.hosts.keys()].flatMap((host) =>
+    (snapshot.facts(host, publishFacts)?.ports ?? []).flatMap(({ name, ports, hostPorts, target, targetIpv6 }) => {
+      const isServer = target === to || targetIpv6 === to || names.includes(name);
+      if (!isServer || ports.protocol !== protocol || port < ports.first || port > ports.last) return [];
+      const anywhere = familyOf(to) === "IPv4" ? "0.0.0.0" : "::";
+      const own = hostSource(snapshot, hostOf(mesh, host), { kind: "outside", interface: undefined }, anywhere);
+      return isStop(own) ? [] : { host, to: own, port: hostPorts.first + port - ports.first };
+    }),
+  );
+}
+
+/** Returns the gateway of the most specific two-way route to an outside address. */
+function gatewayOf(snapshot: Snapshot, address: string): PeerKey | undefined {
+  const ipv4 = parseIpv4(address);
+  return snapshot
+    .get(announcedRoutes)
+    .routes.filter(({ twoWay, network }) => twoWay && ipv4 !== undefined && cidrContains(network, ipv4))
+    .toSorted(
+      (a, b) => b.network.prefixLength - a.network.prefixLength || Number(b.isApproved) - Number(a.isApproved),
+    )[0]?.host;
+}
+
+/**
+ * Returns sample addresses for the outside clients of a published port: one from each interval that the policies' IP
+ * blocks distinguish.
+ */
+function visitorsToTry(snapshots: readonly Snapshot[], server: End, family: IpFamily): readonly string[] {
+  const block = visitorsBlock(server, family, snapshots[0]?.get(meshState).ranges ?? []);
+  const ranges = snapshots
+    .flatMap((snapshot) => [...snapshot.get(meshPolicies).policies.values()])
+    .flatMap(({ ingress = [] }) => ingress)
+    .flatMap(({ peers = [] }) => peers)
+    .flatMap((peer) => (peer.kind === "block" ? [peer.block, ...peer.except] : []));
+  const edges = [...ranges, ...[block.cidr, ...(block.except ?? [])].flatMap((text) => parseBlock(text) ?? [])]
+    .filter((range) => range.family === family)
+    .flatMap(({ first, last }) => [first, last + 1n]);
+  const end = 1n << (family === "IPv4" ? 32n : 128n);
+  return [...new Set(edges)]
+    .filter((value) => value < end)
+    .map((value) => ({ family, value, text: ipFromValue(family, value) }))
+    .filter((address) => isInBlock(block, address))
+    .map(({ text }) => text);
+}

@@ -1,0 +1,67 @@
+/** Plans a change of policies for recorded flows, in a mesh whose only rules are the policies. */
+import type { RecordedFlowView } from "../../api/mesh-map.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { Prefix } from "../../base/ip.ts";
+import { interfaceFacts } from "../../features/decision/interface-facts.ts";
+import { type Mesh, meshState } from "../../features/decision/mesh.ts";
+import { Snapshot } from "../../features/decision/snapshot.ts";
+import { type Effect, effectsOf } from "../../features/plan/effect.ts";
+import { policyContribution } from "../../features/policy/decision.ts";
+import type { Objects } from "../../features/policy/objects/objects.ts";
+import { announcedRoutes } from "../../features/subnet-routes/route-denials.ts";
+import { connectionsIn } from "../../features/suggest/connections.ts";
+import { confinedHosts, inForce, recordOf } from "./suggestions.ts";
+
+const domain = "weave.internal";
+const uplink = ["203.0.113.1/24", "2001:db8:f::1/64"].map((prefix) => ({
+  interface: "eth0",
+  prefix: prefix as Prefix,
+}));
+
+function snapshotOf(objects: Objects, hasFacts: boolean): Snapshot {
+  const { model, readings = [] } = policyContribution(() => ({ mesh: objects, cluster: undefined }), {
+    domain,
+    replicasOf: () => [],
+  });
+  const mesh: Mesh = {
+    self: "1" as PeerKey,
+    isRouted: false,
+    controlPort: 6_783,
+    ranges: objects.podRanges as readonly Prefix[],
+    hosts: new Map(),
+    networks: [],
+    endpointAt: () => undefined,
+    endpointsAt: () => [],
+    interfacesOf: (endpoint) => [endpoint],
+    hostAddressAt: () => undefined,
+    addressesOf: () => [],
+  };
+  const parts = new Map(readings.map(({ part, read }) => [part, read()]))
+    .set(meshState, mesh)
+    .set(announcedRoutes, { routes: [] })
+    .set(interfaceFacts, hasFacts ? { addresses: uplink, containers: [] } : undefined);
+  return new Snapshot(model ? [model] : [], (part) => parts.get(part));
+}
+
+/** @param hasFacts whether the hosts have reported their addresses */
+export function effectsOn(
+  flows: readonly RecordedFlowView[],
+  before: Objects,
+  after: Objects,
+  hasFacts = true,
+): readonly Effect[] {
+  const change = {
+    before: snapshotOf(before, hasFacts),
+    after: snapshotOf(after, hasFacts),
+    isOfPolicies: true,
+    mayAllow: () => false,
+  };
+  const connections = connectionsIn([recordOf(flows)], { ranges: after.podRanges, running: [], confinedHosts });
+  return connections.flatMap(effectsOf(change, { domain, of: () => [] }));
+}
+
+/** Lists the flows that these policies deny. */
+export function refusedBy(after: Objects, flows: readonly RecordedFlowView[]): readonly Effect["view"][] {
+  const effects = effectsOn(flows, inForce({}, after.podRanges), after);
+  return effects.flatMap(({ kind, view }) => (kind === "denied" ? view : []));
+}

@@ -1,0 +1,67 @@
+/** Plans and makes a change of policies, for `weave policy apply`, `rm` and `suggest`. */
+import type { WeaveClient } from "../../api/client.ts";
+import type { PolicyName } from "../../api/policy-types.ts";
+import { printEnforced, type WaitOptions } from "../enforcement.ts";
+import { print, printLines } from "../output.ts";
+import { type Call, call } from "../plan/call.ts";
+import { policyChange } from "../plan/changes.ts";
+import { dryRunStatus, followEffect, predictEffect } from "../plan/effect.ts";
+import { changeLines, effectLines, type Plan, planJson, planLines } from "../plan/plan-text.ts";
+
+export type PolicyEdit = { readonly manifests: readonly unknown[] } | { readonly removed: PolicyName };
+
+/** The result of the request that makes a change. */
+interface Done {
+  /** Further fields for `--json`. */
+  readonly fields?: object;
+  /** Lines that follow the list of changes. */
+  readonly notes?: readonly string[];
+}
+
+export function callOf(edit: PolicyEdit): Call {
+  if ("manifests" in edit) return call("POST /v1/policy/objects", edit);
+  const { namespace, name } = edit.removed;
+  return namespace === undefined
+    ? call("DELETE /v1/policy/cluster-policies/{name}", { name })
+    : call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
+}
+
+async function changesOf(client: WeaveClient, edit: PolicyEdit): Promise<Plan["changes"]> {
+  const request = "manifests" in edit ? edit : { removed: [edit.removed] };
+  return (await client.call("POST /v1/policy/changes", request)).changes.map(policyChange);
+}
+
+const stepsOf = (edit: PolicyEdit) => [{ setting: "policies", call: callOf(edit) }];
+
+/** Returns the plan, and changes nothing. @throws POLICY_INVALID */
+export async function planEdit(client: WeaveClient, edit: PolicyEdit): Promise<Plan> {
+  return { changes: await changesOf(client, edit), connections: await predictEffect(client, stepsOf(edit)) };
+}
+
+/** Prints the plan of a dry run, and sets the exit status. */
+export function printDryRun(plan: Plan, { json = false }: WaitOptions): void {
+  print({ json }, planJson(plan), () => [...planLines(plan), "nothing was changed"].join("\n"));
+  process.exitCode = dryRunStatus(plan.connections);
+}
+
+/**
+ * Makes the change with `send`, and prints its plan and the enforcement report. It does so even if no record can be
+ * read.
+ * @throws POLICY_INVALID, and the errors of `send`
+ */
+export async function makeEdit(
+  client: WeaveClient,
+  edit: PolicyEdit,
+  options: WaitOptions,
+  send: () => Promise<Done>,
+): Promise<void> {
+  const changes = await changesOf(client, edit);
+  const effect = await followEffect(client, stepsOf(edit));
+  const { fields, notes = [] } = await send();
+  const lines = changes.length > 0 ? changes.flatMap(changeLines) : ["Nothing to change."];
+  if (!options.json) printLines([...lines, ...notes].join("\n"));
+  const result = { ...fields, ...planJson({ changes, connections: await effect() }) };
+  await printEnforced(client, options, { kinds: ["policies"] }, result, ({ connections }) =>
+    effectLines(connections, false).join("\n"),
+  );
+}
