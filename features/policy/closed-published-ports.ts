@@ -3,22 +3,53 @@
  * includes the policy rules that would open the ports.
  */
 import { familyOf, ipFromValue, isLoopback } from "../../base/ip.ts";
+import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { type RuntimePort, runtimePortsOf } from "../containers/runtime-ports.ts";
 import { intervalsOf } from "./compiler/blocks.ts";
 import { policiesOn } from "./compiler/subjects.ts";
 import type { Cluster } from "./objects/cluster.ts";
-import type { NumberedIp } from "./objects/ip.ts";
+import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { Policy } from "./objects/policy.ts";
 import { portRangesOf } from "./port-ranges.ts";
-import { type HostView, ipsOf, type Publication } from "./published-ports.ts";
 import { isInRange, openingsOf, podAt, relationOf } from "./verdict.ts";
+import type { HostNetwork } from "./viewpoint.ts";
 
-export function closedPortWarnings(cluster: Cluster, host: HostView): readonly string[] {
-  return [...Map.groupBy(host.publications, ({ target }) => target.text)].flatMap(([address, all]) => {
+interface Publication extends Omit<RuntimePort, "target"> {
+  /** The container's address on Docker's egress interface. `gateway` is the host's address on the same bridge. */
+  readonly target: NumberedIp;
+  readonly gateway: NumberedIp;
+}
+
+const ipsOf = (texts: readonly string[]) => texts.flatMap((text) => readIp(text) ?? []);
+
+function publicationsOf(
+  rows: readonly EndpointRow[],
+  { egressGateways, hasProxy }: HostNetwork,
+): readonly Publication[] {
+  // Each interface of a container lists all of the container's published ports.
+  const containers = new Map(rows.map((row) => [idOf(row), row]));
+  return [...containers.values()]
+    .flatMap(({ published = [], egressInterface }) =>
+      runtimePortsOf(published, egressInterface?.addresses ?? [], hasProxy),
+    )
+    .flatMap((port) => {
+      const target = readIp(port.target);
+      const gateway = ipsOf(egressGateways).find(({ family }) => family === target?.family);
+      return target && gateway ? { ...port, target, gateway } : [];
+    });
+}
+
+export function closedPortWarnings(
+  cluster: Cluster,
+  rows: readonly EndpointRow[],
+  network: HostNetwork,
+): readonly string[] {
+  return [...Map.groupBy(publicationsOf(rows, network), ({ target }) => target.text)].flatMap(([address, all]) => {
     const pod = podAt(cluster, address);
     const policies = pod === undefined ? [] : policiesOn("ingress", pod, cluster);
     if (policies.length === 0) return [];
     const open = [...Map.groupBy(all, ({ hostAddress }) => hostAddress).values()].flatMap((same) =>
-      openAmong(cluster, same, policies, host),
+      openAmong(cluster, same, policies),
     );
     // Docker lists a published port once for each IP family. The port counts as open if it is open in either family.
     const keyOf = ({ protocol, hostPort }: Publication) => `${protocol} ${hostPort}`;
@@ -26,7 +57,7 @@ export function closedPortWarnings(cluster: Cluster, host: HostView): readonly s
     const closed = all.filter((publication) => !opened.has(keyOf(publication)));
     if (closed.length === 0) return [];
     const rules = Array.from(
-      Map.groupBy(closed, (publication) => blockFor(cluster, publication, host)),
+      Map.groupBy(closed, (publication) => blockFor(cluster, publication)),
       ([block, those]) => {
         const ports = portRangesOf(those).map(
           ({ protocol, port, last }) =>
@@ -48,7 +79,7 @@ export function closedPortWarnings(cluster: Cluster, host: HostView): readonly s
  * address of the host. A client address from each `ipBlock` is tried, because a port that policies open to only one
  * network is restricted on purpose, and needs no warning.
  */
-function openAmong(cluster: Cluster, same: readonly Publication[], policies: readonly Policy[], host: HostView) {
+function openAmong(cluster: Cluster, same: readonly Publication[], policies: readonly Policy[]) {
   const first = same[0] as Publication;
   const { target, gateway } = first;
   const blocks = policies
@@ -57,7 +88,7 @@ function openAmong(cluster: Cluster, same: readonly Publication[], policies: rea
   const inBlocks = intervalsOf(new Map(blocks), target.family).flatMap(({ family, first, last }) =>
     ipsOf([first, last].map((value) => ipFromValue(family, value))),
   );
-  const only = onlyClientOf(first, host);
+  const only = onlyClientOf(first);
   const clients = only ? [only] : [gateway, ...inBlocks.filter((ip) => !isInRange(cluster, ip))];
   const openings = clients.flatMap((from) => openingsOf(relationOf(cluster, { from, to: target }, [])));
   return same.filter(({ protocol, port }) =>
@@ -69,7 +100,7 @@ function openAmong(cluster: Cluster, same: readonly Publication[], policies: rea
  * For a port that is published on a loopback address, returns the only source address that the container sees. Returns
  * undefined for other ports.
  */
-function onlyClientOf({ hostAddress, target, gateway }: Publication, { hasProxy }: HostView): NumberedIp | undefined {
+function onlyClientOf({ hostAddress, target, gateway, hasProxy }: Publication): NumberedIp | undefined {
   const bound = ipsOf([hostAddress]).find(({ text }) => isLoopback(text));
   return bound && (hasProxy || bound.family !== target.family ? gateway : bound);
 }
@@ -78,8 +109,8 @@ function onlyClientOf({ hostAddress, target, gateway }: Publication, { hasProxy 
  * Returns the `ipBlock`, as YAML, that admits the clients of a published port. Ports that are not on loopback need no
  * extra block for docker-proxy, because its source address is outside the mesh's range too.
  */
-function blockFor(cluster: Cluster, publication: Publication, host: HostView): string {
-  const only = onlyClientOf(publication, host);
+function blockFor(cluster: Cluster, publication: Publication): string {
+  const only = onlyClientOf(publication);
   const { family } = publication.target;
   if (only !== undefined) return `{ cidr: "${only.text}/${family === "IPv4" ? 32 : 128}" }`;
   const [all, ...local] = family === "IPv4" ? ["0.0.0.0/0"] : ["::/0", "fe80::/10"];

@@ -18,10 +18,9 @@ import type { MemberAddresses } from "./member-addresses.ts";
 import { MeshObjects, uidOf } from "./mesh-objects.ts";
 import { Objects } from "./objects/objects.ts";
 import { OtherDomains } from "./other-domains.ts";
-import { addressesByTag, isAmong, withFloating } from "./pod-interface.ts";
+import { addressesByTag, egressAddressesOf, isAmong, withFloating } from "./pod-interface.ts";
 import { type PolicyDomain, policyDomainOf } from "./policy-domain.ts";
 import { proxyGuard } from "./proxy-guard.ts";
-import { egressAddressesOfAll, readHost } from "./published-ports.ts";
 import { ResolvedAddresses } from "./resolved-addresses.ts";
 
 export class MeshDomain implements PolicyDomain {
@@ -89,7 +88,7 @@ export class MeshDomain implements PolicyDomain {
   place(): void {
     const rows = this.rows();
     const here = addressesByTag(rows.map((row) => [uidOf(this.#deps.self, idOf(row)), withFloating(row)]));
-    this.objects.place(here, egressAddressesOfAll(rows));
+    this.objects.place(here, [...new Set(rows.flatMap(egressAddressesOf))]);
     this.objects.resolved = this.resolved.read(rows, this.objects.policies);
   }
 
@@ -119,7 +118,7 @@ export class MeshDomain implements PolicyDomain {
       ...this.shared.warnings(rows),
       ...(isDedicatedNode ? nonPodWarnings(rows) : []),
       ...(isFiltering && rows.some(({ published }) => published)
-        ? closedPortWarnings(this.objects, readHost(rows, this.#deps.platform.readHostNetwork()))
+        ? closedPortWarnings(this.objects, rows, this.#deps.platform.readHostNetwork())
         : []),
       ...(isFiltering && rows.some(({ allowed }) => allowed?.length)
         ? this.#allowedAddressWarnings(rows, compiled)

@@ -8,7 +8,7 @@ import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
 import { Enforcement } from "./enforcement.ts";
 import { EstablishedConnections, type EstablishedDeps } from "./established.ts";
 import type { PolicyTable } from "./listing.ts";
-import type { HostNetwork } from "./published-ports.ts";
+import type { HostNetwork } from "./viewpoint.ts";
 
 export interface PolicyPlatform {
   /** Creates the writer of one nftables table. */

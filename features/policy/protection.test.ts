@@ -79,7 +79,7 @@ test("the result follows a change of policies, and is unknown for an address who
   const stateAt = (address: string, cluster?: string) => {
     const snapshot = snapshotOf(objects);
     const domains = { at: () => cluster, serving: () => undefined };
-    const host = { addresses: [], egressAddresses: [], publications: [], hasProxy: false, domains };
+    const host = { addresses: [], egressAddresses: [], domains };
     const find = protectionFinder({ mesh: snapshot, kubernetes: snapshot }, () => ({ source: "mesh", objects, host }));
     return find(address).state;
   };

@@ -3,15 +3,15 @@
  * ends and the exemptions. Each end is still judged by the policies of its own domain (`relationAcross`).
  */
 import { type Cidr, cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
+import { isLoopback } from "../../base/ip.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import type { Objects, PodSource } from "./objects/objects.ts";
 import { belongsTo } from "./other-domains.ts";
-import { judgedAddresses, withFloating } from "./pod-interface.ts";
+import { egressAddressesOf, judgedAddresses, withFloating } from "./pod-interface.ts";
 import { policyDomainOf } from "./policy-domain.ts";
-import { type HostNetwork, type HostView, publishedAt, readHost } from "./published-ports.ts";
-import type { Ends } from "./verdict.ts";
+import type { Ends, PolicyDomains } from "./verdict.ts";
 
 /**
  * The Kubernetes Service ranges that clusters offer to the mesh, and this node's anonymous client, which is the address
@@ -22,10 +22,24 @@ export interface Services {
   readonly client: Cidr | undefined;
 }
 
+/** The host's own network configuration. */
+export interface HostNetwork {
+  readonly addresses: readonly string[];
+  /** The host's addresses on Docker's egress bridge, without link-local ones. */
+  readonly egressGateways: readonly string[];
+  /** Whether Docker runs `docker-proxy`. It is false with dockerd's `--userland-proxy=false`. */
+  readonly hasProxy: boolean;
+}
+
 interface Viewpoint {
   readonly source: PodSource;
   readonly objects: Cluster;
-  readonly host: HostView;
+  readonly host: {
+    readonly addresses: readonly string[];
+    /** The addresses of this host's containers on Docker's egress interface. */
+    readonly egressAddresses: readonly string[];
+    readonly domains: PolicyDomains;
+  };
 }
 
 export type Viewpoints = (ends: Ends, objectsOf: (source: PodSource) => Cluster) => Viewpoint;
@@ -45,27 +59,29 @@ interface HostFacts {
  */
 export function readViewpoints(facts: HostFacts): Viewpoints {
   const { rows, cluster, services } = facts;
-  const host = readHost(rows, facts.network);
   // Leave out the anonymous client's address. It is on an interface of the node, but is not exempt from policies as the
   // node is.
   const client = services.client && formatIpv4(services.client.address);
-  const addresses = host.addresses.filter((text) => text !== client);
+  const addresses = facts.network.addresses.filter((text) => text !== client);
   const serving = (text: string) => {
     const address = parseIpv4(text);
     return services.offers.find(({ network }) => address !== undefined && cidrContains(network, address))?.cluster;
   };
+  const mayBePublished = (text: string) =>
+    (isLoopback(text) || addresses.includes(text)) && rows.some(({ published }) => published);
+  const egressAddresses = rows.flatMap(egressAddressesOf);
   const local = localDomains(facts);
   const domainAt = (address: string) => local.get(address) ?? remoteDomainAt(address, facts);
   return ({ from, to }, objectsOf) => {
     const hasPod = [from, to].some(({ text }) => domainAt(text) === "kubernetes");
-    const hasContainer = [from, to].some(({ text }) => local.get(text) === "mesh") || publishedAt(to, host).length > 0;
+    const hasContainer = [from, to].some(({ text }) => local.get(text) === "mesh") || mayBePublished(to.text);
     const source = cluster === undefined || (hasContainer && !hasPod) ? "mesh" : "kubernetes";
     const at = (address: string) => {
       const domain = domainAt(address);
       if (domain === undefined || domain === source) return undefined;
       return typeof domain === "object" ? domain.decidedIn : objectsOf(domain);
     };
-    return { source, objects: objectsOf(source), host: { ...host, addresses, domains: { at, serving } } };
+    return { source, objects: objectsOf(source), host: { addresses, egressAddresses, domains: { at, serving } } };
   };
 }
 
