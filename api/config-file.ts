@@ -20,6 +20,7 @@ export interface ConfigFile {
 export function parseConfigFile(text: string, path: string): ConfigFile {
   const settings = new Map<string, Setting>();
   let targets: readonly string[] = [];
+  const unknown = new Map<string, string>();
   text.split("\n").forEach((whole, index) => {
     const { content, name, value = "" } = splitLine(whole);
     if (content === "") return;
@@ -27,12 +28,26 @@ export function parseConfigFile(text: string, path: string): ConfigFile {
     if (name === undefined)
       throw invalidSetting(source, `${JSON.stringify(content)} is not of the form name = value`, path);
     if (name === "peers") targets = value.split(/[\s,]+/).filter((word) => word !== "");
+    else if (name !== "password" && !launchOptions.some((option) => option.name === name)) unknown.set(name, source);
     else {
       optionNamed(name, source);
       settings.set(name, { value, source });
     }
   });
+  if (unknown.size > 0) throw unknownOptionsError(unknown, path);
   return { settings, targets };
+}
+
+/**
+ * An unknown option is never ignored, because it may be a restriction that a newer release has stored.
+ * @param sources the line of each unknown option, by the option's name
+ */
+function unknownOptionsError(sources: ReadonlyMap<string, string>, path: string): WeaveError {
+  const names = [...sources.keys()];
+  const [line = path] = sources.values();
+  const [source, noun, them] = names.length === 1 ? [line, "option", "it"] : [path, "options", "them"];
+  const cause = `unknown ${noun} ${names.join(", ")}, perhaps from a newer release`;
+  return invalidSetting(source, `${cause}. To remove ${them}, run: weave set --default ${names.join(" ")}`, path);
 }
 
 /**
@@ -53,7 +68,7 @@ export function optionNamed(name: string, source: string): { readonly value: str
   if (name === "password")
     throw invalidSetting(source, "write the password into a file, and name that with password-file");
   const option = launchOptions.find((candidate) => candidate.name === name);
-  if (option === undefined) throw invalidSetting(source, `unknown setting ${name}; see weave launch --help-all`);
+  if (option === undefined) throw invalidSetting(source, `unknown option ${name}; see weave launch --help-all`);
   return option;
 }
 

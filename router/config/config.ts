@@ -13,6 +13,7 @@ import { defaultPort } from "../../api/defaults.ts";
 import { configFile, launchOptions } from "../../api/launch-options.ts";
 import { type Cidr, cidrContains, cidrsOverlap, formatCidr, parseCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
+import { WeaveError } from "../../base/error.ts";
 import { parseNetwork } from "../../base/ip.ts";
 import type { FastPathChoice } from "../../datapath/kernel/settings.ts";
 import { type Cipher, ciphers } from "../../datapath/suite.ts";
@@ -68,7 +69,23 @@ export function readConfig(sources: ConfigSources): RouterConfig {
   const fromFlags = parseArguments(sources.arguments);
   const settings = new Settings(new Map([...fromFile.settings, ...fromFlags.settings]));
   const targets = fromFlags.targets.length > 0 ? fromFlags.targets : fromFile.targets;
-  return Object.freeze(checked(settings, targets, sources));
+  try {
+    return Object.freeze(checked(settings, targets, sources));
+  } catch (error) {
+    throw withRemovalAdvice(error, fromFile);
+  }
+}
+
+/** Without one of these options, a host would lose its mesh or its identity. */
+const neverRemoved = ["ipalloc-range", "mode", "state-dir", "password-file", "open", "join"];
+
+/** If the error is about a stored value, adds the command that removes it. A newer release may have stored the value. */
+function withRemovalAdvice(error: unknown, { settings }: ConfigFile): unknown {
+  if (!(error instanceof WeaveError) || error.code !== "CONFIG_INVALID") return error;
+  const [name] = [...settings].find(([, { source }]) => source === error.facts["option"]) ?? [];
+  if (name === undefined || neverRemoved.includes(name)) return error;
+  const text = `${error.message}. To return to the default, run: weave set --default ${name}`;
+  return new WeaveError(error.code, text, error.facts);
 }
 
 function parseArguments(args: readonly string[]): ConfigFile {

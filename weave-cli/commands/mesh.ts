@@ -146,7 +146,7 @@ export function addCommands(program: Command): void {
       ["set --default relay", ""],
     ],
   })
-    .option("--default", "return the named options to their defaults")
+    .option("--default", "return the named options to their defaults, or remove options of a newer release")
     .action(lazily(async () => (await import("../launch/set.ts")).set));
 
   command(program, {

@@ -1,16 +1,17 @@
 /** `weave set`: lists the stored options, or changes some and restarts the router with them. */
-import { mkdirSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { invalidSetting, optionNamed, parseConfigFile } from "../../api/config-file.ts";
 import { configFile, launchOptions, oneTimeOptions } from "../../api/launch-options.ts";
 import type { LaunchOrders } from "../../api/launch-orders.ts";
 import { runPaths } from "../../api/paths.ts";
 import type { StatusView } from "../../api/status.ts";
+import { WeaveError } from "../../base/error.ts";
 import { assertRoot, cliError } from "../error.ts";
 import { note, print } from "../output.ts";
 import { table } from "../render.ts";
 import { supervisorPid } from "../service/processes.ts";
-import { checkOrders, runningRouter, runsAs, startRouter } from "../service/router-service.ts";
+import { checkOrders, lastFailure, runningRouter, runsAs, startRouter } from "../service/router-service.ts";
 import { adoptProxy, proxyDraft, storeWithProxy } from "../service/stored-proxy.ts";
 import { hasIdentity, readSettings, storedValue, withChanges } from "../service/stored-settings.ts";
 import { isRouterUnit } from "../service/systemd.ts";
@@ -45,7 +46,11 @@ export async function set(words: readonly string[], options: SetOptions): Promis
     configuration: withChanges(readSettings(), changes),
     arguments: [...changes].flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`])),
   };
-  await checkOrders(orders);
+  const problem = await problemWith(orders);
+  // A file with several errors must be repairable with one removal at a time, because each check stops at the first.
+  const isRepair =
+    problem && isDefault && (await problemWith({ configuration: readSettings(), arguments: [] })) !== undefined;
+  if (problem && !isRepair) throw problem;
   const running = await runningRouter();
   const isStored = orders.configuration === readSettings();
   if (running !== undefined || hasIdentity())
@@ -55,6 +60,11 @@ export async function set(words: readonly string[], options: SetOptions): Promis
       if (changes.has(name) && changes.get(name) !== storedValue(name) && !isConfirmation)
         throw invalidSetting(name, remedy);
     }
+  if (problem) {
+    storeWithProxy(orders.configuration);
+    const text = `removed ${words.join(", ")}, but the router cannot start with the other options: ${problem.message}`;
+    throw new WeaveError(problem.code, text, problem.facts);
+  }
   const wish = changes.get("name");
   if (running !== undefined && wish !== undefined && wish !== running.router.name)
     throw invalidSetting(
@@ -66,9 +76,22 @@ export async function set(words: readonly string[], options: SetOptions): Promis
   const advice = serviceRangeAdvice(readSettings(), orders.configuration);
   if (restarted) await restart(orders, running.router, json);
   else storeWithProxy(orders.configuration);
+  // Otherwise `weave status` would still ask for the change that was just made.
+  if (!isStored && lastFailure()?.code === "CONFIG_INVALID") rmSync(paths.failure, { force: true });
   if (advice !== undefined && (running !== undefined || hasIdentity())) note(`weave: ${advice}`);
   print({ json }, { changed: restarted || !isStored, restarted }, () =>
     running ? `stored in ${configFile}, and in effect` : `stored in ${configFile} for the next start of the router`,
+  );
+}
+
+/** Returns the error with which the router would refuse these options, if any. */
+function problemWith(orders: LaunchOrders): Promise<WeaveError | undefined> {
+  return checkOrders(orders).then(
+    () => undefined,
+    (error: WeaveError) => {
+      if (error.code === "CONFIG_INVALID") return error;
+      throw error;
+    },
   );
 }
 
@@ -85,6 +108,8 @@ export function serviceRangeAdvice(before: string, after: string): string | unde
 function changeOf(word: string, isDefault: boolean): readonly [string, string | undefined] {
   const [name = "", value] = word.split(/=(.*)/s);
   if (name === "peers") throw invalidSetting(name, "use weave connect to add or remove peers");
+  // A stored option can be removed even if this release does not know it.
+  if (isDefault && value === undefined && storedValue(name) !== undefined) return [name, undefined];
   const option = optionNamed(name, name);
   if (isDefault && value !== undefined) throw invalidSetting(name, "--default takes only the names of options");
   if (isDefault) return [name, undefined];

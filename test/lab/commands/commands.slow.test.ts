@@ -475,6 +475,17 @@ describe("stop, launch and reset", () => {
     expect(await done("logs")).toBe("last words\n");
     await inside("h1", "rm", "/etc/weave/log");
 
+    // After a downgrade, each error names a command that works.
+    await inside("h1", "sh", "-c", "printf 'motd = hi\\nlog-level = chatty\\nsafe = 1\\n' >/etc/weave/weave.conf");
+    const adviceOf = async (...words: string[]) =>
+      /run: weave ([a-z -]+)/.exec((await on("h1", ...words)).stderr)?.[1]?.trim() ?? "";
+    const first = await adviceOf("launch");
+    expect(first).toBe("set --default motd safe");
+    const second = await adviceOf(...first.split(" "));
+    expect(second).toBe("set --default log-level");
+    await done(...second.split(" "));
+    expect([await stored(), await adviceOf("status")]).toEqual(["", ""]);
+
     // The configuration file supplies the options that no flag sets.
     await inside("h1", "sh", "-c", "printf 'mtu = 1200\\nconn-limit = 70\\npeers = h2\\n' >/etc/weave/weave.conf");
     const launched = await json<StatusView>("launch", "--conn-limit=80");
