@@ -5284,7 +5284,13 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy:
     get:
-      summary: Get the policies that select containers of this host, with the connections that each rule allowed
+      summary: Get the policies, with the containers that they match and the connections that each rule allowed here
+      parameters:
+        - name: policy
+          in: query
+          required: false
+          description: "Lists the matching containers of this policy: `namespace/name`, or a name."
+          schema: {type: string}
       responses:
         "200":
           description: Success
@@ -7839,6 +7845,13 @@ components:
             reason."
         problem: {anyOf: [{type: string}, {type: "null"}]}
       required: [state, problem]
+    PolicyStatusRequest:
+      type: object
+      properties:
+        policy:
+          type: string
+          description: "Lists the matching containers of this policy: `namespace/name`, or a name."
+      required: []
     PolicyStatusView:
       type: object
       properties:
@@ -7861,6 +7874,10 @@ components:
           items: {$ref: "#/components/schemas/PolicyView"}
           description: On a Kubernetes node, `policies` lists the cluster's policies, and this field lists the mesh's policies,
             which protect all containers that are not pods.
+        offlineHosts:
+          type: array
+          items: {type: string}
+          description: "The hosts whose containers count as they were last announced; absent: none."
         otherClusters:
           type: array
           items: {type: string}
@@ -7897,12 +7914,63 @@ components:
           type: array
           items: {type: string}
           description: The pods of this host that it selects, as `namespace/name`.
+        subjects:
+          type: object
+          properties:
+            selector: {type: string, description: "The selectors in words, such as `app=web in the namespace shop`."}
+            count: {type: integer, description: The matching containers or pods on all hosts.}
+            offline: {type: integer, description: Those of `count` whose host is offline.}
+            hidden:
+              type: integer
+              description: "Further containers that may match: their host hides the value of a label that is tested."
+            containers:
+              type: array
+              items:
+                type: object
+                properties:
+                  name: {type: string}
+                  host: {anyOf: [{type: string}, {type: "null"}]}
+                  isOffline: {type: boolean}
+                required: [name, host, isOffline]
+              description: The matching containers. Present only in a policy that the request names.
+          required: [selector, count, offline, hidden]
+          description: The pods of all hosts that it selects.
         rules:
           type: array
           items:
             type: object
             properties:
               rule: {type: string, description: "`ingress 1`, numbered as in the policy."}
+              selections:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    selector: {type: string, description: "The selectors in words, such as `app=web in the namespace shop`."}
+                    count: {type: integer, description: The matching containers or pods on all hosts.}
+                    offline: {type: integer, description: Those of `count` whose host is offline.}
+                    hidden:
+                      type: integer
+                      description: "Further containers that may match: their host hides the value of a label that is tested."
+                    containers:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          name: {type: string}
+                          host: {anyOf: [{type: string}, {type: "null"}]}
+                          isOffline: {type: boolean}
+                        required: [name, host, isOffline]
+                      description: The matching containers. Present only in a policy that the request names.
+                  required: [selector, count, offline, hidden]
+                description: The peers that the rule selects by their labels.
+              otherPeers:
+                type: array
+                items: {type: string}
+                description: "Its other peers in words: networks, domain names, or `any address`."
+              ports:
+                anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                description: "Its ports, such as `TCP 5432`; null: all traffic."
               name: {type: string, description: The rule's name in the policy.}
               action:
                 enum: [Accept, Deny, Pass]
@@ -7914,8 +7982,8 @@ components:
               connections:
                 anyOf: [{type: integer}, {type: "null"}]
                 description: "New connections that the rule accepted or denied on this host; null: unknown, or a Pass rule."
-            required: [rule, connections]
-      required: [namespace, name, directions, pods, rules]
+            required: [rule, selections, otherPeers, ports, connections]
+      required: [namespace, name, directions, pods, subjects, rules]
     ProbesRequest:
       type: object
       properties:

@@ -21,6 +21,24 @@ export const PolicyStateView = v.object({
   problem: v.nullable(v.string()),
 });
 
+export type SelectionView = Json<typeof SelectionView>;
+const SelectionView = v.object({
+  selector: about(v.string(), "The selectors in words, such as `app=web in the namespace shop`."),
+  count: about(integer, "The matching containers or pods on all hosts."),
+  offline: about(integer, "Those of `count` whose host is offline."),
+  hidden: about(integer, "Further containers that may match: their host hides the value of a label that is tested."),
+  containers: v.optional(
+    about(
+      v.array(v.object({ name: v.string(), host: v.nullable(v.string()), isOffline: v.boolean() })),
+      "The matching containers. Present only in a policy that the request names.",
+    ),
+  ),
+});
+
+export const PolicyStatusRequest = v.object({
+  policy: v.optional(about(v.string(), "Lists the matching containers of this policy: `namespace/name`, or a name.")),
+});
+
 export type PolicyView = Json<typeof PolicyView>;
 export const PolicyView = v.object({
   namespace: policyNamespace,
@@ -29,9 +47,13 @@ export const PolicyView = v.object({
   priority: v.optional(integer),
   directions: about(v.array(v.picklist(["ingress", "egress"])), "The directions in which it applies to pods."),
   pods: about(v.array(v.string()), "The pods of this host that it selects, as `namespace/name`."),
+  subjects: about(SelectionView, "The pods of all hosts that it selects."),
   rules: v.array(
     v.object({
       rule: about(v.string(), "`ingress 1`, numbered as in the policy."),
+      selections: about(v.array(SelectionView), "The peers that the rule selects by their labels."),
+      otherPeers: about(v.array(v.string()), "Its other peers in words: networks, domain names, or `any address`."),
+      ports: about(v.nullable(v.array(v.string())), "Its ports, such as `TCP 5432`; null: all traffic."),
       name: ruleName,
       action: v.optional(about(action, "Absent in a NetworkPolicy, whose rules all accept.")),
       deniesOtherDomains: v.optional(
@@ -58,6 +80,9 @@ export const PolicyStatusView = v.object({
       v.array(PolicyView),
       "On a Kubernetes node, `policies` lists the cluster's policies, and this field lists the mesh's policies, which protect all containers that are not pods.",
     ),
+  ),
+  offlineHosts: v.optional(
+    about(v.array(v.string()), "The hosts whose containers count as they were last announced; absent: none."),
   ),
   otherClusters: v.optional(
     about(v.array(v.string()), "The clusters whose policies this host cannot know; absent: none."),

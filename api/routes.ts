@@ -74,6 +74,7 @@ import {
   PolicyChangesRequest,
   PolicyObjectsRequest,
   PolicyRefusalsView,
+  PolicyStatusRequest,
   PolicyStatusView,
 } from "./policy.ts";
 import { PolicySuggestionRequest, PolicySuggestionView } from "./policy-suggestion.ts";
@@ -409,7 +410,8 @@ export const routes = {
   ...namesRoutes,
 
   "GET /v1/policy": {
-    summary: "Get the policies that select containers of this host, with the connections that each rule allowed",
+    summary: "Get the policies, with the containers that they match and the connections that each rule allowed here",
+    request: PolicyStatusRequest,
     answer: PolicyStatusView,
   },
   "GET /v1/policy/ends": {

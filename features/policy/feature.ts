@@ -29,7 +29,7 @@ type PolicyRoute = Exclude<Extract<keyof Handlers, `${string} /v1/policy${string
 
 function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
   return {
-    "GET /v1/policy": () => policy.status(),
+    "GET /v1/policy": (request) => policy.status(request.policy),
     "GET /v1/policy/ends": ({ from, to }) => policy.ends(from, to),
     "POST /v1/policy/objects": ({ manifests, allowOutdated }) => {
       if (!allowOutdated) policy.refuseOutdated(manifests);

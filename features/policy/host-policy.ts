@@ -44,6 +44,7 @@ import { judgedAddresses } from "./pod-interface.ts";
 import { endsMeant, namedEndView, nodeStatusView, policyAppliedView, policyStatusView } from "./policy-view.ts";
 import { protectionFinder } from "./protection.ts";
 import { type DomainPolicies, keysTestedBy } from "./selected-labels.ts";
+import { hostsOfPods } from "./selections.ts";
 import { refuseServiceRange } from "./service-range.ts";
 import { unlabelledEnd } from "./unlabelled-end.ts";
 import { readViewpoints, type Viewpoints } from "./viewpoint.ts";
@@ -305,14 +306,19 @@ export class HostPolicy {
       await this.#meshRules.controller.applied();
   }
 
-  async status(): Promise<PolicyStatusView> {
+  /** @param named the id or name of the policy whose matching containers are listed */
+  async status(named?: string): Promise<PolicyStatusView> {
     const { hasAgent, objects } = this.#cluster;
     const [meshCounts, clusterCounts] = await Promise.all([this.#meshRules.counts(), this.#clusterRules.counts()]);
-    const ofMesh = policyStatusView(this.#mesh.objects, this.state(), meshCounts);
+    const { hostOf, offlineHosts } = hostsOfPods(this.#deps, this.#mesh.objects);
+    const ofMesh = policyStatusView(this.#mesh.objects, this.state(), meshCounts, hostOf, named);
     const clusters = new Set(this.#deps.members().hosts.flatMap(({ peer }) => this.#deps.clusterOf(peer) ?? []));
     const otherClusters = [...clusters].filter((name) => !hasAgent || name !== objects.cluster).sort();
     return {
-      ...(hasAgent ? nodeStatusView(policyStatusView(objects, this.state(), clusterCounts), ofMesh) : ofMesh),
+      ...(hasAgent
+        ? nodeStatusView(policyStatusView(objects, this.state(), clusterCounts, hostOf, named), ofMesh)
+        : ofMesh),
+      ...(offlineHosts.length > 0 && { offlineHosts }),
       ...(otherClusters.length > 0 && { otherClusters }),
     };
   }

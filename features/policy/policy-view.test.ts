@@ -77,10 +77,11 @@ test("what the kernel does not tell is no zero", () => {
   const [policy] = objects.policies.values();
   const [letting] = policy?.ingress ?? [];
   const view = (counts: ReadonlyMap<string, number> | undefined) => {
-    const { dropped, policies } = policyStatusView(objects, state, counts);
+    const { dropped, policies } = policyStatusView(objects, state, counts, () => undefined);
     return [dropped.ingress, policies[0]?.pods, policies[0]?.rules];
   };
-  const rule = { rule: "ingress 1", connections: 7 };
+  const selections = [{ selector: "all containers in the namespace shop", count: 2, offline: 0, hidden: 0 }];
+  const rule = { rule: "ingress 1", selections, otherPeers: [], ports: null, connections: 7 };
   expect(view(new Map([[counterOf(letting!), 7]]))).toEqual([0, ["shop/web"], [rule]]);
   expect(view(undefined)).toEqual([null, ["shop/web"], [{ ...rule, connections: null }]]);
 });

@@ -7,6 +7,7 @@ import type {
   PolicyStateView,
   PolicyStatusView,
   PolicyView,
+  SelectionView,
 } from "../../api/policy.ts";
 import { type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { dropCounter } from "../../host/nftables/rules.ts";
@@ -14,19 +15,24 @@ import { counterOf } from "./compiler/classes.ts";
 import { byPrecedence, policiesOn } from "./compiler/subjects.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
-import type { Pod } from "./objects/pod.ts";
-import { type Direction, directions, type Policy, type Rule, selectsPod } from "./objects/policy.ts";
+import { noNamespace, type Pod } from "./objects/pod.ts";
+import { type Direction, directions, type PodPeer, type Policy, type Rule, selectsPod } from "./objects/policy.ts";
 import { requiredLabels } from "./objects/selector.ts";
+import { peerText, portText } from "./rule-text.ts";
+import { type HostOf, selectionFinder } from "./selections.ts";
 import { type Ends, identifies, isOfClusterPolicy, podAt } from "./verdict.ts";
 
 /**
  * Builds the API's status of one policy domain.
  * @param counts the new connections for each nftables counter, or undefined if the kernel's counters cannot be read
+ * @param named the id or name of the policy whose matching containers are listed
  */
 export function policyStatusView(
   cluster: Cluster,
   state: PolicyStateView,
   counts: ReadonlyMap<string, number> | undefined,
+  hostOf: HostOf,
+  named?: string,
 ): PolicyStatusView {
   const countOf = (name: string) => (counts === undefined ? null : (counts.get(name) ?? 0));
   const here = [...cluster.pods.values()].filter(({ isHere }) => isHere);
@@ -34,6 +40,32 @@ export function policyStatusView(
   const uncovered = here
     .filter((pod) => pod.ownNetworks?.length && isSelected(pod))
     .map(({ id, ownNetworks = [] }) => ({ pod: id, ownNetworks: ownNetworks.map(({ name }) => name) }));
+  const groups = cluster.podGroups.all.map(({ pods }) => pods).filter(([pod]) => pod?.namespace !== noNamespace);
+  const ownGroups = groups.filter(([pod]) => pod?.otherDomain === undefined);
+  const [findPeers, findSubjects] = [
+    selectionFinder(cluster, groups, hostOf),
+    selectionFinder(cluster, ownGroups, hostOf),
+  ];
+  const viewOf = (policy: Policy): PolicyView => {
+    const { id, tier, priority, subjects } = policy;
+    const name = id.slice(id.indexOf("/") + 1);
+    const hasNames = named === id || named === name;
+    return {
+      namespace: id.includes("/") ? id.slice(0, id.indexOf("/")) : "",
+      name,
+      ...(tier !== "NetworkPolicy" && { tier, priority }),
+      directions: directions.filter((direction) => policy[direction] !== undefined),
+      pods: selectedBy(policy, here, cluster)
+        .map((pod) => pod.id)
+        .sort(),
+      subjects: findSubjects(subjects, hasNames),
+      rules: ruleViews(
+        policy,
+        (peer) => findPeers(peer, hasNames),
+        (rule) => countOf(counterOf(rule)),
+      ),
+    };
+  };
   return {
     ...state,
     ...(uncovered.length > 0 && { uncovered }),
@@ -42,7 +74,7 @@ export function policyStatusView(
       // Where this host can read a record, it lists the record's own policy.
       .filter(({ closure }) => closure?.isClosedHere !== false)
       .sort(byPrecedence)
-      .map((policy) => policyView(policy, selectedBy(policy, here, cluster), (rule) => countOf(counterOf(rule)))),
+      .map(viewOf),
   };
 }
 
@@ -87,25 +119,31 @@ function selectedBy({ subjects }: Policy, pods: readonly Pod[], { namespaces }: 
   return pods.filter((pod) => pod.otherDomain === undefined && selectsPod(subjects, pod, namespaces));
 }
 
-function policyView(policy: Policy, selected: readonly Pod[], countOf: (rule: Rule) => number | null): PolicyView {
-  const { id, tier, priority } = policy;
-  const rules = directions.flatMap((direction) => policy[direction] ?? []).filter((rule) => !rule.isForStrangers);
-  return {
-    namespace: id.includes("/") ? id.slice(0, id.indexOf("/")) : "",
-    name: id.slice(id.indexOf("/") + 1),
-    ...(tier !== "NetworkPolicy" && { tier, priority }),
-    directions: directions.filter((direction) => policy[direction] !== undefined),
-    pods: selected.map((pod) => pod.id).sort(),
-    rules: rules.map((rule) => ({
-      rule: rule.id.slice(id.length + 1),
+function ruleViews(
+  policy: Policy,
+  find: (peer: PodPeer) => SelectionView,
+  countOf: (rule: Rule) => number | null,
+): PolicyView["rules"] {
+  const rules = directions.flatMap((direction) => policy[direction] ?? []);
+  const deniesStrangers = new Set(rules.filter((rule) => rule.isForStrangers).map(({ id }) => id));
+  return rules
+    .filter((rule) => !rule.isForStrangers)
+    .map((rule) => ({
+      rule: rule.id.slice(policy.id.length + 1),
+      selections: (rule.peers ?? []).filter((peer) => peer.kind === "pods").map(find),
+      otherPeers: [
+        ...(rule.peers?.filter((peer) => peer.kind === "block").map(peerText) ?? ["any address"]),
+        ...(rule.domainNames ?? []),
+        ...(deniesStrangers.has(rule.id) ? ["addresses in the mesh that no known container or host has"] : []),
+      ],
+      ports: rule.ports?.map(portText) ?? null,
       ...(rule.name && { name: rule.name }),
       ...(isOfClusterPolicy(rule) && { action: rule.action }),
       ...(rule.peers?.some((peer) => peer.kind === "pods" && peer.otherDomains === "all") && {
         deniesOtherDomains: true,
       }),
       connections: rule.action === "Pass" ? null : countOf(rule),
-    })),
-  };
+    }));
 }
 
 /** Names one end of a connection. `own` lists the addresses that this host's containers have outside the mesh. */

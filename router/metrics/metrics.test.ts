@@ -111,7 +111,14 @@ function policyReading(rules: number, state: PolicyStateView = inForce): Reading
     name,
     directions: ["ingress"],
     pods,
-    rules: Array.from({ length: rules }, (_, at) => ({ rule: `ingress ${at + 1}`, connections: at })),
+    subjects: { selector: "app=db in the namespace shop", count: 1, offline: 0, hidden: 0 },
+    rules: Array.from({ length: rules }, (_, at) => ({
+      rule: `ingress ${at + 1}`,
+      selections: [],
+      otherPeers: [],
+      ports: null,
+      connections: at,
+    })),
   });
   const policies = [policy("here", ["shop/db"]), policy("elsewhere", [])];
   return {

@@ -87,6 +87,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     record: host.record,
     ipam: () => ({ ...host.context.ipam(), range }),
     addressUsers: () => addressUsers,
+    present: () => new Set(),
     clock,
     platform,
     responses: {

@@ -68,14 +68,15 @@ export function addCommands(program: Command): void {
   command(policy, {
     usage: "ls",
     summary: "List policies with their containers and connections",
-    details: "Containers and connections are those of this host.",
+    details:
+      "Counts the matching containers of all hosts, and points out selectors that match none. A confined host knows only the containers of its networks. Connections are those of this host.",
     examples: [["policy ls", ""]],
   }).action(lazily(async () => (await import("../policy/policy.ts")).list));
 
   command(policy, {
     usage: "show <policy>",
-    summary: "Show a policy's containers and each rule's connections",
-    details: "Containers and connections are those of this host.",
+    summary: "Show a policy's rules and the containers that they match",
+    details: "Lists the matching containers of all hosts. Connections are those of this host.",
     examples: [
       ["policy show shop/db", ""],
       ["policy show db", "if only one namespace has it"],

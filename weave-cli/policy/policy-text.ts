@@ -1,7 +1,7 @@
 /** `weave policy ls` and `show` as text. Pure functions of the API's answers. */
-import type { PolicyStateView, PolicyStatusView, PolicyView } from "../../api/policy.ts";
+import type { PolicyStateView, PolicyStatusView, PolicyView, SelectionView } from "../../api/policy.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
-import { labelled, table } from "../render.ts";
+import { labelled, plural, table } from "../render.ts";
 
 /** Describes the state of policy enforcement for `weave status`. Returns undefined for a host without policies. */
 export function policyStateText(view: PolicyStateView | undefined): string | undefined {
@@ -11,8 +11,8 @@ export function policyStateText(view: PolicyStateView | undefined): string | und
 
 /**
  * @example
- * POLICY   ISOLATES  SELECTS HERE  ALLOWED
- * shop/db  ingress   1             12
+ * POLICY   ISOLATES  CONTAINERS     ON THIS HOST  ALLOWED HERE
+ * shop/db  ingress   3 (1 offline)  1             12
  *
  * refused on this host: 0 connections from containers, 3 to containers
  */
@@ -22,7 +22,12 @@ export function policiesText(status: PolicyStatusView): string {
   const heading = ofContainers.length > 0 ? ["The mesh's policies for this node's containers:"] : [];
   const tables = [...tablesOf(policies), ...heading, ...ofContainers];
   const counts = `refused on this host: ${countText(dropped.egress)} connections from containers, ${countText(dropped.ingress)} to containers`;
-  const notes = [...stateNotes(status), ...domainNotes(status), ...(status.uncovered ?? []).flatMap(ownNetworkNotes)];
+  const notes = [
+    ...stateNotes(status),
+    ...selectionNotes(status),
+    ...domainNotes(status),
+    ...(status.uncovered ?? []).flatMap(ownNetworkNotes),
+  ];
   return [tables.length === 0 ? "no policies" : [...tables, counts].join("\n\n"), ...notes].join("\n");
 }
 
@@ -32,6 +37,7 @@ function tablesOf(policies: readonly PolicyView[]): readonly string[] {
     .map((policy) => [
       policyIdOf(policy),
       policy.directions.join(", "),
+      matchesText(policy.subjects),
       String(policy.pods.length),
       countText(totalOf(policy)),
     ]);
@@ -43,6 +49,7 @@ function tablesOf(policies: readonly PolicyView[]): readonly string[] {
             policyIdOf(policy),
             policy.tier,
             String(policy.priority),
+            matchesText(policy.subjects),
             String(policy.pods.length),
             countText(totalOf(policy)),
             countText(totalOf(policy, "Deny")),
@@ -50,9 +57,38 @@ function tablesOf(policies: readonly PolicyView[]): readonly string[] {
         ],
   );
   return [
-    [["CLUSTER POLICY", "TIER", "PRIORITY", "SELECTS HERE", "ALLOWED", "DENIED"], ...clusterRows],
-    [["POLICY", "ISOLATES", "SELECTS HERE", "ALLOWED"], ...rows],
+    [
+      ["CLUSTER POLICY", "TIER", "PRIORITY", "CONTAINERS", "ON THIS HOST", "ALLOWED HERE", "DENIED HERE"],
+      ...clusterRows,
+    ],
+    [["POLICY", "ISOLATES", "CONTAINERS", "ON THIS HOST", "ALLOWED HERE"], ...rows],
   ].flatMap((lines) => (lines.length > 1 ? [table(lines)] : []));
+}
+
+function matchesText({ count, offline, hidden }: SelectionView): string {
+  return `${count}${hidden > 0 ? ` to ${count + hidden}` : ""}${offline > 0 ? ` (${offline} offline)` : ""}`;
+}
+
+/** Points out selectors that match nothing, because they may be misspelt, and says why a count may be inexact. */
+function selectionNotes({ policies, meshPolicies = [], offlineHosts = [] }: PolicyStatusView): readonly string[] {
+  const all = [...policies, ...meshPolicies];
+  const selections = all.flatMap((policy) => [
+    { place: policyIdOf(policy), ...policy.subjects },
+    ...policy.rules.flatMap(({ rule, selections }) =>
+      selections.map((selection) => ({ place: `${policyIdOf(policy)} ${rule}`, ...selection })),
+    ),
+  ]);
+  const notes = selections.flatMap(({ place, selector, count, hidden }) => {
+    if (hidden > 0) return `${place}: ${hiddenText(hidden)}`;
+    return count === 0 ? `${place}: no container matches ${selector}` : [];
+  });
+  if (all.length > 0 && offlineHosts.length > 0)
+    notes.push(`the containers of offline hosts are counted as last announced: ${offlineHosts.join(", ")}`);
+  return notes.map((note) => `  ! ${note}`);
+}
+
+function hiddenText(count: number): string {
+  return `${plural(count, "container")} with hidden label values (weave.share-labels) may match`;
 }
 
 function domainNotes({ meshPolicies = [], otherClusters = [] }: PolicyStatusView): readonly string[] {
@@ -99,34 +135,52 @@ export function policyText(policy: PolicyView, isOfMesh = false): string {
     [
       ["Policy", policyIdOf(policy)],
       tier === undefined ? ["Isolates", policy.directions.join(" and ")] : ["Tier", `${tier}, priority ${priority}`],
-      ["Selects", policy.pods.length === 0 ? "none on this host" : policy.pods.join(", ")],
+      ["Selects", selectionText(policy.subjects)],
     ],
     width,
   );
   const note = isOfMesh ? "\n  ! it is a policy of the mesh, and protects only containers that are not pods" : "";
-  return [head + note, ...(tier === undefined ? rulesText(policy) : clusterRulesText(policy))].join("\n\n");
+  return [head + note, ...policy.rules.map(ruleText), ...missingRulesText(policy)].join("\n\n");
 }
 
-function clusterRulesText({ rules }: PolicyView): readonly string[] {
-  const rows = rules.map(({ rule, name = "-", action = "Accept", connections }) => [
-    rule,
-    name,
-    action,
-    action === "Pass" ? "-" : countText(connections),
-  ]);
-  return rows.length === 0 ? [] : [table([["RULE", "NAME", "ACTION", "CONNECTIONS"], ...rows])];
+/**
+ * @example
+ * ingress 1: allow (12 connections on this host)
+ *     from: app=web in the namespace shop
+ *             shop/web on h2
+ *    ports: TCP 5432
+ */
+function ruleText(view: PolicyView["rules"][number]): string {
+  const { rule, name, action = "Accept", connections, selections, otherPeers, ports } = view;
+  const verb = { Accept: "allow", Deny: "deny", Pass: "pass to the next tier" }[action];
+  const count = connections === null ? "" : ` (${plural(connections, "connection")} on this host)`;
+  const peers = [...selections.map(selectionText), ...otherPeers].join(nextLine);
+  const lines = [
+    [rule.startsWith("ingress") ? "from" : "to", peers || "nothing"],
+    ["ports", ports === null ? "all traffic" : ports.join(", ") || "none"],
+  ] as const;
+  return `${rule}${name === undefined ? "" : ` (${name})`}: ${verb}${count}\n${labelled(lines, width)}`;
 }
 
-function rulesText(policy: PolicyView): readonly string[] {
-  const rules = policy.rules.map(({ rule, connections }) => [rule, countText(connections)]);
-  const without = policy.directions.filter((direction) => !policy.rules.some(({ rule }) => rule.startsWith(direction)));
-  return [
-    ...(rules.length === 0 ? [] : [table([["RULE", "ALLOWED"], ...rules])]),
-    ...(without.length === 0 ? [] : [`no rule for ${without.join(" and ")}: all such connections are refused`]),
-  ];
+/** Returns the selector, and below it the containers that it matches. */
+function selectionText({ selector, containers = [], count, hidden }: SelectionView): string {
+  const lines = containers.map(
+    ({ name, host, isOffline }) => `${name}${host === null ? "" : ` on ${host}`}${isOffline ? " (offline)" : ""}`,
+  );
+  if (hidden > 0) lines.push(`! ${hiddenText(hidden)}`);
+  else if (count === 0) lines.push("! no container matches");
+  return [selector, ...lines].join(`${nextLine}  `);
+}
+
+function missingRulesText({ tier, directions, rules }: PolicyView): readonly string[] {
+  const without = directions.filter((direction) => !rules.some(({ rule }) => rule.startsWith(direction)));
+  if (tier !== undefined || without.length === 0) return [];
+  return [`no rule for ${without.join(" and ")}: such connections are denied, unless another policy allows them`];
 }
 
 const width = 8;
+/** Starts a line that is aligned with the values of `labelled`. */
+const nextLine = `\n${" ".repeat(width + 2)}`;
 
 /** Returns a note if the listed policies may not be in force on this host, with the reason. */
 function stateNotes({ state, problem }: PolicyStateView): readonly string[] {

@@ -62,7 +62,14 @@ const policy = (namespace: string, name: string, counts: readonly (number | null
   name,
   directions: ["egress", "ingress"],
   pods: ["shop/db-0"],
-  rules: counts.map((connections, at) => ({ rule: `ingress ${at + 1}`, connections })),
+  subjects: { selector: "app=db in the namespace shop", count: 1, offline: 0, hidden: 0 },
+  rules: counts.map((connections, at) => ({
+    rule: `ingress ${at + 1}`,
+    selections: [],
+    otherPeers: [],
+    ports: null,
+    connections,
+  })),
 });
 const policies = [policy("lab", "closed"), policy("shop", "closed"), policy("shop", "db", [3, 4])];
 

@@ -24,7 +24,7 @@ export async function list({ json = false }: OutputOptions): Promise<void> {
 }
 
 export async function show(name: string, { json = false }: OutputOptions): Promise<void> {
-  const { policies, meshPolicies = [] } = await new WeaveClient().call("GET /v1/policy");
+  const { policies, meshPolicies = [] } = await new WeaveClient().call("GET /v1/policy", { policy: name });
   const others = meshPolicies.filter(
     (meshPolicy) => !policies.some((policy) => policyIdOf(policy) === policyIdOf(meshPolicy)),
   );

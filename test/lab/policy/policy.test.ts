@@ -68,6 +68,10 @@ test("only an admin applies a policy, and it holds on all hosts, also after a re
   );
   expect(await welcomeNow()).toBe("web");
   expect(await lab.json("h1", "policy", "ls")).toMatchObject({ policies: [{ name: "db", pods: [`shop/${db.name}`] }] });
+  const shown = await sh("h3", "weave policy show db");
+  expect(shown).toMatch(
+    RegExp(`shop/${db.name} on h1\n.*from: app=web in the namespace shop\n +shop/${web.name} on h`, "s"),
+  );
   const poser = await lab.attach("h3", "--namespace shop2 --label app=web");
   await lab.reaches(poser, web.address);
   await labKill(lab.name, "h1", "router");
@@ -103,7 +107,7 @@ test("flows, the policy's counters and the metrics show what was allowed and wha
     );
   }
   expect(await sh("h1", "weave policy ls")).toMatch(
-    /^shop\/db +ingress +1 +[1-9].*^refused on this host: 0 .*, [1-9]/ms,
+    /^shop\/db +ingress +1 +1 +[1-9].*^refused on this host: 0 .*, [1-9]/ms,
   );
   const metrics = () => sh("h1", "curl -s --noproxy '*' 127.0.0.1:6782/metrics");
   await soon(metrics).toMatch(/^weave_policy_allowed_connections_total\{policy="shop\/db",rule="ingress 1"\} [1-9]/m);
@@ -159,7 +163,7 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   );
   await lab.apply(onlyWeb);
   expect(await welcome()).toBe("");
-  expect(await sh("h1", "weave policy show guard")).toMatch(/^ingress 1 +no-web +Deny +[1-9]/m);
+  expect(await sh("h1", "weave policy show guard")).toMatch(/^ingress 1 \(no-web\): deny \([1-9]/m);
   await sh("h1", "weave policy rm guard");
   expect(await welcomeNow()).toBe("web");
   await sh("h1", "weave policy rm shop/db");
@@ -246,6 +250,7 @@ test("the admin learns which hosts enforce a policy, and why the others do not",
   expect(await sh("h2", "weave status --ready --wait=60")).toMatch(/^ready\n/);
   for (const role of ["router", "datapath"] as const) await labKill(lab.name, "h3", role);
   await soon(() => ask("h1", { records })).toEqual({ applied: false, h1: "applied", h2: "applied", h3: "unreachable" });
+  expect((await lab.client("h1").call("GET /v1/policy")).offlineHosts).toEqual(["h3"]);
   await labStart(lab.name, "h3", { connected: true });
   await lab.settled("h1", "h2", "h3");
   expect(await ask("h1", { timeoutMs: 30_000 })).toEqual({
