@@ -1,5 +1,6 @@
 /** vitest's global setup. */
 import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 
 /**
@@ -8,4 +9,22 @@ import { join } from "node:path";
  */
 export function setup(): void {
   execFileSync("sh", [join(import.meta.dirname, "prepare-machine.sh")], { stdio: ["ignore", "ignore", "inherit"] });
+  preferSystemPython();
+}
+
+/**
+ * The tests start many short Python programs. Through the shim of a version manager such as pyenv, each start takes
+ * five times the CPU time. Only `python3` is redirected, so that the user's PATH still chooses all other programs.
+ */
+function preferSystemPython(): void {
+  const python = "/usr/bin/python3";
+  if (!existsSync(python)) return;
+  const folder = join(import.meta.dirname, "../../build/python");
+  mkdirSync(folder, { recursive: true });
+  try {
+    symlinkSync(python, join(folder, "python3"));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+  }
+  process.env["PATH"] = `${folder}:${process.env["PATH"]}`;
 }
