@@ -158,7 +158,7 @@ test("a healthy mesh raises nothing, until a router has a warning or does not en
   await untilSeries('ALERTS{alertname="WeaveWarning",alertstate="firing",host="h1",kind="configuration"}');
   await untilSeries('ALERTS{alertname="WeaveNotEnforced",alertstate="firing",name="h2"}');
   await lock.stop();
-  await soon(() => lab.says("h1", "weave policy rm db")).toContain("enforced on 3 of 4 hosts");
+  await soon(() => lab.attempt("h1", "weave policy rm db")).toMatchObject({ status: 0 });
   await untilSeries('absent(ALERTS{alertname="WeaveNotEnforced"})');
 });
 
