@@ -5794,7 +5794,7 @@ paths:
                   items:
                     type: object
                     properties:
-                      namespace: {type: string, minLength: 1, maxLength: 4096, default: ""}
+                      namespace: {type: string, minLength: 1, maxLength: 4096}
                       name: {type: string, minLength: 1, maxLength: 4096}
                     required: [name]
                   description: The policies to remove. A ClusterNetworkPolicy has no namespace.

@@ -76,7 +76,7 @@ export const planRoutes = (bodyBytesMax: number) =>
         manifests: v.optional(about(v.array(v.unknown()), "As for `POST /v1/policy/objects`."), []),
         removed: v.optional(
           about(
-            v.array(v.object({ namespace: v.optional(word, ""), name: word })),
+            v.array(v.object({ namespace: v.optional(word), name: word })),
             "The policies to remove. A ClusterNetworkPolicy has no namespace.",
           ),
           [],

@@ -38,7 +38,7 @@ function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
     "POST /v1/policy/changes": ({ manifests, removed }) => ({
       changes: policy.changes(
         manifests,
-        removed.map((id) => (id.namespace ? id : { name: id.name })),
+        removed.map(({ namespace, name }) => (namespace === undefined ? { name } : { namespace, name })),
       ),
     }),
     "DELETE /v1/policy/objects/{namespace}/{name}": async (id) => ({ changed: await policy.withdraw(id) }),

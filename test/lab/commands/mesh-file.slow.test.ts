@@ -68,7 +68,8 @@ test("an export of what commands have set up differs on no host", async () => {
 });
 
 test("diff names the recorded connections that a revoked approval, a confinement or another port would deny", async () => {
-  await weave(home, `attach --route ${siteNetwork} ${lab.pathOf("h1c1")}`);
+  const netns = lab.containers().find(({ name }) => name === "h1c1")?.netns;
+  await weave(home, `attach --route ${siteNetwork} /run/netns/${netns}`);
   await site.becomes("h1c1", machine, siteAddressOf(office));
   const deniedBy = async (host: string, hosts: object, flags: string) => {
     writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts }));
