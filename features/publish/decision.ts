@@ -134,15 +134,15 @@ function refusalOf(snapshot: Snapshot, facts: PublishFacts, port: PublishedPort,
   const isServed = port.masquerade || isPublic(facts, source);
   const refuse = (problem: string, remedy?: string) =>
     denied("private_client", host, `${subjectOf(port, arrival)} ${problem}`, remedy);
-  if (isFromRuntimeBridge(arrival)) {
-    const bridge = entry.kind === "outside" ? entry.interface : egressBridge;
+  const fromRuntimeBridge = (bridge: string | undefined) => {
     const isOfBridge = interfaceTowards(snapshot, host.key, destination) === bridge;
     return isServed || (isPublic(facts, destination) && !isOfBridge) ? undefined : needsPublicAddress(port, arrival);
-  }
+  };
   switch (entry.kind) {
     case "host":
       return isServed ? undefined : needsPublicAddress(port, arrival);
     case "outside": {
+      if (isFromRuntimeBridge(arrival)) return fromRuntimeBridge(entry.interface);
       if (!isServed)
         return refuse(
           `serves only clients on the internet, and ${source} is a private address or behind a route`,
@@ -152,7 +152,10 @@ function refusalOf(snapshot: Snapshot, facts: PublishFacts, port: PublishedPort,
       if (back === undefined || entry.interface === undefined || back === entry.interface) return undefined;
       return refuse(`refuses ${source} on ${entry.interface}, because the route to that address leads through ${back}`);
     }
-    default: {
+    case "egress":
+      return fromRuntimeBridge(egressBridge);
+    case "container":
+    case "mesh": {
       const bridge = bridgeOf(networkAt(entry) ?? 0);
       const isGatewayClient = facts.gatewayClients.some(
         (client) => client.bridge === bridge && IpSet.parse([client.source]).covers(source as Ip),
