@@ -291,16 +291,17 @@ function bridgeSource(snapshot: Snapshot, host: Host, network: number, destinati
 }
 
 /**
- * Returns the member that has an address outside the mesh, as far as the snapshot has the hosts' facts. A confined host
- * could claim any address to change the verdict on others' connections, so it counts only at its tunnel's endpoint.
+ * Returns the member that has an address outside the mesh. A confined host could claim any address to change the
+ * verdicts on others' connections, so it counts only at its tunnel's endpoint. So does a host without facts.
  */
 export function memberAt(snapshot: Snapshot, address: string): Host | undefined {
   const hasAddress = ({ key }: Host) =>
     snapshot
       .facts(key, interfaceFacts)
       ?.addresses.some((own) => ipOf(own.prefix) === address && !isInternalDevice(own.interface));
-  const claimants = [...snapshot.get(meshState).hosts.values()].filter(hasAddress);
+  const hosts = [...snapshot.get(meshState).hosts.values()];
   return (
-    claimants.find(({ networks }) => networks === undefined) ?? claimants.find(({ underlay }) => underlay === address)
+    hosts.find((host) => host.networks === undefined && hasAddress(host)) ??
+    hosts.find((host) => host.underlay === address && hasAddress(host) !== false)
   );
 }

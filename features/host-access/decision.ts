@@ -79,6 +79,12 @@ const model: Model = {
     return isTranslated ? hostSource(snapshot, host, exit, destination) : undefined;
   },
 
+  checkReplies(snapshot, { host, entry, exit }) {
+    if (!snapshot.get(meshState).isRouted || entry.kind !== "host" || !isBridge(exit)) return undefined;
+    const sentence = `${host.name} accepts no packets from containers, not even replies, because the mesh is routed`;
+    return denied("not_exposed", host, sentence, "Connect from a container");
+  },
+
   portBoundaries: () => [dnsPort, dnsPort + 1, kubeletPort, kubeletPort + 1, nodePorts.from, nodePorts.to + 1],
 };
 

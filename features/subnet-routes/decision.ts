@@ -124,6 +124,7 @@ const model: Model = {
     const closed =
       entry.kind === "mesh" ? closedRoute(snapshot, entry.host, host, entry.network, hop.original) : undefined;
     if (closed !== undefined || isSwitched || familyOf(packet.destination) !== "IPv4") return closed;
+    if (snapshot.get(meshState).isRouted) return inRoutedMesh(snapshot, hop);
     // A host that routes has given its facts for an earlier stage, or the decision is unknown already.
     const plan = snapshot.facts(host.key, routeFacts)?.plan;
     const isProbe = packet.protocol === "tcp" && packet.port === probePort && packet.destination === plan?.address;
@@ -180,6 +181,23 @@ const model: Model = {
 };
 
 const unusedOn = (snapshot: Snapshot, host: PeerKey) => snapshot.facts(host, routeFacts)?.unused ?? [];
+
+/** The stage `forward_source` of datapath/kernel/routed-rules.ts. A host forwards only for its own routes and containers. */
+function inRoutedMesh(snapshot: Snapshot, { host, entry, exit, packet }: Hop): Denial | undefined {
+  const isLeaving = isOnDefaultBridge(entry);
+  if (entry.kind === "host" || exit.kind === "host" || isLeaving === isOnDefaultBridge(exit)) return undefined;
+  const outside = isLeaving ? packet.destination : packet.source;
+  const isAnnounced = snapshot
+    .get(announcedRoutes)
+    .routes.some((route) => route.host === host.key && cidrContains(route.network, parseIpv4(outside) ?? -1));
+  if (isAnnounced && [entry, exit].some(({ kind }) => kind === "container")) return undefined;
+  return denied(
+    "not_exposed",
+    host,
+    `in a routed mesh, ${host.name} forwards only between its own containers and the networks that it announces`,
+    `On the container's host, announce the network of ${outside} with weave route add --two-way`,
+  );
+}
 
 function isOrigin({ origins }: Plan, side: Side): boolean {
   return side.kind === "outside" && origins.includes(side.interface ?? "");
