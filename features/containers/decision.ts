@@ -6,10 +6,11 @@ import { ipOf, type Prefix, parsePrefix } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isClosed } from "../../host/containers/attachment.ts";
-import { networksView } from "../../mesh/members/terms.ts";
+import { grantsNetwork, networksView } from "../../mesh/members/terms.ts";
 import { type ContainerInterface, type InterfaceFacts, interfaceFacts } from "../decision/interface-facts.ts";
 import { type Endpoint, type Host, type HostAddress, type Mesh, meshState } from "../decision/mesh.ts";
 import type { Contribution } from "../decision/model.ts";
+import type { Snapshot } from "../decision/snapshot.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { reportedLimit } from "../networks/limit-report.ts";
@@ -19,6 +20,7 @@ import type { DirectoryEntry, DirectoryView } from "./directory.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
 import type { ContainersPlatform } from "./platform.ts";
 import { portModel } from "./port-decision.ts";
+import { type UnlistedFacts, unlistedFacts, unlistedOf } from "./unlisted-facts.ts";
 
 interface Deps
   extends Pick<
@@ -36,7 +38,7 @@ interface Deps
     | "values"
   > {
   readonly endpoints: EndpointsView<EndpointRow>;
-  readonly directory: Pick<DirectoryView, "all">;
+  readonly directory: Pick<DirectoryView, "all" | "of">;
   readonly networks: Pick<Networks, "separate">;
   readonly containers: Pick<Containers, "hostRoutes" | "bridged">;
   readonly platform: Pick<ContainersPlatform, "readHostAddresses" | "listHostRoutes">;
@@ -48,7 +50,11 @@ export function containersContribution(deps: Deps): Contribution {
   let routes: InterfaceFacts["routes"];
   return {
     model: portModel,
-    readings: [meshState.from(() => readMesh(deps)), interfaceFacts.from(() => ({ ...readInterfaces(deps), routes }))],
+    readings: [
+      meshState.from((snapshot) => readMesh(deps, snapshot)),
+      unlistedFacts.from(() => readUnlisted(deps)),
+      interfaceFacts.from(() => ({ ...readInterfaces(deps), routes })),
+    ],
     async refresh() {
       routes = await deps.platform.listHostRoutes();
     },
@@ -59,15 +65,18 @@ const prefixesIn = (texts: readonly string[]) => texts.flatMap((text) => parsePr
 
 const endpointsByEntry = new WeakMap<DirectoryEntry, Endpoint>();
 
-function readMesh(deps: Deps): Mesh {
+function readMesh(deps: Deps, snapshot: Snapshot): Mesh {
   const { range, isRouted } = deps.settings();
-  const { ipv6Prefix } = deps.ipam();
+  const { ipv6Prefix, addressOwners } = deps.ipam();
   const hosts = readHosts(deps);
   const entries = deps.directory.all();
+  const unlisted = [...hosts.values()]
+    .filter(({ key, networks }) => networks !== undefined && key !== deps.self)
+    .map((host) => unlistedOf(snapshot, host, (address) => addressOwners?.isOwner(host.key, address) === true));
   // Flows keep a snapshot after each change and read few of them, so the indexes are built on first use.
   let built: ReturnType<typeof indexesOf> | undefined;
   const indexes = () => {
-    built ??= indexesOf(entries, hosts, ipv6Prefix, deps);
+    built ??= indexesOf([holdersIn(confinedLast(entries, hosts), ipv6Prefix, deps), ...unlisted]);
     return built;
   };
   return {
@@ -82,37 +91,55 @@ function readMesh(deps: Deps): Mesh {
     endpointAt: (address) => indexes().byAddress.get(address)?.[0],
     endpointsAt: (address) => indexes().byAddress.get(address) ?? [],
     interfacesOf: (endpoint) => indexes().containers.get(`${endpoint.host} ${endpoint.id}`) ?? [endpoint],
-    hostAddressAt: (address) => indexes().hostAddresses.get(address),
+    hostAddressAt: (address) => indexes().hostAddresses.get(address)?.[0],
     addressesOf: (host) => indexes().byHost.get(host) ?? [],
   };
 }
 
-/** O(entries). */
-function indexesOf(
-  all: readonly DirectoryEntry[],
-  hosts: Mesh["hosts"],
-  ipv6Prefix: Uint8Array | undefined,
-  deps: Deps,
-) {
-  // Any host can claim a floating address or one outside the range, so the claims of confined hosts come last.
+interface Holders {
+  readonly endpoints: readonly Endpoint[];
+  readonly hostAddresses: readonly HostAddress[];
+}
+
+/** Any host can claim a floating address or one outside the range, so the claims of confined hosts come last. */
+function confinedLast(entries: readonly DirectoryEntry[], hosts: Mesh["hosts"]): readonly DirectoryEntry[] {
   const rank = ({ host }: DirectoryEntry) => (hosts.get(host)?.networks === undefined ? 0 : 1);
-  const entries = all.toSorted((a, b) => rank(a) - rank(b));
-  const endpoints = entries
-    .filter(({ kind }) => kind === "container")
-    .map((entry) => getOrCreate(endpointsByEntry, entry, () => endpointOf(entry, deps)));
+  return entries.toSorted((a, b) => rank(a) - rank(b));
+}
+
+function holdersIn(entries: readonly DirectoryEntry[], ipv6Prefix: Uint8Array | undefined, deps: Deps): Holders {
+  const { container = [], host = [] } = Object.groupBy(entries, ({ kind }) => kind);
+  return {
+    endpoints: container.map((entry) => getOrCreate(endpointsByEntry, entry, () => endpointOf(entry, deps))),
+    hostAddresses: host.flatMap(({ host, network, addresses, outside }) =>
+      [...addresses.flatMap((text) => withIpv6(text, ipv6Prefix)), ...outside].map((address) => ({
+        host,
+        network,
+        address,
+      })),
+    ),
+  };
+}
+
+/** O(holders). Of several holders of one address, the first counts. */
+function indexesOf(holders: readonly Holders[]) {
+  const endpoints = holders.flatMap((own) => own.endpoints);
+  const held = holders.flatMap((own) => own.hostAddresses);
   const byAddress = new Map<string, Endpoint[]>();
   for (const field of ["addresses", "floating"] as const)
     for (const endpoint of endpoints)
       for (const address of endpoint[field] ?? []) getOrCreate(byAddress, address, () => []).push(endpoint);
-  const containers = Map.groupBy(endpoints, ({ host, id }) => `${host} ${id}`);
-  const hostAddresses = new Map<string, HostAddress>();
-  const byHost = new Map<PeerKey, HostAddress[]>();
-  for (const { host, network, addresses, outside } of entries.filter(({ kind }) => kind === "host"))
-    for (const address of [...addresses.flatMap((text) => withIpv6(text, ipv6Prefix)), ...outside]) {
-      if (!hostAddresses.has(address)) hostAddresses.set(address, { host, network, address });
-      getOrCreate(byHost, host, () => []).push({ host, network, address });
-    }
-  return { byAddress, containers, hostAddresses, byHost };
+  return {
+    byAddress,
+    containers: Map.groupBy(endpoints, ({ host, id }) => `${host} ${id}`),
+    hostAddresses: Map.groupBy(held, ({ address }) => address),
+    byHost: Map.groupBy(held, ({ host }) => host),
+  };
+}
+
+function readUnlisted(deps: Deps): UnlistedFacts {
+  const entries = deps.directory.of(deps.self).filter(({ network }) => !grantsNetwork(deps.confinement(), network));
+  return holdersIn(entries, deps.ipam().ipv6Prefix, deps);
 }
 
 /** A host's record lists only its IPv4 addresses, from which its IPv6 addresses follow. */

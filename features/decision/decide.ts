@@ -19,6 +19,7 @@ import { type Endpoint, hostOf, isInRange, meshState } from "./mesh.ts";
 import { denied, isStop, type Model, type Note, type Stop, type Unknown } from "./model.ts";
 import {
   bridgeExit,
+  claimsAddress,
   cutOffAt,
   departureOf,
   holderOf,
@@ -259,9 +260,23 @@ function leave(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
     const isSwitched = holderOf(snapshot.get(meshState), packet.destination)?.host === exit.host.key;
     return arrive(snapshot, sent, { connection, host: exit.host, entry: { ...exit, host }, isSwitched });
   }
-  const member =
-    exit.kind === "outside" && exit.lanNetwork === undefined ? memberAt(snapshot, packet.destination) : undefined;
-  if (member === undefined) return endAtServer(snapshot, sent);
-  const arriving = { kind: "outside", interface: interfaceTowards(snapshot, member.key, source) } as const;
-  return arrive(snapshot, sent, { connection, host: member, entry: arriving, isSwitched: false });
+  const isToUnderlay = exit.kind === "outside" && exit.lanNetwork === undefined;
+  return isToUnderlay ? crossUnderlay(snapshot, sent, connection) : endAtServer(snapshot, sent);
+}
+
+/** Follows a packet that has left a host for the outside, where its destination may be another member. */
+function crossUnderlay(snapshot: Snapshot, walk: Walk, connection: Connection): readonly Outcome[] {
+  const { source, destination } = walk.packet;
+  const member = memberAt(snapshot, destination);
+  const host =
+    member ?? [...snapshot.get(meshState).hosts.values()].find((other) => claimsAddress(snapshot, other, destination));
+  if (host === undefined) return endAtServer(snapshot, walk);
+  const entry = { kind: "outside", interface: interfaceTowards(snapshot, host.key, source) } as const;
+  const outcomes = arrive(snapshot, walk, { connection, host, entry, isSwitched: false });
+  const stopped = outcomes.find((outcome) => outcome.verdict !== "allowed");
+  if (member !== undefined || stopped === undefined) return outcomes;
+  // If a confined host's claim is false, the packet reaches the address's real holder. So it must not yield a denial.
+  const sentence = `the confined host ${host.name} claims the address ${destination}. If that is true, ${stopped.sentence}`;
+  const note: Note = { verdict: "note", reason: "confined", host, sentence, remedy: stopped.remedy };
+  return [...outcomes, ...endAtServer(snapshot, { ...walk, notes: [...walk.notes, note] })];
 }

@@ -121,11 +121,12 @@ export class Decisions implements Feature {
     const { self } = this.#deps;
     const readers = new Map(this.#readings().map(({ part, read }) => [part, read]));
     const own = new Map<Part, unknown>();
-    return new Snapshot(
+    const snapshot: Snapshot = new Snapshot(
       this.#contributions().flatMap(({ model }) => model ?? []),
       (part, host = self) =>
-        host === self ? getOrCreate(own, part, () => readers.get(part)?.()) : fetched.get(host)?.get(part),
+        host === self ? getOrCreate(own, part, () => readers.get(part)?.(snapshot)) : fetched.get(host)?.get(part),
     );
+    return snapshot;
   }
 
   #contributions(): readonly Contribution[] {

@@ -290,18 +290,21 @@ function bridgeSource(snapshot: Snapshot, host: Host, network: number, destinati
   );
 }
 
+/** Whether the host reports the address on an interface that leads outside. Undefined without its facts. */
+export function claimsAddress(snapshot: Snapshot, { key }: Host, address: string): boolean | undefined {
+  return snapshot
+    .facts(key, interfaceFacts)
+    ?.addresses.some((own) => ipOf(own.prefix) === address && !isInternalDevice(own.interface));
+}
+
 /**
  * Returns the member that has an address outside the mesh. A confined host could claim any address to change the
  * verdicts on others' connections, so it counts only at its tunnel's endpoint. So does a host without facts.
  */
 export function memberAt(snapshot: Snapshot, address: string): Host | undefined {
-  const hasAddress = ({ key }: Host) =>
-    snapshot
-      .facts(key, interfaceFacts)
-      ?.addresses.some((own) => ipOf(own.prefix) === address && !isInternalDevice(own.interface));
   const hosts = [...snapshot.get(meshState).hosts.values()];
   return (
-    hosts.find((host) => host.networks === undefined && hasAddress(host)) ??
-    hosts.find((host) => host.underlay === address && hasAddress(host) !== false)
+    hosts.find((host) => host.networks === undefined && claimsAddress(snapshot, host, address)) ??
+    hosts.find((host) => host.underlay === address && claimsAddress(snapshot, host, address) !== false)
   );
 }

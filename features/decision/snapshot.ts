@@ -13,8 +13,8 @@ export class SharedState<Value> {
     this.name = name;
   }
 
-  /** Binds the part to the function that reads it on this host. */
-  from(read: () => Value): Reading {
+  /** Binds the part to the function that reads it on this host. That function may use other parts. */
+  from(read: (snapshot: Snapshot) => Value): Reading {
     return { part: this, read };
   }
 }
@@ -35,7 +35,7 @@ export class HostFacts<Value> {
   }
 
   /** Binds the part to the function that reads this host's own facts. */
-  from(read: () => Value): Reading {
+  from(read: (snapshot: Snapshot) => Value): Reading {
     return { part: this, read };
   }
 }
@@ -44,7 +44,7 @@ export type Part = SharedState<unknown> | HostFacts<unknown>;
 
 export interface Reading {
   readonly part: Part;
-  readonly read: () => unknown;
+  readonly read: (snapshot: Snapshot) => unknown;
 }
 
 /** Looks up a part. `host` is undefined for shared state. */

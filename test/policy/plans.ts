@@ -36,7 +36,8 @@ function snapshotOf(objects: Objects, hasFacts: boolean): Snapshot {
     hostAddressAt: () => undefined,
     addressesOf: () => [],
   };
-  const parts = new Map(readings.map(({ part, read }) => [part, read()]))
+  const empty = new Snapshot([], () => undefined);
+  const parts = new Map(readings.map(({ part, read }) => [part, read(empty)]))
     .set(meshState, mesh)
     .set(announcedRoutes, { routes: [] })
     .set(interfaceFacts, hasFacts ? { addresses: uplink, containers: [] } : undefined);

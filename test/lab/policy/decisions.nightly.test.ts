@@ -117,27 +117,28 @@ describe("a bridged mesh", () => {
     ]);
   });
 
-  test("a confined host learns no facts, and an offline host's denials are unknown", async () => {
+  test("a confined host learns no facts, and a silent host's denials are unknown", async () => {
     const own = await lab.hostAddress("h2");
     expect(await verdict(other, own, { asked: "h3" })).toBe("allowed");
     await lab.sh("h1", "weave host confine h3 weave");
     await lab.settled();
     expect(await verdict(other, own, { asked: "h3" })).toBe("unknown host_facts h2");
     await check(other, own, "allowed");
-    // Its claim to an outside address does not draw other hosts' verdicts to it.
-    await lab.sh(
-      "h3",
-      "ip link add claim up type veth peer name far; ip link set far up; ip address add 192.168.7.2/32 dev claim",
-    );
-    const connections = [{ from: { kind: "host", host: "h2" }, to: "192.168.7.2", protocol: "icmp" }] as const;
-    const { decisions } = await lab.client("h1").call("POST /v1/decisions", { connections });
-    expect(decisions[0]?.outcome.hops.map(({ host }) => host.name)).toEqual(["h2"]);
+    // It would drop this packet, but its claim to the destination cannot be verified.
+    await lab.sh("h3", "ip link add claim up type veth peer name far; ip link set far up");
+    await lab.sh("h3", "ip address add 198.51.100.7/32 dev claim");
+    expect(await verdict("h1", "198.51.100.7", { source: await lab.hostAddress("h1") })).toBe("allowed");
+
+    const neighbour = await lab.attach("h3");
     await lab.sh("h1", "weave host confine h3 back");
     await lab.settled();
-    await check("h3", web.address, "denied confined h3");
+    await check(other, web.address, "denied confined h1");
+    await check(web, other.address, "denied confined h1");
+    await check(other, neighbour.address, "allowed");
 
     await lab.lab("kill", "h2");
-    await soon(() => verdict(web, db.address)).toBe("unknown enforcement h2");
+    await lab.apply(networkPolicy("default/db", selecting("db")));
+    expect(await verdict(web, db.address)).toBe("unknown enforcement h2");
   });
 });
 
@@ -151,7 +152,7 @@ describe("a routed mesh", () => {
     await lab.settled();
     const inbound = async ({ address }: Box) => [await verdict(sender, address), await lab.pings(machine, address)];
     await check(near, far.address, "allowed");
-    await check("h1", near.address, "denied not_exposed h1");
+    await check("h1", near.address, "denied no_return_route h1");
     expect(await inbound(near)).toEqual(["denied not_exposed h1", false]);
 
     await lab.sh("h1", "weave route add 192.168.7.0/24 --two-way");
