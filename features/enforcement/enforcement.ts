@@ -18,7 +18,7 @@ interface Answer {
   readonly outcome: HostOutcome;
 }
 
-export interface Selection {
+interface Selection {
   /** The default is `Enforcement.kindsInUse`. */
   readonly kinds?: readonly RestrictionKind[] | undefined;
   /** The default is all members. */

@@ -2,9 +2,9 @@
 import type { HostEnforcementView } from "../../api/enforcement.ts";
 import type { HostOutcome } from "./deps.ts";
 
-export type Finding = Omit<HostEnforcementView, "id" | "name">;
+type Finding = Omit<HostEnforcementView, "id" | "name">;
 
-export interface Circumstances {
+interface Circumstances {
   /** The name of the host that has answered. */
   readonly name: string;
   /** Whether this host is an admin. Only admins are told the reasons. */

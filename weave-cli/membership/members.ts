@@ -286,7 +286,7 @@ export async function recover({ dismiss = [], ...options }: RecoverOptions): Pro
       { json },
       { changed: true, ...key },
       ({ fingerprint }) =>
-        `this host is the only admin now. On every other host, run:\n\n  weave recover --accept ${fingerprint}\n\nUntil then, a host trusts the old phrase and the old admins. To list such hosts, run weave status.\n\n${reviewAdvice}`,
+        `this host is the only admin now. On every other host, run:\n\n  weave recover --accept ${fingerprint}\n\nUntil then, a host trusts the old phrase and the old admins. Such hosts are listed by weave status, under Restrictions.\n\n${reviewAdvice}`,
     );
   } else if (options.accept !== undefined) {
     note("weave: waiting for the records of the new recovery key, up to 30 s");
