@@ -46,7 +46,13 @@ export function connectionText(ends: NamedEndsView, protocol: DecisionProtocol, 
  */
 export function portsText(ends: NamedEndsView, ranges: readonly PortRangeView[]): string {
   const { verdict } = bestRange(ranges).outcome;
-  const outcomes = ranges.flatMap(outcomesOf).filter((outcome) => outcome.verdict !== "allowed");
+  // If every port is denied, the reasons for single reserved ports, such as DHCP's, would only distract.
+  const isTelling = ({ firstPort, lastPort }: PortRangeView, at: number) =>
+    verdict !== "denied" || at === 0 || firstPort !== lastPort;
+  const outcomes = ranges
+    .filter(isTelling)
+    .flatMap(outcomesOf)
+    .filter((outcome) => outcome.verdict !== "allowed");
   // The sentences of one reason may differ in their ports, so the first stands for all.
   const stops = Array.from(
     Map.groupBy(outcomes, ({ reason, host }) => `${reason} ${host.id}`).values(),
@@ -65,7 +71,8 @@ export function portsText(ends: NamedEndsView, ranges: readonly PortRangeView[])
 
 function heading({ from, to }: NamedEndsView, verdict: Verdict, service: string): string {
   const place = ({ name, address }: NamedEndView) => (name && address ? `${name} (${address})` : (name ?? address));
-  if (verdict === "unknown") return `it is unknown whether ${place(from)} may connect to ${place(to)} ${service}`;
+  if (verdict === "unknown")
+    return `it is unknown whether ${place(from)} is allowed to connect to ${place(to)} ${service}`;
   return `${place(from)} may ${verdict === "allowed" ? "" : "not "}connect to ${place(to)} ${service}`;
 }
 
