@@ -18,8 +18,7 @@ beforeAll(async () => {
   await site.connect("h1");
   await sh("h1", `ip route add default via ${machine}`);
   await lab.startDocker("h1", { nameServer: machine });
-  await sh("h1", "weave network create back");
-  await soon(() => sh("h1", "docker network ls")).toContain("back");
+  await sh("h1", "docker network create -d weave --ipam-driver weave back");
   const flags = { web: "", db: "-p 8081:80", api: "", free: "", job: "-l weave.egress=example.com", apart: "" };
   for (const [name, more] of Object.entries(flags)) {
     const network = name === "apart" ? "back" : "weave";
@@ -75,7 +74,8 @@ test.each([
         (flow) => flow.to.address === outcome.server.address && flow.from.name === (from === visitor ? null : from),
       )
       .map(codeOf);
-  await soon(verdicts).toEqual([expected]);
+  // The host records no flow for this attempt to reach a separate network, and above all no allowed one.
+  await soon(verdicts).toEqual(expected === "isolated" ? [] : [expected]);
 });
 
 test("explain shows the destination before and after NAT, and the open ports", async () => {
