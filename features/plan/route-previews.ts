@@ -49,8 +49,8 @@ export function routePreviews(deps: RouteDeps): Previews {
       const network = parseDestination(text);
       return { snapshot: withoutForwarding(withoutGateway(snapshot, self, network), self, network, ["announced"]) };
     },
-    // Accepted routes concern the host's own programs, whose outside connections are not recorded.
-    "PUT /v1/routes/accepted": () => ({}),
+    "PUT /v1/routes/accepted": ({ network }) => ({ mayAllow: leadsThrough(parseDestination(network, "accept")) }),
+    // The facts have the routes that a host uses, but not which of them needed its acceptance.
     "DELETE /v1/routes/accepted": () => ({ isIncomplete: true }),
     "POST /v1/expose": ({ network, from }, state) => withExposure(state, self, network, { isExposed: true, from }),
     "POST /v1/hide": ({ network }, state) => withExposure(state, self, network, { isExposed: false, from: [] }),

@@ -76,14 +76,20 @@ test("diff names the recorded connections that a revoked approval, a confinement
     const { stdout, stderr } = await attempt(host, `diff ${flags} ${pathOf("other.yaml")}`);
     const { denied } = (JSON.parse(stdout || expect.fail(stderr)) as { connections: PlanView }).connections;
     return denied
-      .map(({ from, to, reason }) => `${from.name ?? "visitors"} ${to.name ?? to.address} ${reason}`)
+      .map(({ from, to, reason }) =>
+        `${from.name ?? "visitors"} ${to.name ?? to.address} ${reason}`.replace(`${lab.name}-`, ""),
+      )
       .toSorted();
   };
   await soon(() => deniedBy(home, { [vps]: {}, [office]: {} }, "--json --prune")).toEqual([
+    `${home} ${machine} no_gateway`,
     `h1c1 ${machine} no_gateway`,
     "visitors h1c1 no_gateway",
   ]);
-  expect(await deniedBy(home, { [vps]: { confinement: ["shared"] } }, "--json")).toEqual(["visitors h1c1 confined"]);
+  expect(await deniedBy(home, { [vps]: { confinement: ["shared"] } }, "--json")).toEqual([
+    `${vps} h1c1 confined`,
+    "visitors h1c1 confined",
+  ]);
   // Only an admin has the record of the container's host, and the server says so.
   writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts: { [vps]: {} } }));
   expect((await attempt(vps, `diff --prune ${pathOf("other.yaml")}`)).stdout).toMatch(
