@@ -16,7 +16,7 @@ import {
 } from "./connection.ts";
 import { ifEnforced } from "./enforcement.ts";
 import { type Endpoint, hostOf, isInRange, meshState } from "./mesh.ts";
-import { denied, isStop, type Model, type Note, type Stop, type Unknown } from "./model.ts";
+import { denied, isStop, type Model, models, type Note, type Stop, type Unknown } from "./model.ts";
 import {
   bridgeExit,
   claimsAddress,
@@ -70,8 +70,8 @@ export function decide(snapshot: Snapshot, connection: Connection): Decision {
 }
 
 /** Returns the answer of the first model that has one. */
-function firstAnswer<Answer>({ models }: Snapshot, ask: (model: Model) => Answer | undefined): Answer | undefined {
-  for (const model of models) {
+function firstAnswer<Answer>(snapshot: Snapshot, ask: (model: Model) => Answer | undefined): Answer | undefined {
+  for (const model of snapshot.get(models)) {
     const answer = ask(model);
     if (answer !== undefined) return answer;
   }
@@ -83,7 +83,7 @@ function end({ unknown, ...path }: Walk, stop?: Stop, unrouted?: Translated): re
   return [{ ...path, hops: unrouted ? [...path.hops, unrouted] : path.hops, ...verdict }];
 }
 
-/** Ends the walk of a packet that has reached its server, and checks the way back. */
+/** Ends the walk of a packet that has reached its server, and checks the return route. */
 function endAtServer(snapshot: Snapshot, walk: Walk): readonly Outcome[] {
   for (const hop of walk.unknown === undefined ? walk.hops.toReversed() : []) {
     const lost = firstAnswer(snapshot, (model) => model.checkReplies?.(snapshot, hop, walk.packet.source));
@@ -215,7 +215,7 @@ function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readon
   let checked: Walk = { ...walk, packet: hop.packet, hops: [...walk.hops, hop] };
   const { seenAt } = hop.connection;
   const hasPassed = seenAt !== undefined && !checked.hops.some((earlier) => earlier.host.key === seenAt);
-  for (const model of snapshot.models)
+  for (const model of snapshot.get(models))
     for (const found of [model.check?.(snapshot, hop) ?? []].flat()) {
       if (hasPassed && !(found.verdict === "finding" && found.policy.allowed)) continue;
       const result = found.verdict === "denied" ? ifEnforced(snapshot, found) : found;

@@ -13,7 +13,7 @@ import { decisionView } from "./decision-view.ts";
 import { confirmedKinds, type EnforcementDeps, enforcementContribution } from "./enforcement.ts";
 import { FactsExchange, type FetchedFacts } from "./facts-exchange.ts";
 import { meshState } from "./mesh.ts";
-import type { Contribution } from "./model.ts";
+import { type Contribution, models } from "./model.ts";
 import { type Origin, originAt } from "./origin.ts";
 import { decidePorts } from "./port-ranges.ts";
 import { HostFacts, type Part, type Reading, Snapshot } from "./snapshot.ts";
@@ -120,11 +120,9 @@ export class Decisions implements Feature {
   #snapshotWith(fetched: FetchedFacts): Snapshot {
     const { self } = this.#deps;
     const readers = new Map(this.#readings().map(({ part, read }) => [part, read]));
-    const own = new Map<Part, unknown>();
-    const snapshot: Snapshot = new Snapshot(
-      this.#contributions().flatMap(({ model }) => model ?? []),
-      (part, host = self) =>
-        host === self ? getOrCreate(own, part, () => readers.get(part)?.(snapshot)) : fetched.get(host)?.get(part),
+    const own = new Map<Part, unknown>([[models, this.#contributions().flatMap(({ model }) => model ?? [])]]);
+    const snapshot: Snapshot = new Snapshot((part, host = self) =>
+      host === self ? getOrCreate(own, part, () => readers.get(part)?.(snapshot)) : fetched.get(host)?.get(part),
     );
     return snapshot;
   }

@@ -2,7 +2,7 @@
 import type { DenialReason, PolicyFindingView, Translator, UnknownReason } from "../../api/decision.ts";
 import type { Arrival, Connection, Hop, Packet, Side, Translated } from "./connection.ts";
 import type { Endpoint, Host } from "./mesh.ts";
-import type { Reading, Snapshot } from "./snapshot.ts";
+import { type Reading, SharedState, type Snapshot } from "./snapshot.ts";
 
 export interface Denial {
   readonly verdict: "denied";
@@ -84,6 +84,9 @@ export interface Model {
    */
   portBoundaries?(snapshot: Snapshot): Iterable<number>;
 }
+
+/** The features' models, in the order in which their checks run. */
+export const models = new SharedState<readonly Model[]>("models");
 
 /** A feature's share in decisions: its model, and the parts of the snapshot that it reads on this host. */
 export interface Contribution {

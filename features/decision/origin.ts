@@ -4,7 +4,7 @@ import { ipOf, lengthOf, prefixContains } from "../../base/ip.ts";
 import type { Connection } from "./connection.ts";
 import { interfaceFacts } from "./interface-facts.ts";
 import { type Endpoint, hostOf, isInRange, meshState } from "./mesh.ts";
-import { isStop } from "./model.ts";
+import { isStop, models } from "./model.ts";
 import { holderOf, isAddressOf, memberAt } from "./routing.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -42,7 +42,7 @@ export function originAt(
   if (isInRange(mesh, address)) {
     const stranger = strangerAt(snapshot, address, destination, ownerOf(address) ?? mesh.self);
     // On a network with a LAN port, an address that no record lists belongs to a device of the LAN.
-    if (snapshot.models.some((model) => model.lanPortOn?.(snapshot, stranger.network)))
+    if (snapshot.get(models).some((model) => model.lanPortOn?.(snapshot, stranger.network)))
       return { from: { kind: "outside", address, host: stranger.host } };
     return { from: { kind: "container", endpoint: stranger }, source: address };
   }
@@ -86,7 +86,7 @@ function ingressHost(snapshot: Snapshot, address: string, destination: string): 
     earlier: [],
     translatedBy: undefined,
   } as const;
-  for (const model of snapshot.models) {
+  for (const model of snapshot.get(models)) {
     const exit = model.route?.(snapshot, reply);
     if (exit !== undefined && !isStop(exit) && exit.kind === "mesh") return exit.host.key;
   }

@@ -2,6 +2,7 @@
 import type { DecisionProtocol } from "../../api/decision.ts";
 import type { Connection } from "./connection.ts";
 import { type Decision, decide, type Outcome } from "./decide.ts";
+import { models } from "./model.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface PortRange {
@@ -17,7 +18,7 @@ const portMax = 65_535;
 
 /** Returns ranges that cover all protocols and ports. Neighbouring ports with the same explanation form one range. */
 export function decidePorts(snapshot: Snapshot, ends: Omit<Connection, "protocol" | "port">): readonly PortRange[] {
-  const boundaries = snapshot.models.flatMap((model) => [...(model.portBoundaries?.(snapshot) ?? [])]);
+  const boundaries = snapshot.get(models).flatMap((model) => [...(model.portBoundaries?.(snapshot) ?? [])]);
   const ports = [...new Set([1, ...boundaries])].filter((port) => port >= 1 && port <= portMax).sort((a, b) => a - b);
   const withPorts = (["tcp", "udp", "sctp"] as const).flatMap((protocol) => {
     const starts = ports

@@ -149,7 +149,7 @@ function departureByRoute(
     familyOf(destination) === "IPv6" && all.some(({ egressAddresses }) => egressAddresses.length > 0)
       ? `Connect over IPv4, or create ${egressBridge} with IPv6`
       : "Attach it to a network that is not internal, or give it the label weave.route";
-  return denied("no_route", host, `${client.name} has no route to ${destination} that weave knows of`, remedy);
+  return denied("no_route", host, `${client.name} has no known route to ${destination}`, remedy);
 }
 
 /** Returns the side by which a frame leaves a host's bridge towards the holder of `address`. */

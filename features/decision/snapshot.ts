@@ -1,7 +1,6 @@
 /** The state on which decisions depend: the mesh's shared state, and for each host the facts that only it knows. */
 import type * as v from "valibot";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Model } from "./model.ts";
 
 /** A part of the snapshot that any host can read from its own copy of the mesh's records. */
 export class SharedState<Value> {
@@ -52,12 +51,9 @@ type Lookup = (part: Part, host: PeerKey | undefined) => unknown;
 
 /** An immutable view. The methods `with` and `withFacts` return a changed copy, in O(1). */
 export class Snapshot {
-  /** The features' models, in the order in which their checks run. */
-  readonly models: readonly Model[];
   readonly #lookup: Lookup;
 
-  constructor(models: readonly Model[], lookup: Lookup) {
-    this.models = models;
+  constructor(lookup: Lookup) {
     this.#lookup = lookup;
   }
 
@@ -79,8 +75,6 @@ export class Snapshot {
   }
 
   #replacing(replaced: Part, of: PeerKey | undefined, value: unknown): Snapshot {
-    return new Snapshot(this.models, (part, host) =>
-      part === replaced && host === of ? value : this.#lookup(part, host),
-    );
+    return new Snapshot((part, host) => (part === replaced && host === of ? value : this.#lookup(part, host)));
   }
 }

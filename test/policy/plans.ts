@@ -1,9 +1,11 @@
 /** Plans a change of policies for recorded flows, in a mesh whose only rules are the policies. */
+
 import type { RecordedFlowView } from "../../api/mesh-map.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Prefix } from "../../base/ip.ts";
 import { interfaceFacts } from "../../features/decision/interface-facts.ts";
 import { type Mesh, meshState } from "../../features/decision/mesh.ts";
+import { models } from "../../features/decision/model.ts";
 import { Snapshot } from "../../features/decision/snapshot.ts";
 import { type Effect, effectsOf } from "../../features/plan/effect.ts";
 import { policyContribution } from "../../features/policy/decision.ts";
@@ -36,12 +38,13 @@ function snapshotOf(objects: Objects, hasFacts: boolean): Snapshot {
     hostAddressAt: () => undefined,
     addressesOf: () => [],
   };
-  const empty = new Snapshot([], () => undefined);
+  const empty = new Snapshot(() => undefined);
   const parts = new Map(readings.map(({ part, read }) => [part, read(empty)]))
+    .set(models, model ? [model] : [])
     .set(meshState, mesh)
     .set(announcedRoutes, { routes: [] })
     .set(interfaceFacts, hasFacts ? { addresses: uplink, containers: [] } : undefined);
-  return new Snapshot(model ? [model] : [], (part) => parts.get(part));
+  return new Snapshot((part) => parts.get(part));
 }
 
 /** @param hasFacts whether the hosts have reported their addresses */
