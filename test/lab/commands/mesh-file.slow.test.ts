@@ -77,7 +77,7 @@ test("diff names the recorded connections that a revoked approval, a confinement
     const { denied } = (JSON.parse(stdout || expect.fail(stderr)) as { connections: PlanView }).connections;
     return denied
       .map(({ from, to, reason }) =>
-        `${from.name ?? "visitors"} ${to.name ?? to.address} ${reason}`.replace(`${lab.name}-`, ""),
+        `${from.name ?? "visitors"} ${to.name ?? to.address} ${reason}`.replace(`${netns}`, "h1c1"),
       )
       .toSorted();
   };
