@@ -59,8 +59,7 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
         to: { name: expect.stringContaining(to), host: await idOf(lab, to.slice(0, 2)) },
         protocol: "udp",
         bytesIn: 0,
-        // The datagrams get no answer, so only the receiver's host is sure that they have passed.
-        verdict: host === to.slice(0, 2) ? "allowed" : "unknown",
+        verdict: "allowed",
       });
     }
   });
