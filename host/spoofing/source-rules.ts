@@ -306,16 +306,24 @@ export const reassemblyErrorRules: readonly Rule[] = inBothFamilies((family) => 
   ];
 });
 
+/** The ICMPv6 code "unrecognized Next Header type" (RFC 4443, 3.4), the only parameter problem that is not about options. */
+const unknownProtocol = 1;
+
 /**
- * Keeps the host's ICMP errors with IP options from containers and from the mesh. The kernel sends an error along the
- * source route of the packet that caused it, so an outside machine could choose any receiver, and the quoted data.
+ * Keeps the host's ICMP errors about IP options from containers and from the mesh. Their own options are checked, so
+ * such an error quotes an outside machine's packet. That machine can choose the receiver: in IPv4 by a source route,
+ * which the error follows, and in IPv6 by a forged source, because hop-by-hop options are parsed before any rule runs.
  */
-export const sourceRoutedErrorRules: readonly Rule[] = [anyBridge, egressBridge].map((bridge) => [
-  match("meta l4proto", "==", "icmp"),
-  hasOptions,
-  match("oifname", "==", bridge),
-  drop("ip_options"),
-]);
+export const optionErrorRules: readonly Rule[] = [anyBridge, egressBridge].flatMap((bridge) =>
+  [
+    [match("meta l4proto", "==", "icmp"), hasOptions],
+    [
+      match("meta l4proto", "==", "icmpv6"),
+      match("icmpv6 type", "==", "parameter-problem"),
+      match("icmpv6 code", "!=", unknownProtocol),
+    ],
+  ].map((isAboutOptions) => [...isAboutOptions, match("oifname", "==", bridge), drop("ip_options")]),
+);
 
 /**
  * Drops packets that come from outside with a source in the mesh's range, which policies would take for a container's.

@@ -42,11 +42,11 @@ import { headerChains, headerRules } from "./header-rules.ts";
 import {
   containerCopyRules,
   hostCopyRule,
+  optionErrorRules,
   reassemblyErrorRules,
   type Sources,
   sourceFrames,
   sourcePackets,
-  sourceRoutedErrorRules,
 } from "./source-rules.ts";
 
 export const spoofTable = sectionOf("bridge", "spoofing");
@@ -437,7 +437,7 @@ export function spoofTables(
   const packetStages = stageChains({
     source_check: [...packets.arriving, ...packetSources.arriving, ...portRules],
     input_access: [hostCopyRule],
-    output_access: [...reassemblyErrorRules, ...sourceRoutedErrorRules],
+    output_access: [...reassemblyErrorRules, ...optionErrorRules],
   });
   return [
     {

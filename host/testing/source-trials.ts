@@ -6,11 +6,11 @@ import type { Rule } from "../nftables/rules.ts";
 import {
   containerCopyRules,
   hostCopyRule,
+  optionErrorRules,
   reassemblyErrorRules,
   type Sources,
   sourceFrames,
   sourcePackets,
-  sourceRoutedErrorRules,
 } from "../spoofing/source-rules.ts";
 import { spoofTables } from "../spoofing/spoof-rules.ts";
 import { ipOptions } from "./header-trials.ts";
@@ -42,13 +42,13 @@ const layout: Layout = {
     "weave-rt-ipip": {},
     vethdb: { bridge: "docker0", machines: ["172.17.0.2", "fd17::2"] },
     vethcache: { bridge: "docker0" },
-    vethegress: { bridge: "docker_gwbridge", machines: ["172.18.0.2"] },
+    vethegress: { bridge: "docker_gwbridge", machines: ["172.18.0.2", "fd18::2"] },
     eth0: { machines: ["192.168.5.254", "fd05::fe"] },
   },
   addresses: {
     weave: ["10.32.255.1/16", "fd00::1/96", "239.1.1.1/32 autojoin", `${beyond.host}/24`, `${beyond.host6}/64`],
     docker0: ["172.17.0.1/16", "fd17::1/64"],
-    docker_gwbridge: ["172.18.0.1/16"],
+    docker_gwbridge: ["172.18.0.1/16", "fd18::1/64"],
     eth0: ["192.168.5.2/24", "fd05::2/64", "192.168.7.130/32", "fd07::130/128"],
   },
   // Docker's translations, a container that uses the route `default`, a LAN port, and a program that routes by the mark.
@@ -531,11 +531,26 @@ function trialsOfSourceRoutedErrors() {
   ).concat(trials("the host pings an egress interface", { ...ping, target: "172.18.0.2" }, tracked("vethegress")));
 }
 
+function trialsOfParameterProblems() {
+  return Object.entries({ "fd00::2": web, "fd18::2": "vethegress" }).flatMap(([target, port]) => {
+    const quotes: Packet = { from: "eth0", source: target, target: "fd05::2" };
+    return trials(
+      `the host reports an unknown option to ${target}`,
+      { from: "host", source: "fd05::2", target, protocol: "icmp", type: 4, code: 2, quotes },
+      "dropped",
+      [{ code: 1 }, port],
+      [{ type: 1 }, port],
+      [{ target: "fd05::fe" }, "eth0"],
+    );
+  });
+}
+
 const allTrials = (filtersBridges: boolean) => [
   ...trialsForHost(),
   ...trialsOfFragments(),
   ...trialsOfReassemblyErrors(),
   ...trialsOfSourceRoutedErrors(),
+  ...trialsOfParameterProblems(),
   ...trialsAcrossBridge(filtersBridges),
   ...trialsForAll(filtersBridges),
 ];
@@ -545,7 +560,7 @@ const ownRules = [
   hostCopyRule,
   ...containerCopyRules,
   ...reassemblyErrorRules,
-  ...sourceRoutedErrorRules,
+  ...optionErrorRules,
   ...parts.flatMap(({ arriving, chains }) => [...arriving, ...chains.flatMap(({ rules }) => rules)]),
 ];
 export const isSourceRule = (rule: Rule): boolean => ownRules.some((own) => isDeepStrictEqual(own, rule));
