@@ -16,6 +16,11 @@ const root = join(import.meta.dirname, "../..");
  * @param folder is replaced, so no host may be running from it
  */
 export function installNextRelease(folder = join(root, "build/next-release")): string {
+  return installEdited(folder, edits);
+}
+
+/** Does the same for this tree with any edits. @throws if a file lacks the text that an edit replaces */
+export function installEdited(folder: string, changes: typeof edits): string {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(join(folder, "build"), { recursive: true });
   const copy =
@@ -25,9 +30,9 @@ export function installNextRelease(folder = join(root, "build/next-release")): s
   for (const name of readdirSync(join(root, "build")))
     if (/^(weave-.*|map|.*\.node|.*\.bpf\.o)$/.test(name))
       symlinkSync(join(root, "build", name), join(folder, "build", name));
-  for (const { file, find, replace } of edits) {
+  for (const { file, find, replace } of changes) {
     const text = readFileSync(join(folder, file), "utf8");
-    if (!text.includes(find)) throw new Error(`${file} no longer has ${find}: adapt test/next-release/additions.ts`);
+    if (!text.includes(find)) throw new Error(`${file} no longer has ${find}: adapt the test's edit`);
     writeFileSync(
       join(folder, file),
       text.replace(find, () => replace),

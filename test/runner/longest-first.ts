@@ -14,6 +14,7 @@ const long = [
   "test/lab/runtimes/reference-core",
   "test/lab/membership/upper-limit",
   "test/lab/connectivity/reunion",
+  "test/lab/security/reach",
   "test/lab/security/survey",
   "test/lab/policy/egress",
   "test/lab/membership/ejection",
