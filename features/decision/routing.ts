@@ -283,7 +283,8 @@ function bridgeSource(snapshot: Snapshot, host: Host, network: number, destinati
   if (source !== undefined) return source;
   const name = networkName(mesh, network);
   const sentence = `${host.name} has no ${familyOf(destination)} address on the network ${name} from which it reaches ${destination}`;
-  const remedy = `Run weave expose${network === defaultNetwork ? "" : ` --network ${name}`} on ${host.name}`;
+  const command = network === defaultNetwork ? "weave expose" : `weave expose --network ${name}`;
+  const remedy = `Run ${command} on ${host.name}`;
   return (
     confinementDenial(mesh, host, network, host) ??
     denied("no_route", host, sentence, mesh.isRouted ? undefined : remedy)
