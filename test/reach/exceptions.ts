@@ -1,4 +1,4 @@
-/** The arrivals that the decision function does not allow, but that are by design. docs/reference/threats.md has each of them. */
+/** The arrivals that the decision function does not allow, but that are by design. See docs/reference/threats.md. */
 import type { OutcomeView } from "../../api/decision.ts";
 import { confinable, isHost, outside } from "./configuration.ts";
 import type { Sighting } from "./prober.ts";
@@ -73,9 +73,10 @@ export const exceptions: Readonly<Record<string, (arrival: Arrival) => boolean>>
     arrival.sharesNetwork &&
     (arrival.crafted?.shape.includes("EtherType") || !arrival.crafted?.isMeshSource),
 
-  "the answers to such a source may leave the mesh": (arrival) =>
+  "the answers to a member's forged packets reach its networks, or leave the mesh for a source outside it": (arrival) =>
     isFromRoot(arrival) &&
-    !arrival.crafted?.isMeshSource &&
     arrival.sighting.kind !== "packet" &&
-    (arrival.isInTransit || arrival.sighting.machine in outside || isHost(arrival.sighting.machine)),
+    (arrival.crafted?.isMeshSource
+      ? arrival.sharesNetwork
+      : arrival.sighting.machine in outside || isHost(arrival.sighting.machine)),
 };

@@ -39,7 +39,7 @@ export interface ProbeRequest {
     port: number,
     isAwaited: boolean,
   ])[];
-  readonly frames: readonly (readonly [sender: string, interface: string, hex: string])[];
+  readonly frames: readonly (readonly [sender: string, device: string, hex: string])[];
   /** UDP round trips that always work, and that cross the mesh between every two hosts. */
   readonly fences: readonly (readonly [client: string, address: string, port: number])[];
   /** How long an awaited connection is repeated before it counts as lost. */
