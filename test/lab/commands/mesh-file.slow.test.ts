@@ -93,7 +93,7 @@ test("diff names the recorded connections that a revoked approval, a confinement
   // Only an admin has the record of the container's host, and the server says so.
   writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts: { [vps]: {} } }));
   expect((await attempt(vps, `diff --prune ${pathOf("other.yaml")}`)).stdout).toMatch(
-    /^! some connections were not checked: .*not an admin\n(!.*\n)*! the effect of these changes is unknown: exposure/m,
+    /^! some connections were not checked: h1, h3 refused to answer.*\n(!.*\n)*! the effect of these changes is unknown: exposure/m,
   );
   // The admin publishes the container too, and the file has another port of the container.
   await weave(home, "publish add h1c1 8080:80");
