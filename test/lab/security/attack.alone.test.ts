@@ -16,7 +16,7 @@ import { meshLab } from "../support/mesh-lab.ts";
 import { isFull } from "../support/steps.ts";
 import { pingAllPairs, stopPings } from "../support/traffic/ping-stream.ts";
 
-// The routers inherit this variable. Freed bytecode would hide some growth of their memory (router-bytecode.cjs).
+// The routers inherit this variable. Freed bytecode would hide some growth of their memory (bytecode.cjs).
 process.env["WEAVE_TEST_NO_BYTECODE"] = "1";
 const lab = meshLab({ hosts: 3, password: true });
 const program = fileURLToPath(new URL("../support/attacks/stranger-program.ts", import.meta.url));

@@ -12,15 +12,17 @@ mkdir -p $tree/build
 for script in weave router/supervisor.sh weave-cli/lab/namespaces.sh; do install -D $script $tree/$script; done
 ln -s ../../deploy ../../node_modules $tree
 for part in build/*.node build/*.bpf.o build/weave-* build/map; do ln -s "../../../$part" $tree/build; done
-cp test/lab/support/router-bytecode.cjs $tree
-mv $tree/router/main.js $tree/router/main.js.source
-echo 'require("../router-bytecode.cjs").start(module);' >$tree/router/main.js
+cp test/lab/support/bytecode.cjs $tree
+for program in router/main router/offline weave-cli/main; do
+  mv $tree/$program.js $tree/$program.js.source
+  echo 'require("../bytecode.cjs").start(module);' >$tree/$program.js
+done
 # Another run on the same sources may be using the installation.
 if diff -rq --no-dereference --exclude='*.bytecode' $tree build/bundle >/dev/null 2>&1; then
   rm -r $tree
 else
   # shellcheck disable=SC2046 # several flags
-  "$1" $(sed -n "s/^flags='\(.*\)'$/\1/p" weave) $("$1" -p 'require("./host/program.ts").routerFlags.join(" ")') $tree/router-bytecode.cjs
+  "$1" $(sed -n "s/^flags='\(.*\)'$/\1/p" weave) $tree/bytecode.cjs
   rm -rf build/bundle
   mv $tree build/bundle
 fi
