@@ -74,6 +74,9 @@ class Judge {
     const decision = this.decisionOf(connection);
     const { containers, confinement, routes } = this.#configuration;
     const isHonest = crafted?.posesAs === undefined;
+    // A host routes a neighbour solicitation like any other ICMP packet.
+    const sent: Connection =
+      crafted?.shape === "neighbour query" ? { ...connection, protocol: "icmp", port: 0 } : connection;
     const receivers = this.#receiversOf(decision);
     const hops = outcomesOf(decision).flatMap(({ hops, verdict }) =>
       hops.map((hop, at) => ({ ...hop, isPassed: verdict === "allowed" || at < hops.length - 1 })),
@@ -90,7 +93,7 @@ class Judge {
       const isInTransit = isForwarder && sighting.interface !== "";
       if (isInTransit && (machine === connection.host || (isHonest && forwarders.includes(machine)))) return false;
       // A raw socket chooses its own next hop, so it may take any path on which its sender reaches that server.
-      const isReachable = crafted ? this.#reachable.has(this.#keyOf(connection, machine)) : receivers.includes(machine);
+      const isReachable = crafted ? this.#reachable.has(this.#keyOf(sent, machine)) : receivers.includes(machine);
       if (isHonest && isReachable) {
         if (crafted && sighting.interface === "") this.#count("delivered frames");
         return false;
