@@ -36,7 +36,7 @@ export const apiErrors = {
   STATE_CORRUPT: "unavailable",
   /** A policy or a container's labels are not valid in Kubernetes, or too long. Facts: object, manifest; or file. */
   POLICY_INVALID: "usage",
-  /** Members run a release that is too old to enforce the change. Facts: hosts, level. */
+  /** Members run a release that is too old to enforce a change, or to read a policy. Facts, for a change: hosts, level. */
   HOSTS_OUTDATED: "refused",
   /**
    * A container or a DNS name exceeds a limit of the record that this host publishes to the mesh, so other hosts would

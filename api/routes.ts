@@ -438,7 +438,7 @@ export const routes = {
     summary: "Suggest policies that permit the recorded connections of all hosts, and no others",
     request: PolicySuggestionRequest,
     answer: PolicySuggestionView,
-    errors: ["POLICY_NAMESPACE_UNKNOWN"],
+    errors: ["POLICY_NAMESPACE_UNKNOWN", "HOSTS_OUTDATED"],
   },
   "DELETE /v1/policy/objects/{namespace}/{name}": {
     summary: "Delete a policy on all hosts of the mesh",

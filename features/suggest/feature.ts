@@ -24,10 +24,11 @@ export function suggestFeature(deps: Deps): Feature {
   };
 }
 
-/** @throws POLICY_NAMESPACE_UNKNOWN */
+/** @throws POLICY_NAMESPACE_UNKNOWN, HOSTS_OUTDATED */
 async function suggest(deps: Deps, namespace: string | undefined): Promise<PolicySuggestionView> {
+  const recorded = await readRecords(deps, deps.policy.preview([]).objects.podRanges, confinedHostsOf(deps));
+  // Fetching the records can take minutes, and a policy that has arrived meanwhile must limit the suggestion too.
   const inForce = deps.policy.preview([]).objects;
-  const recorded = await readRecords(deps, inForce.podRanges, confinedHostsOf(deps));
   const { hosts, running, connections } = recorded;
   const ends = [...running, ...connections.flatMap(({ from, to }) => [from, to])];
   const known = new Set(ends.flatMap((end) => end.namespace ?? []));

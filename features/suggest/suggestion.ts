@@ -3,6 +3,7 @@
  * (features/suggest/README.md#exact-suggestions). Pure.
  */
 
+import { apiError } from "../../api/error.ts";
 import type { FlowEndView } from "../../api/mesh-map.ts";
 import type { OmittedConnectionView, PolicySuggestionView, SuggestedServiceView } from "../../api/policy-suggestion.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
@@ -41,7 +42,10 @@ interface Use {
 const peersMax = 400;
 const bytesMax = 60_000;
 
-/** Suggests policies for all services in the input. It takes O(connections), unless many services share labels. */
+/**
+ * Suggests policies for all services in the input. It takes O(connections), unless many services share labels.
+ * @throws HOSTS_OUTDATED
+ */
 export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView, "hosts"> {
   const { connections, running, namespace } = input;
   const workloads = workloadsOf(
@@ -58,6 +62,7 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
   const subjects = candidates
     .filter((workload) => workload.cluster === cluster)
     .toSorted((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
+  if (cluster === undefined) refuseUnreadable(subjects, input.inForce);
 
   const uses = new Map(subjects.map((subject): [Workload, Use[]] => [subject, []]));
   for (const connection of connections) {
@@ -82,6 +87,18 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
     otherClusters: clusters.filter((name) => name !== cluster),
     otherPolicies: cluster === undefined ? otherPoliciesOn(subjects, services, input.inForce) : [],
   };
+}
+
+/** A suggestion cannot be narrowed to a policy that this host cannot read, and would reopen it on the other hosts. */
+function refuseUnreadable(subjects: readonly Workload[], { policies }: InForce): void {
+  for (const { closure } of policies.values()) {
+    if (!closure?.isClosedHere) continue;
+    if (!subjects.some(({ namespace }) => (closure.namespace ?? namespace) === namespace)) continue;
+    throw apiError(
+      "HOSTS_OUTDATED",
+      `this host cannot read ${closure.name}, so a suggestion might allow what that denies. Upgrade weave on this host, or run the command on an upgraded admin`,
+    );
+  }
 }
 
 /**

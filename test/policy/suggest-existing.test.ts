@@ -173,3 +173,14 @@ test("a suggestion that is applied is suggested again unchanged", () => {
     expect(suggestBeside(applied, ...flows)).toMatchObject({ policies, clusterPolicies });
   }
 });
+
+test("a host that cannot read a policy of the namespace suggests nothing", () => {
+  const flows = [flow(container("web", 1, { app: "web" }), container("db", 2, { app: "db" }), "tcp/5432")];
+  const suggestBeside = (namespace: string) => {
+    const existing = inForce({});
+    existing.setClosures([{ name: `policy/${namespace}/db`, namespace, isClosedHere: true, otherHosts: ["h2"] }]);
+    return suggest(flows, [], undefined, [], existing);
+  };
+  expect(() => suggestBeside("shop")).toThrow("cannot read policy/shop/db");
+  expect(suggestBeside("blog").policies).toHaveLength(2);
+});
