@@ -9,7 +9,7 @@ import { enforcementOfPolicies } from "../enforcement.ts";
 import { enforcementText } from "../enforcement-text.ts";
 import { cliError } from "../error.ts";
 import { type OutputOptions, print } from "../output.ts";
-import { policiesText, policyText } from "./policy-text.ts";
+import { policiesText, policyText, stateNotes } from "./policy-text.ts";
 
 export async function list({ json = false }: OutputOptions): Promise<void> {
   const client = new WeaveClient();
@@ -24,14 +24,23 @@ export async function list({ json = false }: OutputOptions): Promise<void> {
 }
 
 export async function show(name: string, { json = false }: OutputOptions): Promise<void> {
-  const { policies, meshPolicies = [] } = await new WeaveClient().call("GET /v1/policy", { policy: name });
+  const client = new WeaveClient();
+  const status = await client.call("GET /v1/policy", { policy: name });
+  const { policies, meshPolicies = [] } = status;
   const others = meshPolicies.filter(
     (meshPolicy) => !policies.some((policy) => policyIdOf(policy) === policyIdOf(meshPolicy)),
   );
   const policy = policyNamed([...policies, ...others], name);
   // If a node's cluster and the mesh each have a policy with this name, show both, because the node enforces both.
   const named = [...policies, ...meshPolicies].filter((candidate) => policyIdOf(candidate) === policyIdOf(policy));
-  print({ json }, policy, () => named.map((shown) => policyText(shown, meshPolicies.includes(shown))).join("\n\n"));
+  // The rules must not read as a protection while a host lacks them.
+  const enforcement = json ? null : await enforcementOfPolicies(client);
+  const texts = [
+    ...named.map((shown) => policyText(shown, meshPolicies.includes(shown))),
+    ...(status.state === "failing" ? stateNotes(status) : []),
+    ...(enforcement?.enforced === false ? [`the mesh's policies are ${enforcementText(enforcement)}`] : []),
+  ];
+  print({ json }, policy, () => texts.join("\n\n"));
 }
 
 /**
