@@ -1,4 +1,5 @@
 /** Compares the verdicts of `decide` on a recorded connection before and after a change. The module is pure. */
+import { isDeepStrictEqual } from "node:util";
 import type { DenialReason } from "../../api/decision.ts";
 import type { PlannedConnectionView, PlanView } from "../../api/plan.ts";
 import type { Connection as Question } from "../decision/connection.ts";
@@ -6,6 +7,9 @@ import { decide } from "../decision/decide.ts";
 import { assumingEnforcement } from "../decision/enforcement.ts";
 import { withEndpoints } from "../decision/mesh.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
+import { meshPolicies } from "../policy/decision.ts";
+import { type PodPeer, podPeersOf } from "../policy/objects/policy.ts";
+import { selects } from "../policy/objects/selector.ts";
 import type { Connection, End } from "../suggest/connections.ts";
 import { clusterOf } from "../suggest/services.ts";
 import { type Names, questionMaker } from "./questions.ts";
@@ -36,11 +40,21 @@ const unpredictable: Verdict = {
 };
 
 /**
+ * A host publishes a hidden label value only once a policy tests it, so the records cannot show whether such a policy
+ * selects the container.
+ */
+function hiddenBy({ name }: End): Verdict {
+  const sentence = `${name} hides the value of a label that the change tests (weave.share-labels)`;
+  return { verdict: "unknown", reason: "host_facts", sentence, policies: [] };
+}
+
+/**
  * Returns a function that lists the effects of the change on a connection. Only the visitors of a published port can
  * have several, because a change may allow some of their addresses and deny others.
  */
 export function effectsOf(change: Change, names: Names): (connection: Connection) => readonly Effect[] {
   const questionsFor = questionMaker(change.before, change.after, names);
+  const selectors = newSelectorsOf(change);
   return (connection) => {
     const { from, to, protocol, port, lastMs } = connection;
     const isSubject = (end: End) => end.namespace !== undefined && clusterOf(end) === undefined;
@@ -49,9 +63,10 @@ export function effectsOf(change: Change, names: Names): (connection: Connection
     const [before, after] = [change.before, change.after].map((snapshot) =>
       withEndpoints(assumingEnforcement(snapshot), endpoints),
     ) as [Snapshot, Snapshot];
+    const hiding = [from, to].find((end) => isSubject(end) && selectors.some((peer) => testsHiddenValue(peer, end)));
     const results = questions.flatMap((question) => {
       const old = verdictOn(before, question, connection);
-      const next = verdictOn(after, question, connection);
+      const next = hiding === undefined ? verdictOn(after, question, connection) : hiddenBy(hiding);
       // The policies allow the connection on both sides, so the missing facts have no bearing on this change.
       if (change.isOfPolicies && [old, next].every((side) => side.verdict === "allowed" || side.hasPassedAllChecks))
         return [];
@@ -69,6 +84,21 @@ export function effectsOf(change: Change, names: Names): (connection: Connection
       return { kind, view: { ...ends, protocol, port, lastMs, partly, reason, sentence, policies } };
     });
   };
+}
+
+/** Returns the selectors of the policies that the change adds or alters. */
+function newSelectorsOf({ before, after }: Change): readonly PodPeer[] {
+  const present = before.get(meshPolicies).policies;
+  return [...after.get(meshPolicies).policies.values()]
+    .filter((policy) => !isDeepStrictEqual(policy, present.get(policy.id)))
+    .flatMap(podPeersOf);
+}
+
+/** Whether a hidden label value decides if the selector matches this container. */
+function testsHiddenValue({ namespaces, pods }: PodPeer, { namespace, labels = {} }: End): boolean {
+  if (typeof namespaces === "string" && namespaces !== namespace) return false;
+  const { matchesHidden: _matchesHidden, ...strict } = pods;
+  return selects({ ...strict, matchesHidden: true }, labels) && !selects(strict, labels);
 }
 
 function compare(old: Verdict, next: Verdict, connection: Connection): { kind: Kind; why: Reason } | undefined {

@@ -2,7 +2,7 @@
 import { type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { meshState, withConfinement } from "../decision/mesh.ts";
 import type { FeatureContext } from "../feature.ts";
-import { meshPolicies, withPolicies } from "../policy/decision.ts";
+import { type MeshPolicies, meshPolicies, withPolicies } from "../policy/decision.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
 import type { Prediction, Previews, State } from "./preview.ts";
 
@@ -18,6 +18,7 @@ export function policyPreviews(policy: Pick<HostPolicy, "preview">, peerKeyOf: F
       const kept = [...present.policies].filter(([id, { closure }]) => !closure || objects.policies.has(id));
       return {
         isOfPolicies: true,
+        isIncomplete: hasUnreadable(present),
         snapshot: withPolicies(snapshot, {
           policies: new Map([...kept, ...only(objects.policies, applied.map(policyIdOf))]),
           namespaces: new Map([...present.namespaces, ...only(objects.namespaces, namespaces)]),
@@ -38,5 +39,14 @@ export function policyPreviews(policy: Pick<HostPolicy, "preview">, peerKeyOf: F
 function withoutPolicy(policy: PolicyName, { snapshot }: State): Prediction {
   const present = snapshot.get(meshPolicies);
   const policies = new Map([...present.policies].filter(([id]) => id !== policyIdOf(policy)));
-  return { isOfPolicies: true, snapshot: withPolicies(snapshot, { ...present, policies }) };
+  return {
+    isOfPolicies: true,
+    isIncomplete: hasUnreadable(present),
+    snapshot: withPolicies(snapshot, { ...present, policies }),
+  };
+}
+
+/** Policies add up, so the effect of a change is unknown while other hosts enforce one that this host cannot read. */
+function hasUnreadable({ policies }: MeshPolicies): boolean {
+  return [...policies.values()].some(({ closure }) => closure?.isClosedHere);
 }

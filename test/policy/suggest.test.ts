@@ -16,6 +16,7 @@ import { drawObjects, drawProbe } from "./draw.ts";
 import { withTiers } from "./draw-tiers.ts";
 import { isAllowed } from "./judge.ts";
 import { podRanges } from "./judge-tiers.ts";
+import { hiddenValue } from "../../base/labels.ts";
 import { effectsOn, refusedBy } from "./plans.ts";
 import { container, flow, inForce, outside, pod, recordOf, running, suggest } from "./suggestions.ts";
 
@@ -375,6 +376,16 @@ describe("a plan", () => {
     expect(effectsOn(flows, admitting(), admitting("10.0.0.0/8"), false)).toMatchObject([
       { kind: "unknown", view: { reason: "host_facts" } },
     ]);
+  });
+
+  test("says that a verdict is unknown if a new policy tests a hidden label value", () => {
+    const flows = [flow(web, container("cache", 3, { app: "cache", tier: hiddenValue }), "tcp/6379")];
+    const closing = (matchLabels: Labels) =>
+      inForce({ policies: [{ metadata: { namespace: "shop", name: "shut" }, spec: { podSelector: { matchLabels } } }] });
+    expect(effectsOn(flows, inForce({}), closing({ tier: "db" }))).toMatchObject([
+      { kind: "unknown", view: { sentence: expect.stringContaining("cache hides") } },
+    ]);
+    expect(effectsOn(flows, inForce({}), closing({ app: "db", tier: "db" }))).toEqual([]);
   });
 
   test("lists what changes, only counts what stays denied, and names each gap", () => {

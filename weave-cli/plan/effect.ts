@@ -22,8 +22,11 @@ export const recordsTimeoutMs = 300_000;
  * change with its state at that moment. The wait is limited, so that a silent host cannot delay an urgent change.
  */
 const headStartMs = 1_000;
-/** The operations on DNS names, discovery and accepted keys, and on networks that nobody uses, change no verdict. */
-const withoutEffect = /^\w+ \/v1\/(names|discovery|settings|networks)(\/|$)/;
+/**
+ * These operations change no verdict: those on discovery, accepted keys and networks that nobody uses, and new DNS
+ * names. A removed name is not among them, so that the plan reports it as unchecked: clients may still use it.
+ */
+const withoutEffect = /^(\w+ \/v1\/(discovery|settings|networks)|(POST|PUT) \/v1\/names)(\/|$)/;
 
 /** Returns the effect that the steps would have, or null if they do not concern connections. */
 export function predictEffect(client: Client, steps: readonly Step[]): Promise<Effect | null> {

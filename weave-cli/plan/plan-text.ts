@@ -70,7 +70,8 @@ export function changeLines({ action, host, setting, replaces, fields = [] }: Ch
  */
 export function effectLines(effect: Effect | null, isDryRun: boolean): readonly string[] {
   if (effect === null) return [];
-  const { denied, allowed, unknown, stillDenied, recorded, hosts } = effect;
+  const { denied, allowed, stillDenied, recorded, hosts } = effect;
+  const gaps = gapsOf(effect);
   const all = plural(recorded, "recorded connection");
   const section = (verb: string, column: string, connections: readonly PlannedConnectionView[]) =>
     connections.length === 0 ? [] : [`${verb} ${connections.length} of ${all}:`, ...rowsOf(connections, column)];
@@ -79,13 +80,13 @@ export function effectLines(effect: Effect | null, isDryRun: boolean): readonly 
     ...section(isDryRun ? "would allow" : "the change allows", "WAS DENIED BY", allowed),
   ];
   const closed = stillDenied.filter(({ partly }) => !partly).length;
-  const none = `would newly deny or allow none of ${all}${unknown.length > 0 ? ", as far as is known" : ""}`;
+  const none = `would newly deny or allow none of ${all}${gaps.length > 0 ? ", as far as is known" : ""}`;
   const summary = [
     ...(changes.length === 0 ? [none] : []),
     ...(closed === 0 ? [] : [`${plural(closed, "connection")} that worked earlier would stay denied; see --json`]),
     ...watchedLines(hosts),
   ];
-  return [...changes, ...(isDryRun ? summary : []), ...gapsOf(effect).map((line) => `! ${line}`)].map((line) =>
+  return [...changes, ...(isDryRun ? summary : []), ...gaps.map((line) => `! ${line}`)].map((line) =>
     escapeControls(line),
   );
 }
