@@ -88,7 +88,7 @@ function requires({ requirements }: Selector, wanted: Requirement): boolean {
         return operator === "DoesNotExist" || (operator === "NotIn" && values.isSupersetOf(wanted.values));
       case "Exists":
         return operator === "In" || operator === "Exists";
-      case "DoesNotExist":
+      default:
         return operator === "DoesNotExist";
     }
   });
