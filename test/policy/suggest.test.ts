@@ -191,7 +191,7 @@ describe("a suggestion", () => {
     });
     expect(text).toContain("because they have no label: plain.");
     expect(text).toMatch(/--label app=NAME.*cannot select weave\.service/s);
-    expect(text).toContain("# Not permitted: udp/514 from web, because the server never accepted or answered it.");
+    expect(text).toContain("# Not allowed: udp/514 from web, because the server never accepted or answered it.");
   });
 
   test("uses the label that a container got after its flows", () => {
@@ -320,7 +320,7 @@ describe("a suggestion", () => {
     expect(left).toHaveLength(2_601);
     expect(JSON.stringify(policies[1]?.spec).length).toBeLessThan(64 * 1_024);
     expect(refusedBy(inForce({ policies }), flows)).toHaveLength(left.length);
-    expect(text).toContain("and 2591 more that are not permitted");
+    expect(text).toContain("and 2591 more that are not allowed");
   });
 });
 

@@ -21,9 +21,9 @@ export function addCommands(program: Command): void {
 
   command(policy, {
     usage: "suggest [namespace]",
-    summary: "Print policies that permit only the recorded connections",
+    summary: "Print policies that allow only the recorded connections",
     details:
-      "Reads the connections that all hosts have recorded in the last week, so run it on an admin host. Prints a policy for each service, which selects its containers by their labels, and the label weave.egress for services that used DNS names. Comments list the flows that stay refused, such as ICMP and unanswered attempts. A Compose project is a namespace. The policies allow nothing that an existing policy denies. Nothing is applied, and standard error shows what applying them would change. Exit status 6: the record of a host is missing or incomplete, so the policies may refuse connections that you need.",
+      "Reads the connections that all hosts have recorded in the last week, so run it on an admin host. Prints a policy for each service, which selects its containers by their labels, and the label weave.egress for services that used DNS names. Comments list the flows that stay denied, such as ICMP and unanswered attempts. A Compose project is a namespace. The policies allow nothing that an existing policy denies. Nothing is applied, and standard error shows what applying them would change. Exit status 6: the record of a host is missing or incomplete, so the policies may deny connections that you need.",
     examples: [
       ["policy suggest shop >shop.yaml", "one Compose project"],
       ["policy suggest", "all namespaces"],

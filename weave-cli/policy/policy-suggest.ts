@@ -26,9 +26,9 @@ const reasons: Readonly<Record<OmittedConnectionView["reason"], string>> = {
   "no-identity": "policies cannot tell which container has that address",
   "too-many": "this policy has no room for more peers and ports",
   "existing-policy": "a rule for it could allow something that an existing policy denies",
-  "no-port": "only a rule without ports permits this protocol, and it would open all ports",
+  "no-port": "only a rule without ports allows this protocol, and it would open all ports",
   unanswered: "the server never accepted or answered it",
-  denied: "a policy refused it",
+  denied: "a policy denied it",
 };
 
 /** Prints the suggested policies, and their plan on standard error. The output is a valid file even if the exit status says that records are missing. */
@@ -50,10 +50,10 @@ export async function suggest(namespace: string | undefined, options: OutputOpti
 function warningsOf({ hosts, services, unlabelled }: PolicySuggestionView): readonly string[] {
   const breaking = services.filter(({ omitted }) => omitted.some(mayBeNeeded)).map(({ name }) => name);
   return [
-    ...gapLines(hosts).map((line) => `the policies may refuse connections that you need: ${line}`),
+    ...gapLines(hosts).map((line) => `the policies may deny connections that you need: ${line}`),
     ...(breaking.length === 0
       ? []
-      : [`some flows of ${abridged(breaking, itemsShown)} are not permitted. The file's comments say why`]),
+      : [`some flows of ${abridged(breaking, itemsShown)} are not allowed. The file's comments say why`]),
     ...(unlabelled.length === 0
       ? []
       : [`no policy for containers without labels: ${abridged(unlabelled, itemsShown)}. ${labelRemedy}`]),
@@ -86,7 +86,7 @@ function headComments(view: PolicySuggestionView): readonly string[] {
   return [
     services.length === 0
       ? "No container with labels is running or was recorded, so there is no policy to suggest."
-      : `Policies for ${plural(services.length, "service")}. They permit the recorded connections, and refuse all others.`,
+      : `Policies for ${plural(services.length, "service")}. They allow the recorded connections, and deny all others.`,
     ...watchedLines(hosts).map((line) => `${line}.`),
     ...gapLines(hosts).map((line) => `INCOMPLETE: ${line}`),
     ...(cluster === null
@@ -138,10 +138,10 @@ function serviceComments(
     lines.push(
       "The label weave.egress is not suggested, because the service has too many peers, or one without a name in the mesh's DNS.",
     );
-  return [...lines, ...abridgedLines(omittedLines(omitted), itemsShown, "that are not permitted. --json lists them")];
+  return [...lines, ...abridgedLines(omittedLines(omitted), itemsShown, "that are not allowed. --json lists them")];
 }
 
-/** @example ["Not permitted: udp/514 to logs, because the server never accepted or answered it."] */
+/** @example ["Not allowed: udp/514 to logs, because the server never accepted or answered it."] */
 function omittedLines(omitted: readonly OmittedConnectionView[]): readonly string[] {
   const order = Object.keys(reasons);
   const sorted = omitted.toSorted(
@@ -155,6 +155,6 @@ function omittedLines(omitted: readonly OmittedConnectionView[]): readonly strin
     const services = abridged(same.map(serviceText), itemsShown);
     const advice =
       reason === "unanswered" && protocol === "udp" ? " If it never does, as with syslog, add a rule." : "";
-    return `Not permitted: ${services} ${direction === "ingress" ? "from" : "to"} ${peer}, because ${reasons[reason]}.${advice}`;
+    return `Not allowed: ${services} ${direction === "ingress" ? "from" : "to"} ${peer}, because ${reasons[reason]}.${advice}`;
   });
 }

@@ -14,14 +14,14 @@ export function policyStateText(view: PolicyStateView | undefined): string | und
  * POLICY   ISOLATES  CONTAINERS     ON THIS HOST  ALLOWED HERE
  * shop/db  ingress   3 (1 offline)  1             12
  *
- * refused on this host: 0 connections from containers, 3 to containers
+ * denied on this host: 0 connections from containers, 3 to containers
  */
 export function policiesText(status: PolicyStatusView): string {
   const { policies, meshPolicies = [], dropped } = status;
   const ofContainers = tablesOf(meshPolicies.filter(({ pods }) => pods.length > 0));
   const heading = ofContainers.length > 0 ? ["The mesh's policies for this node's containers:"] : [];
   const tables = [...tablesOf(policies), ...heading, ...ofContainers];
-  const counts = `refused on this host: ${countText(dropped.egress)} connections from containers, ${countText(dropped.ingress)} to containers`;
+  const counts = `denied on this host: ${countText(dropped.egress)} connections from containers, ${countText(dropped.ingress)} to containers`;
   const notes = [
     ...stateNotes(status),
     ...selectionNotes(status),

@@ -107,7 +107,7 @@ test("flows, the policy's counters and the metrics show what was allowed and wha
     );
   }
   expect(await sh("h1", "weave policy ls")).toMatch(
-    /^shop\/db +ingress +1 +1 +[1-9].*^refused on this host: 0 .*, [1-9]/ms,
+    /^shop\/db +ingress +1 +1 +[1-9].*^denied on this host: 0 .*, [1-9]/ms,
   );
   const metrics = () => sh("h1", "curl -s --noproxy '*' 127.0.0.1:6782/metrics");
   await soon(metrics).toMatch(/^weave_policy_allowed_connections_total\{policy="shop\/db",rule="ingress 1"\} [1-9]/m);
