@@ -8,12 +8,12 @@ import { labErrors } from "./lab/error.ts";
 
 export const exitStatuses = {
   ok: { status: 0, meaning: "done" },
-  failed: { status: 1, meaning: "failed; see the message" },
+  failed: { status: 1, meaning: "failed; see the message. For a check: denied, not enforced, or different" },
   usage: { status: 2, meaning: "the command line, the configuration file or an argument is invalid" },
   running: { status: 3, meaning: "a router with other options, or a lab with this name, is already running" },
   unknown: { status: 4, meaning: "unknown container, pod, policy, name, host or lab" },
   refused: { status: 5, meaning: "refused because of a conflict, such as an address in use" },
-  timeout: { status: 6, meaning: "no answer in time, often because other hosts do not answer" },
+  timeout: { status: 6, meaning: "no answer in time, or an incomplete one, often because of other hosts" },
   unreachable: { status: 7, meaning: "no router answers on this host" },
   forbidden: { status: 8, meaning: "permission denied: run as root or as a member of the group weave" },
   unavailable: { status: 9, meaning: "a program, a kernel feature or the state directory is missing or unusable" },

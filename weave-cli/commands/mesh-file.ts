@@ -51,7 +51,7 @@ export function addCommands(program: Command): void {
           ["+", "is added"],
           ["~", "is changed"],
           ["-", "is removed"],
-          ["!", "is a host whose key an admin must accept"],
+          ["!", "is a gap in the plan, or a host whose key an admin must accept"],
         ],
       },
     }),
