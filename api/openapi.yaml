@@ -5935,7 +5935,7 @@ paths:
                     description: The policies in force that also select these containers, and are not replaced.
                 required: [hosts, cluster, services, unlabelled, otherClusters, otherPolicies]
         default:
-          description: Failure, POLICY_NAMESPACE_UNKNOWN
+          description: Failure, POLICY_NAMESPACE_UNKNOWN, HOSTS_OUTDATED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/objects/{namespace}/{name}:
     delete:
