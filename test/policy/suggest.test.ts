@@ -7,6 +7,7 @@ import { describe, expect, test } from "vitest";
 import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { Labels } from "../../api/policy-types.ts";
 import { parseIp } from "../../base/ip.ts";
+import { hiddenValue } from "../../base/labels.ts";
 import { seededRandom } from "../../base/random.ts";
 import { namespaceOf } from "../../features/policy/objects/read-objects.ts";
 import type { RunningContainer } from "../../features/suggest/connections.ts";
@@ -16,7 +17,6 @@ import { drawObjects, drawProbe } from "./draw.ts";
 import { withTiers } from "./draw-tiers.ts";
 import { isAllowed } from "./judge.ts";
 import { podRanges } from "./judge-tiers.ts";
-import { hiddenValue } from "../../base/labels.ts";
 import { effectsOn, refusedBy } from "./plans.ts";
 import { container, flow, inForce, outside, pod, recordOf, running, suggest } from "./suggestions.ts";
 
@@ -381,7 +381,9 @@ describe("a plan", () => {
   test("says that a verdict is unknown if a new policy tests a hidden label value", () => {
     const flows = [flow(web, container("cache", 3, { app: "cache", tier: hiddenValue }), "tcp/6379")];
     const closing = (matchLabels: Labels) =>
-      inForce({ policies: [{ metadata: { namespace: "shop", name: "shut" }, spec: { podSelector: { matchLabels } } }] });
+      inForce({
+        policies: [{ metadata: { namespace: "shop", name: "shut" }, spec: { podSelector: { matchLabels } } }],
+      });
     expect(effectsOn(flows, inForce({}), closing({ tier: "db" }))).toMatchObject([
       { kind: "unknown", view: { sentence: expect.stringContaining("cache hides") } },
     ]);
