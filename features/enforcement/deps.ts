@@ -8,10 +8,10 @@ import type { FeatureContext } from "../feature.ts";
 
 export interface HostOutcome extends Pick<HostAppliedView, "state" | "reasons"> {
   /**
-   * Why a pending host is not simply busy: it has not answered, it lacks a record, or it lacks a record and does not
-   * take the requester for an admin.
+   * Why a pending host is not simply busy: it has not answered, it lacks a record, it lacks a record and does not
+   * take the requester for an admin, or one of its parts has failed.
    */
-  readonly cause?: "silent" | "missing-record" | "not-admin" | undefined;
+  readonly cause?: "silent" | "missing-record" | "not-admin" | "failing" | undefined;
 }
 
 export interface AskOptions {

@@ -32,9 +32,9 @@ export function explain(outcome: HostOutcome | undefined, circumstances: Circums
     const remedy = `It catches up when it reconnects. If it is gone for good, run weave host rm ${name}.`;
     return { state: "offline", cause: "offline", reason: "is offline", remedy };
   }
-  if (state === "failed") {
+  if (state === "failed" || cause === "failing") {
     const remedy = `Run weave doctor on ${name} and fix the cause; its router keeps retrying.`;
-    return { state: "failed", cause: "failure", reason: `has failed${details}`, remedy };
+    return { state, cause: "failure", reason: `has failed${details}`, remedy };
   }
   if (cause === "silent")
     return pending("silent", "does not answer", `Run weave status on ${name}, and weave launch if its router is down.`);

@@ -90,7 +90,7 @@ const messages = {
     state: v.fallback(v.picklist(["applied", "pending", "failed"]), "pending"),
     key: bytesOf(0, boxKeyBytes),
     reasons: bytesUpTo(reasonsBytesMax + boxOverheadBytes),
-    cause: v.fallback(v.optional(v.picklist(["missing-record", "not-admin"])), undefined),
+    cause: v.fallback(v.optional(v.picklist(["missing-record", "not-admin", "failing"])), undefined),
   }),
   probe: caseOf("probe", {
     from: address,

@@ -254,6 +254,19 @@ test.each([
   expect(endPause).toHaveBeenCalledTimes(row.ends ? 1 : 0);
 });
 
+test("a host's earlier confirmation counts while it is busy, but not if it has failed since", async () => {
+  const { mesh, host } = await idleMesh();
+  const { enforcement } = monitorOf(mesh);
+  await mesh.run(mesh.clock.sleep(3_000));
+  const behind = async () =>
+    (await mesh.run(enforcement.ask({}, 300))).hosts.flatMap(({ name, cause }) => (cause ? `${name} ${cause}` : []));
+  host.local.track({ name: "slow work", problem: undefined, pending: () => mesh.clock.sleep(10_000) });
+  expect(await behind()).toEqual([]);
+  host.local.track({ name: "the table", problem: "locked", pending: () => undefined });
+  expect(await behind()).toEqual(["h1 failure"]);
+  expect(enforcement.isEnforcedBy(host.key, "policies")).toBe(false);
+});
+
 test("an admin asks until all reachable hosts have confirmed, and again only after a change or a return", async () => {
   const { mesh, host } = await idleMesh();
   const { self, events, policies, present, enforcement } = monitorOf(mesh);

@@ -65,9 +65,11 @@ export class OwnAnswers {
     if (failures.length > 0 && needed <= this.#passes.ended) return { state: "failed", reasons: failures };
     // After a pass with a failure, the successful retry may have caused more work, so that pass does not count here.
     if (needed <= (this.#succeeded.get(restriction) ?? 0)) return { state: "applied", reasons: [] };
-    if (busy === undefined) return { state: "pending", reasons: [] };
+    // The work in progress may still end the failure. Until then, the requester must not rely on an earlier answer.
+    const pending = { state: "pending", ...(failures.length > 0 && { cause: "failing" }) } as const;
+    if (busy === undefined) return { ...pending, reasons: [] };
     if (!this.#isPassRunning) void this.#runPass();
-    return { state: "pending", reasons: [...busy.map((name) => `it is still updating ${name}`), ...failures] };
+    return { ...pending, reasons: [...busy.map((name) => `it is still updating ${name}`), ...failures] };
   }
 
   /** Returns the names of the activities that have work, or undefined if the requester may not skip their pauses now. */
