@@ -111,6 +111,7 @@ export const InviteRequest = v.object({
     ),
     false,
   ),
+  allowOutdated,
   seconds: v.optional(
     about(
       wholeNumber(60, yearSeconds),

@@ -544,6 +544,11 @@ paths:
                   description: Cancel the current invitation of `cluster`. Its terms, uses and expiry become the defaults of the new
                     invitation.
                   default: false
+                allowOutdated:
+                  type: boolean
+                  description: Make the change even if members are below the feature level that it needs. Those hosts then block all
+                    traffic that it could affect.
+                  default: false
                 seconds:
                   type: integer
                   minimum: 60
@@ -604,7 +609,8 @@ paths:
                     description: "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none."
                 required: [token, addresses, omitted, privateOnly, vpns, id, expires, networks, ephemeralSeconds, cluster]
         default:
-          description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, ADMIN_FULL, NETWORK_UNKNOWN, CLUSTER_NAME_TAKEN, NOT_A_MEMBER
+          description: Failure, HOSTS_OUTDATED, NOT_AN_ADMIN, MESH_HAS_PASSWORD, ADMIN_FULL, NETWORK_UNKNOWN, CLUSTER_NAME_TAKEN,
+            NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/invitations/{id}:
     delete:

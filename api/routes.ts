@@ -198,6 +198,7 @@ export const routes = {
     request: InviteRequest,
     answer: InvitedView,
     errors: [
+      "HOSTS_OUTDATED",
       "NOT_AN_ADMIN",
       "MESH_HAS_PASSWORD",
       "ADMIN_FULL",

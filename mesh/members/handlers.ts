@@ -94,8 +94,12 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
         assertClusterName(cluster);
         assertHasRing(parts);
       }
+      const granted = networks.length > 0 ? grantsOf(parts, networks) : undefined;
+      // Inherited terms are not checked, so that an outdated host never delays the replacement of a stolen token.
+      const need = { what: "the invitation", level: levelOfTerms({ networks: granted, ephemeralSeconds, cluster }) };
+      if (!asked.allowOutdated) refuseOutdated([need], membersView(parts).members);
       const terms = {
-        networks: networks.length > 0 ? grantsOf(parts, networks) : replaced?.terms.networks,
+        networks: granted ?? replaced?.terms.networks,
         ephemeralSeconds: ephemeralSeconds ?? replaced?.terms.ephemeralSeconds,
         cluster,
         unknown: replaced?.terms.unknown,

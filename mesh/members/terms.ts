@@ -45,14 +45,17 @@ export const noTerms: Terms = { networks: undefined, ephemeralSeconds: undefined
 const termsBytesMax = 512;
 const nameBytesMax = 128;
 
+/** Terms whose networks may not exist yet, as in a mesh file. */
+type NamedTerms = Omit<Terms, "networks"> & { readonly networks: readonly { readonly name: string }[] | undefined };
+
 /**
  * The terms that releases after the first have added, each with the level that added it
  * (docs/design/compatibility.md#feature-levels).
  */
-const addedTerms: readonly { readonly level: number; isUsedBy(terms: Terms): boolean }[] = [];
+const addedTerms: readonly { readonly level: number; isUsedBy(terms: NamedTerms): boolean }[] = [];
 
 /** Returns the lowest feature level at which a host can enforce the terms that this release knows. */
-export function levelOfTerms(terms: Terms): number {
+export function levelOfTerms(terms: NamedTerms): number {
   return maxOf(
     addedTerms.flatMap((added) => (added.isUsedBy(terms) ? added.level : [])),
     firstLevel,

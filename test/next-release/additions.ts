@@ -39,7 +39,7 @@ export const edits: readonly Edit[] = [
   // A term of membership.
   after(
     "mesh/members/terms.ts",
-    "isUsedBy(terms: Terms): boolean }[] = [",
+    "isUsedBy(terms: NamedTerms): boolean }[] = [",
     `{ level: featureLevel, isUsedBy: ({ networks }) => networks?.some(({ name }) => name === "${networkOfNewTerm}") },`,
   ),
 

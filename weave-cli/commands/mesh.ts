@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander";
 import { defaultInvitation, defaultRange, usesMax } from "../../api/defaults.ts";
-import { command, lazily, repeated } from "./command.ts";
+import { allowOutdatedOption, command, lazily, repeated } from "./command.ts";
 import { addLaunchFlags } from "./launch-flags.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
@@ -86,6 +86,7 @@ export function addCommands(program: Command): void {
     )
     .option("--connect <ADDRESS>", "connect to the new host at this address, because it cannot reach a member")
     .option("--cancel <ID>", "cancel an invitation instead")
+    .addOption(allowOutdatedOption())
     .action(lazily(async () => (await import("../membership/members.ts")).invite));
 
   command(program, {

@@ -33,6 +33,7 @@ export interface InviteOptions extends WaitOptions {
   readonly address?: readonly string[];
   readonly connect?: string;
   readonly cancel?: string;
+  readonly allowOutdated?: boolean;
 }
 
 const cancellation: Change = { kinds: ["invitations"] };
@@ -48,6 +49,7 @@ export async function invite(options: InviteOptions): Promise<void> {
   const uses = options.uses === undefined ? undefined : usesOf(options.uses);
   const invited = await client.call("POST /v1/members/invitations", {
     replace: options.replace === true,
+    allowOutdated: options.allowOutdated === true,
     ...(uses !== undefined && { uses }),
     ...(options.expires !== undefined && { seconds: secondsOf(options.expires, "expires") }),
     addresses: options.address ?? [],

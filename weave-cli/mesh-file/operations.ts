@@ -8,8 +8,10 @@ import { apiError } from "../../api/error.ts";
 import { type Need, refuseOutdated } from "../../api/feature-level.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
+import type { RequestOf } from "../../api/routes.ts";
 import { WeaveError } from "../../base/error.ts";
 import { pushAll } from "../../base/lists.ts";
+import { levelOfTerms, noTerms } from "../../mesh/members/terms.ts";
 import { cliError } from "../error.ts";
 import type { Call } from "../plan/call.ts";
 import { checkFile } from "./check.ts";
@@ -103,10 +105,15 @@ export async function applyFile(
   return { ...plan, steps: ran, warnings: [...new Set([...warnings, ...plan.warnings])] };
 }
 
-/** Returns the feature levels of the policies that the plan writes. The router checks a confinement at its step. */
+/** Returns the feature levels of the policies and confinements that the plan writes. */
 function needsOf({ policies }: ReadFile, { steps }: Plan): readonly Need[] {
   const written = new Set(steps.flatMap(({ phase, path }) => (phase === "add-policy" ? path.slice(1) : [])));
-  return policies.flatMap(({ id, level }, at) => (written.has(at) ? { what: id, level } : []));
+  const confinements = steps.flatMap(({ host, call }) => {
+    if (call.route !== "POST /v1/members/confine") return [];
+    const networks = (call.request as RequestOf<typeof call.route>).networks?.map((name) => ({ name }));
+    return { what: `the confinement of ${host}`, level: levelOfTerms({ ...noTerms, networks }) };
+  });
+  return [...policies.flatMap(({ id, level }, at) => (written.has(at) ? { what: id, level } : [])), ...confinements];
 }
 
 /** Returns the step with `allowOutdated` in its request, if its operation can refuse for outdated hosts. */

@@ -105,13 +105,17 @@ test("the next release takes over this one's state, and its ordinary policies su
 test("the admin refuses what older hosts cannot enforce, names them, and changes nothing", async () => {
   await lab.client("h1").call("POST /v1/networks", { name: networkOfNewTerm });
   const mesh = { networks: { extra: {} }, policies: [closeDatabases] };
+  const confining = { networks: { extra: {} }, hosts: { h3: { confinement: ["extra", networkOfNewTerm] } } };
   for (const words of [
     `policy apply ${await fileOf(closeDatabases)}`,
     `apply ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
+    `apply --accept h3 ${await lab.file("confining.json", JSON.stringify(confining))}`,
     `host confine h3 weave ${networkOfNewTerm}`,
+    `invite --network ${networkOfNewTerm}`,
   ]) {
     const { status, stderr } = await onAdmin(words);
     expect(stderr).toMatch(/needs feature level 2, but h2, h3 run an older release.*--allow-outdated/s);
+    expect(stderr).not.toContain("earlier steps");
     expect(status).not.toBe(0);
   }
   await lab.settled();
@@ -130,6 +134,10 @@ test("after an override, an older host closes the policy's namespace and says so
   expect(await levelProblem("h2")).toContain(problem);
   expect(await lab.warnings("h2")).toContain("in the namespace shop. Upgrade weave on h2");
   expect(await lab.says("h2", "weave doctor")).toContain(problem);
+  // The alerts WeaveNotEnforced and WeaveNotReady rest on these series.
+  const metricsOf = (host: string) => lab.sh(host, "curl -sS --noproxy '*' 127.0.0.1:6782/metrics");
+  expect(await metricsOf("h1")).toContain('weave_enforcement_missing{name="h2",cause="failure"} 1');
+  expect(await metricsOf("h2")).toMatch(/^weave_ready 0$/m);
   const { hosts } = await lab.client("h1").call("POST /v1/applied", { timeoutMs: 30_000 });
   expect(hosts.find(({ name }) => name === "h1")?.state).toBe("applied");
   expect(hosts.find(({ name }) => name === "h2")).toMatchObject({
