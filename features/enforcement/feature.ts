@@ -35,8 +35,8 @@ export function enforcementFeature(deps: EnforcementDeps): Enforcement & Feature
     async metrics() {
       if (!deps.isAdmin(deps.self)) return [];
       const report = enforcement.report();
-      // Nothing announces a change of the invitations.
-      if (report.hosts.some(({ cause }) => cause === "not-asked")) monitor.wake();
+      // The monitor does not learn of changed invitations, or of failures that another feature's question has found.
+      if (!report.enforced) monitor.schedule();
       return withReading(enforcementMetrics, report);
     },
     handlers: {

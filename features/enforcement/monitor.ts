@@ -42,7 +42,7 @@ export class Monitor {
   wake(): void {
     this.#hasChanged = true;
     this.#pauseMs = pauseMs.first;
-    this.#schedule();
+    this.schedule();
   }
 
   close(): void {
@@ -50,7 +50,8 @@ export class Monitor {
     this.#timer?.cancel();
   }
 
-  #schedule(): void {
+  /** Makes sure that a round follows, without shortening the pause. */
+  schedule(): void {
     const { clock, isAdmin, self } = this.#deps;
     const at = clock.now() + this.#pauseMs;
     if (this.#isAsking || this.#closed.signal.aborted || !isAdmin(self)) return;
@@ -71,7 +72,7 @@ export class Monitor {
     if (signal.aborted) return;
     this.#log();
     if (!this.#hasChanged) this.#pauseMs = Math.min(2 * this.#pauseMs, pauseMs.max);
-    if (this.#hasChanged || this.#behind.size > 0) this.#schedule();
+    if (this.#hasChanged || this.#behind.size > 0) this.schedule();
   }
 
   #log(): void {

@@ -294,6 +294,19 @@ test("an admin asks until all reachable hosts have confirmed, and again only aft
   expect([await messagesIn(3_000), behind()]).toEqual([2, []]);
 });
 
+test("the metrics do not keep a failure that has ended, whichever question found it", async () => {
+  const { mesh, host } = await idleMesh();
+  const { enforcement } = monitorOf(mesh);
+  await mesh.run(mesh.clock.sleep(3_000));
+  const table = { name: "the table", problem: "locked" as string | undefined, pending: () => undefined };
+  host.local.track(table);
+  expect(await mesh.run(enforcement.ask({}, 0))).toMatchObject({ enforced: false });
+  table.problem = undefined;
+  await enforcement.metrics?.();
+  await mesh.run(mesh.clock.sleep(31_000));
+  expect(enforcement.report().enforced).toBe(true);
+});
+
 /** Starts the enforcement report on the first host, as the admin of a mesh with one policy. */
 function monitorOf(mesh: Mesh) {
   const { key: self, barrier, local } = mesh.hosts[0]!;
