@@ -69,8 +69,6 @@ test("an export of what commands have set up differs on no host", async () => {
 
 test("diff names the recorded connections that a revoked approval, a confinement or another port would deny", async () => {
   const netns = lab.containers().find(({ name }) => name === "h1c1")?.netns;
-  await weave(home, `attach --route ${siteNetwork} /run/netns/${netns}`);
-  await site.becomes("h1c1", machine, siteAddressOf(office));
   const deniedBy = async (host: string, hosts: object, flags: string) => {
     writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts }));
     const { stdout, stderr } = await attempt(host, `diff ${flags} ${pathOf("other.yaml")}`);
@@ -81,6 +79,14 @@ test("diff names the recorded connections that a revoked approval, a confinement
       )
       .toSorted();
   };
+  // The admin publishes the container too, and the file has another port of the container.
+  await weave(home, "publish add h1c1 8080:80");
+  const publish = (ports: string) => ({ [home]: { publish: [{ ports, container: "h1c1", host: home }] } });
+  await soon(() => deniedBy(home, publish("8080:81"), "--json")).toEqual(["visitors h1c1 no_receiver"]);
+  await weave(home, "publish rm 8080");
+
+  await weave(home, `attach --route ${siteNetwork} /run/netns/${netns}`);
+  await site.becomes("h1c1", machine, siteAddressOf(office));
   await soon(() => deniedBy(home, { [vps]: {}, [office]: {} }, "--json --prune")).toEqual([
     `${home} ${machine} no_gateway`,
     `h1c1 ${machine} no_gateway`,
@@ -95,11 +101,6 @@ test("diff names the recorded connections that a revoked approval, a confinement
   expect((await attempt(vps, `diff --prune ${pathOf("other.yaml")}`)).stdout).toMatch(
     /^! some connections were not checked: h1, h3 refused to answer.*\n(!.*\n)*! the effect of these changes is unknown: exposure/m,
   );
-  // The admin publishes the container too, and the file has another port of the container.
-  await weave(home, "publish add h1c1 8080:80");
-  const publish = (ports: string) => ({ [home]: { publish: [{ ports, container: "h1c1", host: home }] } });
-  expect(await deniedBy(home, publish("8080:81"), "--json")).toEqual(["visitors h1c1 no_receiver"]);
-  await weave(home, "publish rm 8080");
 });
 
 test("an export has no setting that a host has only claimed, and no part of a silent host", async () => {
