@@ -88,11 +88,11 @@ export class FlowVerdicts {
   }
 
   #verdictOn(snapshot: Snapshot, { client, server, protocol: number, port }: FlowKey, ends: Ends): FlowVerdict {
-    const { self, decisions, resolvedNames } = this.#deps;
+    const { self, decisions } = this.#deps;
     const name = protocolName(number);
     const protocol = (port === undefined ? undefined : protocols[name]) ?? (name.startsWith("icmp") ? "icmp" : "other");
     const origin = decisions.originAt(snapshot, client, server);
-    const names = ends.from.id === undefined ? [] : resolvedNames(ends.from.id, server);
+    const names = ends.from.id === undefined ? [] : this.#deps.resolvedNames(ends.from.id, server);
     const connection: Connection = { ...origin, to: server, protocol, port, names, seenAt: self };
     const verdictOn = (asked: Connection) => {
       const decision = decide(snapshot, asked);

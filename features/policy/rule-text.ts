@@ -24,20 +24,21 @@ function namespacesText(namespaces: string | Selector): string {
 }
 
 function selectorText({ requirements }: Selector): string {
-  const texts = requirements.map(({ key, operator, values }) => {
-    const list = [...values].join(",");
-    switch (operator) {
-      case "In":
-        return values.size === 1 ? `${key}=${list}` : `${key} in (${list})`;
-      case "NotIn":
-        return values.size === 1 ? `${key}!=${list}` : `${key} notin (${list})`;
-      case "Exists":
-        return key;
-      default:
-        return `!${key}`;
-    }
-  });
-  return texts.join(",");
+  return requirements.map(requirementText).join(",");
+}
+
+function requirementText({ key, operator, values }: Selector["requirements"][number]): string {
+  const list = [...values].join(",");
+  switch (operator) {
+    case "In":
+      return values.size === 1 ? `${key}=${list}` : `${key} in (${list})`;
+    case "NotIn":
+      return values.size === 1 ? `${key}!=${list}` : `${key} notin (${list})`;
+    case "Exists":
+      return key;
+    case "DoesNotExist":
+      return `!${key}`;
+  }
 }
 
 /** Returns a CIDR. The addresses of a denied host need not be one, and are then given as `FIRST-LAST`. */

@@ -78,18 +78,20 @@ function oppositeOf(requirement: Requirement): Requirement {
 }
 
 function requires({ requirements }: Selector, wanted: Requirement): boolean {
-  return requirements.some(({ key, operator, values }) => {
-    if (key !== wanted.key) return false;
-    switch (wanted.operator) {
-      case "In":
-        return operator === "In" && values.isSubsetOf(wanted.values);
-      case "NotIn":
-        if (operator === "In") return values.isDisjointFrom(wanted.values);
-        return operator === "DoesNotExist" || (operator === "NotIn" && values.isSupersetOf(wanted.values));
-      case "Exists":
-        return operator === "In" || operator === "Exists";
-      default:
-        return operator === "DoesNotExist";
-    }
-  });
+  return requirements.some((requirement) => requirement.key === wanted.key && entails(requirement, wanted));
+}
+
+/** Compares two requirements on the same key. */
+function entails({ operator, values }: Requirement, wanted: Requirement): boolean {
+  switch (wanted.operator) {
+    case "In":
+      return operator === "In" && values.isSubsetOf(wanted.values);
+    case "NotIn":
+      if (operator === "In") return values.isDisjointFrom(wanted.values);
+      return operator === "DoesNotExist" || (operator === "NotIn" && values.isSupersetOf(wanted.values));
+    case "Exists":
+      return operator === "In" || operator === "Exists";
+    case "DoesNotExist":
+      return operator === "DoesNotExist";
+  }
 }

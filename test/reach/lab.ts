@@ -297,7 +297,7 @@ export function reachLab(install?: () => string) {
   }
 
   return {
-    client: lab.client,
+    client: (host: string) => lab.client(host),
 
     /** Takes back the previous configuration, applies this one, and waits until all hosts enforce it. */
     async configure(configuration: Configuration): Promise<Layout> {

@@ -11,6 +11,6 @@ test.each([
 ])("the reference's section %s lists exactly the codes that the commands print", (heading, reasons) => {
   const page = readFileSync(new URL("../../docs/reference/reasons.md", import.meta.url), "utf8");
   const section = page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? "";
-  const listed = Array.from(section.matchAll(/^\| `(\w+)` \|/gm), ([, code]) => code);
+  const listed = Array.from(section.matchAll(/^\| `(\w+)` \|/gm), ([, code = ""]) => code);
   expect(listed.toSorted()).toEqual(Object.keys(reasons).toSorted());
 });
