@@ -66,7 +66,7 @@ export class OwnAnswers {
     // After a pass with a failure, the successful retry may have caused more work, so that pass does not count here.
     if (needed <= (this.#succeeded.get(restriction) ?? 0)) return { state: "applied", reasons: [] };
     // The work in progress may still end the failure. Until then, the requester must not rely on an earlier answer.
-    const pending = { state: "pending", ...(failures.length > 0 && { cause: "failing" }) } as const;
+    const pending = { state: "pending", ...(failures.length > 0 && { cause: "failing" as const }) } as const;
     if (busy === undefined) return { ...pending, reasons: [] };
     if (!this.#isPassRunning) void this.#runPass();
     return { ...pending, reasons: [...busy.map((name) => `it is still updating ${name}`), ...failures] };
