@@ -132,6 +132,7 @@ export function featuresOf(
     ...context,
     contributions: () => lateContributions.get(),
     isEnforcedBy: (host, kind) => levels.readsAll(kind) && enforcement.isEnforcedBy(host, kind),
+    isInUse: (kind) => questions.restrictions[kind].get().length > 0,
     confirm: (kinds, timeoutMs) => enforcement.ask({ kinds }, timeoutMs),
   });
 

@@ -9,8 +9,11 @@ import type { Host } from "./mesh.ts";
 import type { Contribution, Denial, Model, Stop, Unknown } from "./model.ts";
 import { HostFacts, SharedState, type Snapshot } from "./snapshot.ts";
 
-/** Whether a host has confirmed the current records of a kind. `assumed` marks a hypothetical snapshot. */
-type Confirmations = ((host: PeerKey, kind: RestrictionKind) => boolean) | "assumed";
+/** The kinds of record behind a denial: first that of its rule, then those that decide to whom the rule applies. */
+type Grounds = readonly [RestrictionKind, ...RestrictionKind[]];
+
+/** Whether a host has confirmed the current records of these kinds. `assumed` marks a hypothetical snapshot. */
+type Confirmations = ((host: PeerKey, grounds: Grounds) => boolean) | "assumed";
 
 export const confirmations = new SharedState<Confirmations>("confirmations");
 
@@ -22,19 +25,22 @@ const Failures = v.object({
 });
 export const failureFacts = new HostFacts<v.InferOutput<typeof Failures>>("failures", Failures, "members");
 
-/** The records on which a denial rests. An address also loses its holder when a host is removed or confined. */
-const recordsBehind: Partial<Record<DenialReason, RestrictionKind>> = {
-  policy_egress: "policies",
-  policy_ingress: "policies",
-  confined: "members",
-  no_receiver: "members",
-  no_gateway: "routes",
+/**
+ * The records on which a denial rests. When a host is removed or confined, its addresses lose their holders and labels,
+ * and its routes their gateway. A host that has missed this change still lets them pass.
+ */
+const recordsBehind: Partial<Record<DenialReason, Grounds>> = {
+  policy_egress: ["policies", "members"],
+  policy_ingress: ["policies", "members"],
+  confined: ["members", "routes"],
+  no_receiver: ["members"],
+  no_gateway: ["routes", "members"],
 };
 /** These denials need no rule, or claim no protection. */
 const withoutRule: readonly DenialReason[] = ["no_route", "no_return_route", "no_address"];
 
 /** The kinds of restriction that hosts must confirm for a complete snapshot. */
-export const confirmedKinds: readonly RestrictionKind[] = [...new Set(Object.values(recordsBehind))];
+export const confirmedKinds: readonly RestrictionKind[] = [...new Set(Object.values(recordsBehind).flat())];
 
 /**
  * Returns a snapshot in which all hosts count as reachable, and as enforcing their rules. A dry run needs that on both
@@ -49,9 +55,9 @@ export function ifEnforced(snapshot: Snapshot, denial: Denial): Stop {
   const hasConfirmed = snapshot.get(confirmations);
   const { reason, host } = denial;
   if (hasConfirmed === "assumed" || withoutRule.includes(reason)) return denial;
-  const kind = recordsBehind[reason];
+  const grounds = recordsBehind[reason];
   const isEnforced =
-    kind === undefined ? !snapshot.facts(host.key, failureFacts)?.lacksProtection : hasConfirmed(host.key, kind);
+    grounds === undefined ? !snapshot.facts(host.key, failureFacts)?.lacksProtection : hasConfirmed(host.key, grounds);
   if (isEnforced) return denial;
   const doubt = host.isReachable ? "has not confirmed that it enforces this" : "is offline, and may not enforce this";
   return {
@@ -83,12 +89,18 @@ const model: Model = {
 
 export interface EnforcementDeps extends Pick<FeatureContext, "self" | "barrier" | "kernel"> {
   readonly isEnforcedBy: (host: PeerKey, kind: RestrictionKind) => boolean;
+  /** Whether the mesh has restricting records of this kind. */
+  readonly isInUse: (kind: RestrictionKind) => boolean;
 }
 
-export function enforcementContribution({ self, barrier, kernel, isEnforcedBy }: EnforcementDeps): Contribution {
+export function enforcementContribution(deps: EnforcementDeps): Contribution {
+  const { self, barrier, kernel, isEnforcedBy, isInUse } = deps;
   const hasFailed = (kind: RestrictionKind) => barrier.failures(kind).length > 0;
   // The snapshot has this host's own records, so this host needs to confirm nothing.
-  const hasConfirmed: Confirmations = (host, kind) => (host === self ? !hasFailed(kind) : isEnforcedBy(host, kind));
+  const enforces = (host: PeerKey, kind: RestrictionKind) =>
+    host === self ? !hasFailed(kind) : isEnforcedBy(host, kind);
+  const hasConfirmed: Confirmations = (host, [ofRule, ...others]) =>
+    enforces(host, ofRule) && others.every((kind) => enforces(host, kind) || !isInUse(kind));
   const readFailures = () => ({
     lacksProtection: kernel.protections.missing().length > 0,
     kinds: restrictionKinds.filter(hasFailed),

@@ -27,6 +27,7 @@ export function decisionsOf(
     survey: { watch() {} },
     kernel: { protections: { missing: () => [] } },
     isEnforcedBy: () => true,
+    isInUse: () => true,
   } as unknown as DecisionDeps & Parameters<typeof containersContribution>[0];
   const { readings = [] } = containersContribution(deps);
   return new Decisions({ ...deps, contributions: () => [{ readings }, ...contributions] });
