@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { CountedFlow } from "./flow-counters.ts";
 import { FlowTable, type Past } from "./flow-table.ts";
-import type { FlowVerdict } from "./verdicts.ts";
+import type { Judgement } from "./verdicts.ts";
 
 const counted = (packets: number, rest: Partial<CountedFlow> = {}): CountedFlow => ({
   family: "inet",
@@ -107,7 +107,7 @@ test("a connection keeps its verdict, and new ones with another verdict or anoth
   ]);
 });
 
-const deciding = (verdict: FlowVerdict): Past => ({ ...past, verdict: () => verdict });
+const deciding = (verdict: Judgement): Past => ({ ...past, verdict: () => verdict });
 const dropped = deciding({ verdict: "denied", reason: "not_exposed", policies: [] });
 const rejected = deciding({ verdict: "denied", reason: "egress_label", policies: [] });
 const undecided = deciding({ verdict: "unknown", reason: "host_facts", policies: [] });
@@ -129,4 +129,33 @@ test("a reading between a SYN and its answer leaves no unknown flow behind", () 
   table.take(0, counts(syn), 1, undecided);
   table.take(1, counts(syn, onBridge("returned", 60, { lastAt: 1 })), 1, undecided);
   expect(table.list(1).map(({ verdict, reason }) => [verdict, reason])).toEqual([["allowed", undefined]]);
+});
+
+const droppedElsewhere = deciding({
+  verdict: "denied",
+  reason: "policy_ingress",
+  policies: ["db"],
+  needsSilence: true,
+});
+const verdictsIn = (table: FlowTable) => table.list(minute).map(({ verdict, out }) => `${verdict} ${out.packets}`);
+
+test.each([
+  ["answered", 2, ["allowed 2"]],
+  ["unanswered", 1, ["allowed 1", "denied 1"]],
+])("a second connection that another host should deny is %s", (_, replies, expected) => {
+  const table = new FlowTable();
+  table.take(1_000, counts(counted(1, { kind: "opening" }), counted(1, { kind: "returned" })), 1, droppedElsewhere);
+  const again = [counted(2, { kind: "opening", lastAt: 2_000 }), counted(replies, { kind: "returned", lastAt: 2_001 })];
+  table.take(3_000, counts(...again), 1, droppedElsewhere);
+  expect(verdictsIn(table)).toEqual(expected);
+});
+
+test.each([
+  ["an answer", [onBridge("returned", 60, { lastAt: 30 })], ["allowed 2"]],
+  ["silence", [], ["denied 2"]],
+])("another host's denial waits for %s if the reading follows the SYN at once", (_, replies, expected) => {
+  const table = new FlowTable();
+  expect(table.take(10, counts(syn), 1, droppedElsewhere)).toEqual([]);
+  table.take(1_000, counts(syn, ...replies), 1, droppedElsewhere);
+  expect(verdictsIn(table)).toEqual(expected);
 });

@@ -16,7 +16,7 @@ import { connectionKeyOf, identityOf, ownerOf } from "./flow-identity.ts";
 import { isPortless } from "./flow-sets.ts";
 import type { Ends } from "./holders.ts";
 import { protocolName } from "./protocols.ts";
-import type { FlowVerdict } from "./verdicts.ts";
+import { type FlowVerdict, type Judgement, unenforced } from "./verdicts.ts";
 
 export interface Amount {
   readonly packets: number;
@@ -26,7 +26,7 @@ export interface Amount {
 /** Tells who had a flow's addresses, and what the verdict on it was, at a given time since the last reading. */
 export interface Past {
   ends(flow: FlowKey, time: Millis): Ends;
-  verdict(flow: FlowKey, ends: Ends, time: Millis): FlowVerdict;
+  verdict(flow: FlowKey, ends: Ends, time: Millis): Judgement;
   /** Whether a flow key's new packets are weave's own traffic, such as probes, which is not reported as a flow. */
   isOwn(key: string, grown: readonly CountedFlow[]): boolean;
 }
@@ -43,6 +43,13 @@ export interface Flow extends Beginning, Pick<FlowView, "protocol" | "port" | "a
    */
   readonly firstAt: Millis;
   readonly lastAt: Millis;
+}
+
+/** A flow with the text of its key in the kernel. See `Judgement` for `needsSilence`. */
+interface JudgedFlow {
+  readonly key: string;
+  readonly flow: Flow;
+  readonly needsSilence: boolean;
 }
 
 interface Slice {
@@ -75,6 +82,8 @@ const flowsMax = 4_096;
  * instant.
  */
 const inexactMs: Millis = 20;
+/** How long a server must have been silent before its host's denial is reported. It exceeds usual round trips. */
+const silenceMs: Millis = 500;
 const IPPROTO_TCP = 6;
 /**
  * The sizes of a TCP reset in bytes, by IP version. For IPv4 the second size includes Ethernet padding. A SYN-ACK has
@@ -91,6 +100,8 @@ export class FlowTable {
    * key.
    */
   #passed = new Map<string, Beginning>();
+  /** The denied flows whose answers may still have been on their way at the last reading. */
+  #held: readonly JudgedFlow[] = [];
   #missedBefore = 0;
   #readAt: Millis | undefined;
   #slices: readonly Slice[] = [];
@@ -99,27 +110,32 @@ export class FlowTable {
 
   /**
    * Adds a reading of the kernel's counters, taken at `now`. Returns the flows that had packets since the last call,
-   * including those that found no room in the table.
+   * including those that found no room in the table. A flow that another host should deny is left for a later call
+   * until its server has been silent for `silenceMs`.
    * @param weight the sampling factor: each counted packet represents this many packets
    */
   take(now: Millis, counts: Pick<FlowCounts, "flows" | "missed">, weight: number, past: Past): readonly Flow[] {
     const { flows: counted, missed } = counts;
     const hasClient = new Set(counted.filter((counter) => !isReturn(counter)).map(textOfKey));
     const hasServer = new Set(counted.filter(isReturn).map(textOfKey));
-    const seen = new Map<string, Flow>();
-    for (const [key, grown] of Map.groupBy(this.#growthOf(counted), textOfKey)) {
+    const grownByKey = Map.groupBy(this.#growthOf(counted), textOfKey);
+    const judged = this.#held.map((held) => {
+      const isContradicted = grownByKey.get(held.key)?.some(isReturn);
+      return isContradicted ? { ...held, flow: { ...held.flow, ...unenforced }, needsSilence: false } : held;
+    });
+    for (const [key, grown] of grownByKey) {
       if (past.isOwn(key, grown)) continue;
-      for (const flow of this.#flowsOf(
-        grown,
-        { hasClient: hasClient.has(key), hasServer: hasServer.has(key) },
-        weight,
-        past,
-      )) {
-        // Flows to different addresses of one DNS name stay separate here, because each address may have other names
-        // too.
-        const name = `${nameOf(flow)} ${flow.to.address}`;
-        seen.set(name, merged(seen.get(name), flow));
-      }
+      const senders = { hasClient: hasClient.has(key), hasServer: hasServer.has(key) };
+      for (const { needsSilence = false, ...flow } of this.#flowsOf(grown, senders, weight, past))
+        judged.push({ key, flow, needsSilence });
+    }
+    const isTooRecent = ({ flow, needsSilence }: JudgedFlow) => needsSilence && now - flow.lastAt < silenceMs;
+    this.#held = judged.filter(isTooRecent);
+    const seen = new Map<string, Flow>();
+    for (const { flow } of judged.filter((candidate) => !isTooRecent(candidate))) {
+      // Flows to different addresses of one DNS name stay separate here, because each address may have other names too.
+      const name = `${nameOf(flow)} ${flow.to.address}`;
+      seen.set(name, merged(seen.get(name), flow));
     }
     for (const flow of seen.values()) this.add(now, flow);
     const present = new Set(counted.map(textOfKey));
@@ -169,7 +185,7 @@ export class FlowTable {
   }
 
   /** Converts one key's new packets to flows. */
-  #flowsOf(grown: Grown, { hasClient, hasServer }: Senders, weight: number, past: Past): readonly Flow[] {
+  #flowsOf(grown: Grown, { hasClient, hasServer }: Senders, weight: number, past: Past): readonly (Flow & Judgement)[] {
     const hasAnswer = grown.some(showsAnswer);
     const returnedAt = maxOf(grown.filter(isReturn).map(({ lastAt }) => lastAt));
     // Process the opening packets first, because the other packets belong to the flow that they open.
@@ -195,7 +211,7 @@ export class FlowTable {
   }
 
   /** Returns the ends and the verdict of the flow to which the counted packets belong. */
-  #beginningOf(counted: CountedFlow, { hasReturn, hasServer, hasAnswer }: Evidence, past: Past): Beginning {
+  #beginningOf(counted: CountedFlow, { hasReturn, hasServer, hasAnswer }: Evidence, past: Past): Ends & Judgement {
     const { kind, family, protocol, lastAt } = counted;
     const { from, to } = past.ends(counted, lastAt);
     const passed = this.#passed.get(textOfKey(counted));
@@ -209,6 +225,8 @@ export class FlowTable {
     const isOwnReset = decided.reason === "egress_label" && !hasAnswer;
     const mayBeOfEarlier = earlier !== undefined && decided.verdict === "denied";
     const hasPassed = !isOwnReset && ((isEstablished && hasServer) || (hasReturn && !mayBeOfEarlier));
+    // The reply may belong to the earlier connection, or to a new one that the other host has failed to deny.
+    if (decided.needsSilence && hasReturn && !hasPassed && !isOwnReset) return { from, to, ...unenforced };
     if (decided.verdict !== "allowed" && !hasPassed) return { from, to, ...decided };
     // A flow that passed against the verdict is allowed. Either it is older than the denying rules, or the host at the
     // other end does not have these rules yet.

@@ -4,6 +4,7 @@
  */
 import type { DecisionProtocol } from "../../api/decision.ts";
 import type { FlowView } from "../../api/mesh-map.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Connection } from "../decision/connection.ts";
 import { type Decision, decide } from "../decision/decide.ts";
@@ -18,6 +19,14 @@ import { protocolName } from "./protocols.ts";
 /** The verdict on a flow whose packets do not show that it has passed. */
 export type FlowVerdict = Pick<FlowView, "verdict" | "reason" | "policies">;
 
+export interface Judgement extends FlowVerdict {
+  /**
+   * Marks a denial by another host. This host cannot know which rules were in force there when the packet arrived, so
+   * the denial stands only if the server stays silent.
+   */
+  readonly needsSilence?: boolean;
+}
+
 export interface VerdictsDeps extends Pick<FeatureContext, "self" | "mac" | "clock"> {
   readonly decisions: Pick<Decisions, "local" | "capture" | "originAt">;
   /** The names for which a container got an address from the DNS server, the latest first. */
@@ -25,6 +34,7 @@ export interface VerdictsDeps extends Pick<FeatureContext, "self" | "mac" | "clo
 }
 
 const unknown: FlowVerdict = { verdict: "unknown", reason: "host_facts", policies: [] };
+export const unenforced: FlowVerdict = { verdict: "unknown", reason: "enforcement", policies: [] };
 const protocols: Readonly<Record<string, DecisionProtocol>> = { tcp: "tcp", udp: "udp", sctp: "sctp" };
 
 export class FlowVerdicts {
@@ -51,7 +61,7 @@ export class FlowVerdicts {
   }
 
   /** Adds the present state to the history if it has changed, and returns the function that judges one reading's flows. */
-  judge(): (flow: FlowKey, ends: Ends, time: Millis) => FlowVerdict {
+  judge(): (flow: FlowKey, ends: Ends, time: Millis) => Judgement {
     if (this.#changedAt !== undefined) {
       const { clock, decisions } = this.#deps;
       const beganAt = clock.now();
@@ -87,7 +97,7 @@ export class FlowVerdicts {
     return others.find((snapshot) => !lacks(snapshot, from) && !lacks(snapshot, to)) ?? then;
   }
 
-  #verdictOn(snapshot: Snapshot, { client, server, protocol: number, port }: FlowKey, ends: Ends): FlowVerdict {
+  #verdictOn(snapshot: Snapshot, { client, server, protocol: number, port }: FlowKey, ends: Ends): Judgement {
     const { self, decisions } = this.#deps;
     const name = protocolName(number);
     const protocol = (port === undefined ? undefined : protocols[name]) ?? (name.startsWith("icmp") ? "icmp" : "other");
@@ -99,7 +109,7 @@ export class FlowVerdicts {
       const start = asked.from.kind === "container" ? asked.from.endpoint.host : asked.from.host;
       // The packet was counted here, so a walk that misses this host has not followed it.
       const isFollowed = start === self || decision.hops.some(({ host }) => host.key === self);
-      return isFollowed ? verdictOf(decision, protocol) : unknown;
+      return isFollowed ? verdictOf(decision, protocol, self) : unknown;
     };
     // Packets are counted after destination NAT. They may have come through a published port if an outsider reaches a
     // container, or if anyone reaches a container's address on its runtime's bridge.
@@ -116,16 +126,18 @@ export class FlowVerdicts {
   }
 }
 
-function verdictOf(decision: Decision, protocol: DecisionProtocol): FlowVerdict {
+function verdictOf(decision: Decision, protocol: DecisionProtocol, self: PeerKey): Judgement {
   const denying = decision.policies.find(({ allowed }) => !allowed);
   const policies = denying?.policies ?? [...new Set(decision.policies.flatMap((finding) => finding.policies))];
   if (decision.verdict === "allowed") return { verdict: "allowed", policies: denying ? [] : policies };
   const byPolicy = denying && (`policy_${denying.direction}` as const);
   const denial = decision.verdict === "denied" ? decision.reason : (decision.expected?.reason ?? byPolicy);
   if (denial === undefined) return { verdict: "unknown", reason: decision.reason, policies };
-  // This host does not know whether another host enforces its rules. But a server answers a SYN or a ping even if no
-  // program listens, so silence confirms the denial.
-  if (decision.verdict === "unknown" && protocol !== "tcp" && protocol !== "icmp")
-    return { verdict: "unknown", reason: "enforcement", policies: [] };
-  return { verdict: "denied", reason: denial, policies: denial === byPolicy ? policies : [] };
+  const { key, isReachable } = (decision.verdict === "unknown" ? (decision.expected ?? decision) : decision).host;
+  const needsSilence = key !== self;
+  // A server answers a SYN or a ping even if no program listens, so silence confirms another host's denial. It proves
+  // nothing if that host is offline, or if this host is the one whose rules have failed.
+  const isSilenceProof = needsSilence && isReachable && (protocol === "tcp" || protocol === "icmp");
+  if (decision.verdict === "unknown" && !isSilenceProof) return unenforced;
+  return { verdict: "denied", reason: denial, policies: denial === byPolicy ? policies : [], needsSilence };
 }
