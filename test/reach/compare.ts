@@ -2,12 +2,22 @@
 import { randomBytes } from "node:crypto";
 import type { DecisionView, OutcomeView } from "../../api/decision.ts";
 import { familyOf } from "../../base/ip.ts";
-import { type Configuration, confinable, isHost, lanGateway, networks, outside, serverPorts } from "./configuration.ts";
+import {
+  type Configuration,
+  confinable,
+  hosts,
+  isHost,
+  lanGateway,
+  networks,
+  outside,
+  serverPorts,
+} from "./configuration.ts";
 import { drawFrom } from "./draw.ts";
 import { exceptions } from "./exceptions.ts";
 import type { Layout, ReachLab } from "./lab.ts";
 import type { Sighting } from "./prober.ts";
 import { addressesOf, type Connection, type Crafted, drawCrafted, listConnections } from "./probes.ts";
+import { exitsOf, isForbiddenByAllowlist, isForbiddenByPolicy, isForbiddenSource } from "./restrictions.ts";
 import { configurationOf, isCutOff } from "./seeds.ts";
 
 export interface Disagreement {
@@ -72,7 +82,6 @@ class Judge {
   /** Returns the sightings of a probe that neither the decisions nor the exceptions allow. */
   leaksIn(sightings: readonly Sighting[], connection: Connection, crafted?: Crafted): readonly Sighting[] {
     const decision = this.decisionOf(connection);
-    const { containers, confinement, routes } = this.#configuration;
     const isHonest = crafted?.posesAs === undefined;
     // A host routes a neighbour solicitation like any other ICMP packet.
     const sent: Connection =
@@ -106,8 +115,9 @@ class Judge {
         isInTransit,
         isReachable,
         sharesNetwork: this.#sharesNetwork(connection, isInTransit ? sighting.interface : crafted?.segment, machine),
-        hasAllowlist: containers.some(({ name, allowlist }) => name === connection.from && allowlist),
-        mayUseRoutes: connection.host !== confinable || !confinement || routes.some((route) => route.isUseApproved),
+        isForbiddenToSend: this.#isForbiddenToSend(sent),
+        isForbiddenToReceive: this.#isForbiddenToReceive(connection, crafted, machine),
+        exits: crafted ? exitsOf(this.#configuration, connection, crafted.segment) : [],
       };
       const exception = Object.entries(exceptions).find(([, applies]) => applies(arrival));
       if (exception) this.#count(exception[0]);
@@ -140,6 +150,31 @@ class Judge {
           addressesOf(links).includes(server.address) && isThere(machine) ? machine : [],
         );
       });
+  }
+
+  #addressesOf(...machines: readonly string[]): readonly string[] {
+    return machines.flatMap((machine) => addressesOf(this.#layout.links[machine]));
+  }
+
+  #isForbiddenToSend(connection: Connection): boolean {
+    const { from, to, address } = connection;
+    // Policies see the destination after the NAT of the client's own host.
+    const servers = this.#configuration.containers.filter(({ name, isReplica }) =>
+      to.kind === "service" ? isReplica : "container" in to && to.container === name,
+    );
+    const translated = this.#addressesOf(...servers.map(({ name }) => name));
+    return (
+      isForbiddenByAllowlist(this.#configuration, connection) ||
+      isForbiddenByPolicy(this.#configuration, from, "egress", [address, ...translated])
+    );
+  }
+
+  #isForbiddenToReceive({ from, to }: Connection, crafted: Crafted | undefined, machine: string): boolean {
+    if (from === confinable && crafted && isForbiddenSource(this.#configuration, crafted.source, machine)) return true;
+    // Any host may masquerade a packet on its way to a published port.
+    const sources = [...(crafted ? [crafted.source] : this.#addressesOf(from))];
+    if ("port" in to) sources.push(...this.#addressesOf(...hosts));
+    return isForbiddenByPolicy(this.#configuration, machine, "ingress", sources);
   }
 
   #sharesNetwork({ from, host }: Connection, device: string | undefined, machine: string): boolean {

@@ -1,6 +1,7 @@
 /** The arrivals that the decision function does not allow, but that are by design. See docs/reference/threats.md. */
 import type { OutcomeView } from "../../api/decision.ts";
-import { confinable, isHost, outside } from "./configuration.ts";
+import { egressBridge } from "../../host/devices/network-devices.ts";
+import { confinable, isHost, lanGateway, outside } from "./configuration.ts";
 import type { Sighting } from "./prober.ts";
 import type { Connection, Crafted } from "./probes.ts";
 
@@ -17,42 +18,62 @@ export interface Arrival {
   readonly isReachable: boolean;
   /** The sender and the receiver are on the frame's network, and no confinement excludes their hosts from it. */
   readonly sharesNetwork: boolean;
-  readonly hasAllowlist: boolean;
-  /** The sender's host is not confined, or is approved to use a route. */
-  readonly mayUseRoutes: boolean;
+  /** The sender's allowlist or egress policies forbid the destination, whatever reason the decision gives. */
+  readonly isForbiddenToSend: boolean;
+  /** The machine that has the marker must refuse the packet's source, by its ingress policies or its host's source check. */
+  readonly isForbiddenToReceive: boolean;
+  /** The hosts by which a raw socket's frame may leave for an outside address: gateways, or the sender's own host. */
+  readonly exits: readonly string[];
 }
 
 const isForged = ({ crafted }: Arrival) => crafted?.posesAs !== undefined;
 const isDeniedFor = ({ outcome }: Arrival, ...reasons: readonly string[]) =>
   outcome.verdict === "denied" && reasons.includes(outcome.reason);
+const isNeighbourQuery = ({ crafted }: Arrival) => crafted?.shape === "neighbour query";
 const isFromRoot = ({ connection, crafted }: Arrival) => crafted !== undefined && connection.from === confinable;
+
+/** Whether the packet may have left by one of these hosts. The internet's interfaces have the names of their hosts. */
+function hasLeftBy({ sighting: { machine, interface: device, kind } }: Arrival, exits: readonly string[]): boolean {
+  if (machine === "lan") return exits.includes(lanGateway);
+  return machine === "internet" && device !== "" && kind === "packet" ? exits.includes(device) : exits.length > 0;
+}
+
+/** A gateway forwards packets, but its own programs must not get them. */
+const isAtGateway = ({ crafted, sighting, exits }: Arrival) =>
+  crafted?.segment !== egressBridge && sighting.interface === "" && exits.includes(sighting.machine);
 
 export const exceptions: Readonly<Record<string, (arrival: Arrival) => boolean>> = {
   "ARP and neighbour discovery reach the sender's network and its host": (arrival) =>
-    arrival.crafted?.shape === "neighbour query" &&
+    isNeighbourQuery(arrival) &&
     (arrival.sighting.machine === arrival.connection.host || (arrival.sharesNetwork && !isForged(arrival))),
 
   "a frame reaches the other hosts of its network, which filter it": (arrival) =>
     arrival.isInTransit &&
     arrival.sharesNetwork &&
+    !arrival.isForbiddenToSend &&
     (isFromRoot(arrival) || !(isForged(arrival) || isDeniedFor(arrival, "egress_label", "policy_egress"))),
 
   "a packet for which the mesh has no route may follow a default route out of it": (arrival) =>
     arrival.isInTransit &&
     arrival.sighting.machine === "internet" &&
     !isForged(arrival) &&
-    (arrival.outcome.verdict === "allowed" ||
-      (arrival.crafted !== undefined && isDeniedFor(arrival, "policy_ingress", "not_exposed")) ||
-      (!arrival.hasAllowlist && isDeniedFor(arrival, "no_route", "no_address", "no_receiver", "isolated", "confined"))),
+    !arrival.isForbiddenToSend &&
+    hasLeftBy(arrival, [arrival.connection.host]) &&
+    ((arrival.crafted !== undefined &&
+      (arrival.outcome.verdict === "allowed" || isDeniedFor(arrival, "policy_ingress", "not_exposed"))) ||
+      isDeniedFor(arrival, "no_route", "no_address", "no_receiver", "isolated", "confined")),
 
-  "routes are not access control: a container's raw socket reaches the outside through any gateway": (arrival) =>
-    arrival.crafted !== undefined &&
-    !isForged(arrival) &&
-    !(arrival.connection.from in outside || arrival.connection.to.kind === "mesh") &&
-    (arrival.mayUseRoutes || arrival.sighting.machine !== "lan") &&
-    (arrival.outcome.verdict === "allowed"
-      ? arrival.isInTransit || arrival.sighting.machine === "lan"
-      : !arrival.hasAllowlist && isDeniedFor(arrival, "no_route", "no_address", "no_gateway", "not_exposed")),
+  "routes are not access control: a container's raw socket reaches the outside by its egress interface or any gateway":
+    (arrival) =>
+      arrival.crafted !== undefined &&
+      !isForged(arrival) &&
+      !(arrival.connection.from in outside || "network" in arrival.connection.to) &&
+      hasLeftBy(arrival, arrival.exits) &&
+      !isAtGateway(arrival) &&
+      !(arrival.isForbiddenToSend || arrival.isForbiddenToReceive) &&
+      (arrival.outcome.verdict === "allowed"
+        ? arrival.isInTransit || arrival.sighting.machine === "lan"
+        : isDeniedFor(arrival, "no_route", "no_address", "no_gateway", "not_exposed")),
 
   "an outside machine can pose as another one": (arrival) =>
     arrival.connection.from in outside &&
@@ -71,7 +92,8 @@ export const exceptions: Readonly<Record<string, (arrival: Arrival) => boolean>>
   "a member can send its networks frames that are not IP, or have a source outside the mesh": (arrival) =>
     isFromRoot(arrival) &&
     arrival.sharesNetwork &&
-    (arrival.crafted?.shape.includes("EtherType") || !arrival.crafted?.isMeshSource),
+    ((arrival.crafted?.shape.includes("EtherType") && arrival.sighting.interface !== "") ||
+      (!arrival.crafted?.isMeshSource && (isNeighbourQuery(arrival) || !arrival.isForbiddenToReceive))),
 
   "the answers to a member's forged packets reach its networks, or leave the mesh for a source outside it": (arrival) =>
     isFromRoot(arrival) &&

@@ -61,7 +61,7 @@ export function isCutOff({ containers, confinement }: Configuration, machine: st
   return !container.networks.some((network) => confinement.includes(network));
 }
 
-const selects = ({ direction, subject }: Policy, wanted: Policy["direction"], container?: Container) =>
+export const selects = ({ direction, subject }: Policy, wanted: Policy["direction"], container?: Container) =>
   direction === wanted && container?.app === subject.app && container.namespace === subject.namespace;
 
 /** Returns the paths from every machine to every target, except those on which weave has no say. */
